@@ -1,8 +1,6 @@
 """Test helpers: the server, plain Chromium for comparison, a web site, and a raw CDP client."""
 
 import contextlib
-import ctypes
-import http.server
 import json
 import os
 import pathlib
@@ -10,18 +8,17 @@ import shutil
 import signal
 import socket
 import struct
-import subprocess
 import tempfile
-import threading
 import time
 import unittest
-import urllib.error
 import urllib.parse
-import urllib.request
 import uuid
 
 from websockets.exceptions import ConnectionClosed, InvalidStatus
 
+import http_client
+from local_process import Process
+from scripted_server import ScriptedServer
 from testbed import PROGRAMS, TIMEOUT, eventually
 
 SERVER = str(PROGRAMS / "chrome-devtools-protocol-server")
@@ -29,7 +26,6 @@ CHROMIUM = os.environ.get("CHROMIUM") or shutil.which("chromium") or "/usr/bin/c
 # With CHROMIUM_DIRECT=1, some tests run against Chromium itself, to check their expectations.
 DIRECT = os.environ.get("CHROMIUM_DIRECT") == "1"
 ours = unittest.skipIf(DIRECT, "Chromium itself does not promise that")
-LIBC = ctypes.CDLL(None)
 # A WebSocket handshake, for clients that write raw bytes.
 HANDSHAKE = (b"GET / HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"
              b"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n")
@@ -40,99 +36,60 @@ def until(condition, description, ignoring=(OSError,)):
     return eventually(lambda: condition() or time.sleep(0.1), description, ignoring)
 
 
-def request(url, method="GET", headers=None, timeout=TIMEOUT):
-    """Returns the status, headers and body of a response, whatever the status."""
-    asked = urllib.request.Request(url, method=method, headers=headers or {})
-    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-    try:
-        with opener.open(asked, timeout=timeout) as answer:
-            return answer.status, answer.headers, answer.read()
-    except urllib.error.HTTPError as error:
-        with error:
-            return error.code, error.headers, error.read()
-
-
 def sandbox():
     """Chromium cannot use its sandbox as root, even as root of a user namespace."""
     return ["--no-sandbox"] if os.geteuid() == 0 else []
 
 
-def end_with_parent():
-    """Ends a server when the test process is killed, for example by its deadline."""
-    LIBC.prctl(1, signal.SIGTERM)
+class Browsers(Process):
+    """The common base of the server and plain Chromium: an address and a set of processes.
 
+    `folder` holds the script that starts Chromium, and the directories that may be written to.
+    """
 
-class Browsers:
-    """The common base of the server and plain Chromium: an address and a set of processes."""
-
-    def __init__(self, *command, directory):
-        self.directory = pathlib.Path(directory)
-        self.mark = f"CHROMIUM_TEST={uuid.uuid4()}"
-        self.log = self.directory / "log"
-        self.chromium = self.directory / "chromium"
+    def __init__(self, *command, folder):
+        self.folder, self.mark = folder, f"CHROMIUM_TEST={uuid.uuid4()}"
+        self.chromium, self.data, self.temporary = folder / "chromium", folder / "data", folder / "tmp"
         # Every browser process has the marker, or names its profile directory in an argument.
         self.chromium.write_text(f'#!/bin/sh\n{self.mark} exec "{CHROMIUM}" "$@"\n')
         self.chromium.chmod(0o755)
-        self.data = self.directory / "data"
-        self.temporary = self.directory / "tmp"
         self.data.mkdir(exist_ok=True)
-        self.temporary.mkdir(exist_ok=True)
-        self.command = [str(word) for word in command]
-
-    def launch(self, *prefix):
-        with open(self.log, "wb") as log:
-            self.process = subprocess.Popen(
-                [*prefix, *self.command], stdout=log, stderr=log, start_new_session=True,
-                preexec_fn=end_with_parent, env={**os.environ, "TMPDIR": str(self.temporary)})
+        self.temporary.mkdir()
+        super().__init__(*command, environment=os.environ | {"TMPDIR": str(self.temporary)}, cwd=folder)
 
     def stop(self):
-        """Stops it and removes all its processes and files."""
-        if self.process.poll() is None:
-            self.process.terminate()
-            with contextlib.suppress(subprocess.TimeoutExpired):
-                self.process.wait(15)
-        self.kill()
-        while processes := self.processes():
-            for process in processes:
-                with contextlib.suppress(ProcessLookupError):
-                    os.kill(process, signal.SIGKILL)
-        shutil.rmtree(self.directory, ignore_errors=True)
-
-    def kill(self):
-        if self.process.poll() is None:
-            self.process.send_signal(signal.SIGCONT)
-            self.process.kill()
-        self.process.wait()
-
-    @property
-    def text(self):
-        return self.log.read_text(errors="replace")
+        """Shuts it down, and removes all its processes and files. A shutdown that hangs is an error."""
+        try:
+            self.terminate()
+        finally:
+            super().stop()
+            while processes := self.processes():
+                for process in processes:
+                    with contextlib.suppress(ProcessLookupError):
+                        os.kill(process, signal.SIGKILL)
+            shutil.rmtree(self.folder, ignore_errors=True)
 
     def lines(self):
         """Returns the JSON log lines, skipping other output."""
-        for line in self.text.splitlines():
+        for line in self.output.splitlines():
             with contextlib.suppress(ValueError):
                 value = json.loads(line)
                 if isinstance(value, dict):
                     yield value
-
-    def logged(self, message):
-        """Returns how many log lines start with `message`."""
-        return sum(line.get("message", "").startswith(message) for line in self.lines())
 
     @property
     def url(self):
         return f"http://{self.address}"
 
     def get(self, path, method="GET", **headers):
-        return request(self.url + path, method, {
-            name.replace("_", "-"): value for name, value in headers.items()})
+        return http_client.request(
+            method, self.url + path, headers={name.replace("_", "-"): value for name, value in headers.items()})
 
     def discover(self, path="/json/version", **headers):
-        status, _, body = self.get(path, **headers)
-        if status != 200:
-            raise AssertionError(f"{path}: {status} {body!r}\n{self.text[-2000:]}")
-        return json.loads(body)
+        response = self.get(path, **headers)
+        if response.status != 200:
+            raise AssertionError(f"{path}: {response.status} {response.text}\n{self.output[-2000:]}")
+        return response.json()
 
     @property
     def browser_url(self):
@@ -169,54 +126,47 @@ class Browsers:
 
     def files(self):
         """Returns the files in the writable directories, except for ownership markers."""
-        found = (path.relative_to(self.directory)
+        found = (path.relative_to(self.folder)
                  for folder in (self.data, self.temporary) for path in folder.rglob("*"))
         return sorted({str(path) for path in found} - {"data/lock", "data/b"})
 
-    def memory(self, what="VmRSS"):
-        """Returns the server's own memory, in KiB."""
-        with open(f"/proc/{self.process.pid}/status") as status:
-            return next(int(line.split()[1]) for line in status if line.startswith(what))
-
 
 class Server(Browsers):
-    """The server under test, on ports that it chose."""
+    """The server under test, on ports that it chose.
 
-    def __init__(self, *options, directory=None, prefix=(), host="127.0.0.1", ready=True):
-        directory = pathlib.Path(directory or tempfile.mkdtemp(prefix="browsers-"))
+    It prewarms no browser unless `options` say so, because each one costs about a second of CPU time.
+    `prefix` is a command that runs the server. `ready=False` does not wait for a browser to respond.
+    """
+
+    def __init__(self, *options, folder=None, prefix=(), host="127.0.0.1", ready=True):
+        folder = pathlib.Path(folder or tempfile.mkdtemp(prefix="browsers-"))
+        self._awaits_readiness = ready
         super().__init__(
-            SERVER, "--address", f"{host}:0", "--monitor-address", "127.0.0.1:0",
-            "--data-dir", directory / "data", "--chromium", directory / "chromium",
-            "--lameduck", "0s", "--termination-grace-period", "5s",
-            "--queue-timeout", "1h", "--connect-timeout", "1h", "--idle-timeout", "1h",
-            "--session-timeout", "1h", *sandbox(), *options,
-            directory=directory)
-        self.prefix = prefix
-        try:
-            self.start(ready)
-        except BaseException:
-            self.stop()
-            raise
+            *prefix, SERVER, "--address", f"{host}:0", "--monitor-address", "127.0.0.1:0",
+            "--chromium", folder / "chromium", "--prewarm", "0", "--lameduck", "0s", "--termination-grace-period", "5s",
+            "--queue-timeout", "1h", "--connect-timeout", "1h", "--idle-timeout", "1h", "--session-timeout", "1h",
+            *self.data_options(folder), *sandbox(), *options, folder=folder)
 
-    def start(self, ready=True):
-        self.launch(*self.prefix)
-        serving = until(self.serving, f"it serves; it says: {self.log}")
-        self.address, self.monitor = serving["address"], serving["monitor"]
-        if ready:
-            until(self.is_ready, "it is ready")
+    def data_options(self, folder):
+        return ["--data-dir", folder / "data"]
 
-    def serving(self):
-        if self.process.poll() is not None:
-            raise AssertionError(f"ended with {self.process.returncode}:\n{self.text}")
-        return next((line for line in self.lines() if line.get("message") == "Serving"), None)
+    def start(self):
+        super().start()
+        serving = self.wait_until(
+            lambda: next((line for line in self.lines() if line.get("message") == "Serving"), None), "it serves")
+        self.address, self.monitor = serving["address"], f"http://{serving['monitor']}"
+        if self._awaits_readiness:
+            self.wait_until(self.is_ready, "it is ready")
+
+    def probe(self, path):
+        """Returns the response of the monitor port."""
+        return http_client.get(self.monitor + path)
 
     def is_ready(self):
-        return request(f"http://{self.monitor}/readyz")[0] == 200
+        return self.probe("/readyz").status == 200
 
     def metrics(self):
-        lines = request(f"http://{self.monitor}/metrics")[2].decode().splitlines()
-        return {line.rsplit(" ", 1)[0]: float(line.rsplit(" ", 1)[1])
-                for line in lines if line and not line.startswith("#")}
+        return http_client.metrics(self.monitor + "/metrics")
 
     @property
     def sessions(self):
@@ -226,22 +176,17 @@ class Server(Browsers):
     def port(self):
         return int(self.address.rsplit(":", 1)[1])
 
-    def socket(self, timeout=TIMEOUT):
-        return socket.create_connection(("127.0.0.1", self.port), timeout)
-
 
 class Direct(Browsers):
     """Chromium itself."""
 
     def __init__(self, *options):
-        directory = pathlib.Path(tempfile.mkdtemp(prefix="browsers-"))
+        folder = pathlib.Path(tempfile.mkdtemp(prefix="browsers-"))
         super().__init__(
-            directory / "chromium", "--headless", *sandbox(), "--remote-debugging-port=0",
-            f"--user-data-dir={directory}/data/profile", "--no-first-run",
+            folder / "chromium", "--headless", *sandbox(), "--remote-debugging-port=0",
+            f"--user-data-dir={folder}/data/profile", "--no-first-run",
             "--host-resolver-rules=MAP * ~NOTFOUND , EXCLUDE localhost , EXCLUDE 127.0.0.1",
-            *options, "about:blank",
-            directory=directory)
-        self.launch()
+            *options, "about:blank", folder=folder)
         port = self.data / "profile/DevToolsActivePort"
         # The benchmark times this wait, so it polls more often than `eventually`.
         deadline = time.monotonic() + TIMEOUT
@@ -250,17 +195,9 @@ class Direct(Browsers):
         self.address = "127.0.0.1:" + port.read_text().split("\n")[0]
 
 
-def start(stack, *options, **more):
-    """Runs the server, or plain Chromium with CHROMIUM_DIRECT=1, until the stack closes."""
-    return stack.start(Direct() if DIRECT else Server(*options, **more))
-
-
-class Stack(contextlib.ExitStack):
-    """An exit stack for the resources of a block or a test class."""
-
-    def start(self, process):
-        self.callback(process.stop)
-        return process
+def start(*options):
+    """Starts the server, or plain Chromium with CHROMIUM_DIRECT=1."""
+    return Direct() if DIRECT else Server(*options)
 
 
 class Refused(Exception):
@@ -394,71 +331,37 @@ class NestedSession(Client):
         return json.loads(event["params"]["message"])
 
 
-class Site:
-    """A web site that records its requests."""
+class Site(ScriptedServer):
+    """A web site that records its requests. On the host "::", it serves all IPv4 and IPv6 addresses."""
 
     def __init__(self, host="127.0.0.1"):
-        self.seen = []
-        # The sizes of the bodies of POST requests.
-        self.posted = []
-        # The local addresses at which requests arrived.
-        self.addresses = set()
         self.pages = {"/": "<title>home</title><h1>Welcome</h1>"}
-        site = self
+        # The paths of all requests, the sizes of POST bodies, and the local addresses at which requests arrived.
+        self.seen, self.posted, self.addresses = [], [], set()
+        self.address_family = socket.AF_INET6 if ":" in host else socket.AF_INET
+        super().__init__(self._record, host)
+        # Connections inherit this. Without it, each body on a reused connection would wait for an acknowledgement.
+        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
 
-        class Handler(http.server.BaseHTTPRequestHandler):
-            protocol_version = "HTTP/1.1"
-            disable_nagle_algorithm = True
-            wbufsize = 1 << 16
+    def _record(self, request):
+        self.addresses.add(request.connection.getsockname()[0].removeprefix("::ffff:"))
+        self.seen.append(request.path)
+        if request.command == "POST":
+            self.posted.append(len(request.body))
+        # Browsers reuse connections, which matters for DNS rebinding and for the benchmark.
+        request.protocol_version, request.close_connection = "HTTP/1.1", False
+        return self.answer(request)
 
-            def do_GET(self):
-                site.addresses.add(self.connection.getsockname()[0].removeprefix("::ffff:"))
-                site.seen.append(self.path)
-                site.answer(self)
-                self.wfile.flush()
-
-            def do_POST(self):
-                site.posted.append(len(self.rfile.read(int(self.headers.get("Content-Length", 0)))))
-                self.do_GET()
-
-            def log_message(self, *_):
-                pass
-
-        class Listener(http.server.ThreadingHTTPServer):
-            daemon_threads = True
-            address_family = socket.AF_INET6 if ":" in host else socket.AF_INET
-
-            def handle_error(self, *_):
-                pass
-
-        self.server = Listener((host, 0), Handler)
-        self.port = self.server.server_address[1]
-        name = f"[{host}]" if ":" in host else host
-        self.url = f"http://{name}:{self.port}"
-        threading.Thread(target=self.server.serve_forever, args=(0.05,), daemon=True).start()
-
-    def answer(self, handler):
-        url = urllib.parse.urlsplit(handler.path)
-        query = dict(urllib.parse.parse_qsl(url.query))
-        body = self.pages.get(url.path, "").encode()
-        fields = {"Content-Type": "text/html; charset=utf-8"}
-        status = 200 if url.path in self.pages else 404
-        if url.path == "/to":
-            status, fields["Location"] = 302, query["url"]
-        elif url.path == "/set":
-            status, fields["Set-Cookie"] = 200, "secret=cookie; Max-Age=1000; Path=/"
-        elif url.path == "/cached":
-            status, body = 200, b"stored for long"
-            fields["Cache-Control"] = "max-age=100000"
-        elif url.path == "/file":
-            status, body = 200, b"content of a file"
-            fields["Content-Disposition"] = 'attachment; filename="report.txt"'
-        handler.send_response(status)
-        for name, value in {**fields, "Content-Length": str(len(body))}.items():
-            handler.send_header(name, value)
-        handler.end_headers()
-        handler.wfile.write(body)
-
-    def stop(self):
-        self.server.shutdown()
-        self.server.server_close()
+    def answer(self, request):
+        url = urllib.parse.urlsplit(request.path)
+        html = {"Content-Type": "text/html; charset=utf-8"}
+        match url.path:
+            case "/to":
+                return 302, {"Location": dict(urllib.parse.parse_qsl(url.query))["url"]}, ""
+            case "/set":
+                return 200, html | {"Set-Cookie": "secret=cookie; Max-Age=1000; Path=/"}, ""
+            case "/cached":
+                return 200, html | {"Cache-Control": "max-age=100000"}, "stored for long"
+            case "/file":
+                return 200, html | {"Content-Disposition": 'attachment; filename="report.txt"'}, "content of a file"
+        return 200 if url.path in self.pages else 404, html, self.pages.get(url.path, "")

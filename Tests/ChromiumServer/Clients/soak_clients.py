@@ -9,7 +9,7 @@ import nodriver
 from pydoll.browser.chromium import Chrome
 from selenium import webdriver
 
-from servers import Server, Site, Stack
+from servers import Server, Site
 from testbed import TIMEOUT
 
 
@@ -19,9 +19,8 @@ def run(coroutine):
 
 class Clients(unittest.TestCase):
     def start(self):
-        stack = self.enterContext(Stack())
-        self.site = stack.start(Site())
-        return stack.start(Server("--allow-private-networks"))
+        self.site = self.enterContext(Site())
+        return self.enterContext(Server("--allow-private-networks"))
 
     def test_nodriver(self):
         server = self.start()

@@ -6,7 +6,7 @@ import unittest
 import pyppeteer
 from pyppeteer.errors import NetworkError
 
-from servers import Server, Site, Stack
+from servers import Server, Site
 from testbed import TIMEOUT
 
 
@@ -28,9 +28,8 @@ class Pyppeteer(unittest.TestCase):
             await client.disconnect()
 
     def test_pages_work_and_errors_arrive(self):
-        stack = self.enterContext(Stack())
-        server = stack.start(Server("--allow-private-networks", "--max-command-bytes", "3MiB"))
-        asyncio.run(asyncio.wait_for(self.visit(server, stack.start(Site())), TIMEOUT))
+        server = self.enterContext(Server("--allow-private-networks", "--max-command-bytes", "3MiB"))
+        asyncio.run(asyncio.wait_for(self.visit(server, self.enterContext(Site())), TIMEOUT))
 
 
 if __name__ == "__main__":

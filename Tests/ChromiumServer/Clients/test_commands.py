@@ -4,7 +4,8 @@ import itertools
 import json
 import unittest
 
-from servers import Client, NestedSession, Refused, Server, Site, Stack
+from http_client import RawConnection
+from servers import Client, NestedSession, Refused, Server, Site
 from testbed import size
 
 LARGE = 1_100_000
@@ -14,10 +15,9 @@ LIMIT = 2 << 20
 class Commands(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        stack = cls.enterClassContext(Stack())
-        cls.site = stack.start(Site())
-        cls.server = stack.start(Server("--allow-private-networks", "--prewarm", "0", "--max-command-bytes", LIMIT))
-        cls.client = stack.enter_context(Client(cls.server.browser_url))
+        cls.site = cls.enterClassContext(Site())
+        cls.server = cls.enterClassContext(Server("--allow-private-networks", "--max-command-bytes", LIMIT))
+        cls.client = cls.enterClassContext(Client(cls.server.browser_url))
         cls.target = cls.client("Target.createTarget", url="about:blank")["targetId"]
         cls.page = cls.client("Target.attachToTarget", targetId=cls.target, flatten=True)["sessionId"]
 
@@ -112,16 +112,16 @@ class Commands(unittest.TestCase):
             ("get", "/json/version", 200), ("gEt", "/json/list", 200),
             ("get", "/json/new", 405), ("put", "/json/new?ftp://example.org", 400), ("get", "/JSON", 404),
         ):
-            self.assertEqual(self.server.get(path, method)[0], status, (method, path))
+            self.assertEqual(self.server.get(path, method).status, status, (method, path))
         # Every request of a connection, however its bytes are split.
         request = b"get /json/version HTTP/1.1\r\nhost: name\r\n\r\n"
-        with self.server.socket() as connection, connection.makefile("rb") as responses:
+        with RawConnection(self.server.port) as connection:
             for part, count in ((request * 2 + request[:2], 2), (request[2:] + request[:8], 1), (request[8:], 1)):
-                connection.sendall(part)
+                connection.send(part)
                 for _ in range(count):
-                    self.assertIn(b" 200 ", responses.readline())
-                    headers = dict(line.lower().split(b":", 1) for line in iter(responses.readline, b"\r\n"))
-                    self.assertIn(b"ws://name/", responses.read(int(headers[b"content-length"])))
+                    response = connection.read_response()
+                    self.assertEqual(response.status, 200)
+                    self.assertIn("ws://name/", response.text)
 
 
 if __name__ == "__main__":

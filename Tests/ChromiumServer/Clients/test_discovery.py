@@ -1,19 +1,18 @@
 """Discovery: addresses, host names, path prefixes and tokens."""
 
 import contextlib
-import json
 import os
-import select
-import socket
 import tempfile
-import threading
 import unittest
 import urllib.parse
+import uuid
 
 from playwright.sync_api import Error, sync_playwright
 from websockets.exceptions import InvalidStatus
 
-from servers import Client, Server, Site, Stack, request, until
+import http_client
+from fault_proxy import FaultProxy
+from servers import Client, Server, Site, until
 from testbed import TIMEOUT
 
 
@@ -26,66 +25,25 @@ def connect(url, **options):
     return playwright.chromium.connect_over_cdp(url, timeout=TIMEOUT * 1000, **options)
 
 
-class Prefixed:
-    """A reverse proxy that serves the server under a path prefix and sets the forwarding headers."""
-
-    def __init__(self, server, prefix, host):
-        self.server, self.prefix, self.host = server, prefix, host
-        self.listener = socket.create_server(("127.0.0.1", 0))
-        self.port = self.listener.getsockname()[1]
-        threading.Thread(target=self.accept, daemon=True).start()
-
-    def stop(self):
-        self.listener.close()
-
-    def accept(self):
-        with contextlib.suppress(OSError):
-            while True:
-                connection = self.listener.accept()[0]
-                threading.Thread(target=self.serve, args=(connection,), daemon=True).start()
-
-    def serve(self, client):
-        with client, contextlib.suppress(OSError), self.server.socket() as upstream:
-            head = b""
-            while b"\r\n\r\n" not in head:
-                head += client.recv(1 << 16)
-            first, rest = head.split(b"\r\n", 1)
-            method, path, version = first.split(b" ")
-            assert path.startswith(self.prefix.encode()), path
-            forwarded = (f"X-Forwarded-Host: {self.host or f'127.0.0.1:{self.port}'}\r\n"
-                         f"X-Forwarded-Proto: http\r\nX-Forwarded-Prefix: {self.prefix}\r\n")
-            upstream.sendall(b" ".join((method, path[len(self.prefix):], version)) + b"\r\n"
-                             + forwarded.encode() + rest)
-            while True:
-                for source in select.select([client, upstream], [], [])[0]:
-                    data = source.recv(1 << 16)
-                    if not data:
-                        return
-                    (upstream if source is client else client).sendall(data)
-
-
 class Discovery(unittest.TestCase):
+    """The server listens on all addresses, and trusts a reverse proxy."""
+
     @classmethod
     def setUpClass(cls):
-        cls.stack = Stack()
-        cls.addClassCleanup(cls.stack.close)
-        cls.site = cls.stack.start(Site())
-        cls.server = cls.stack.start(Server("--allow-private-networks"))
-        cls.public = cls.stack.start(Server(
+        cls.site = cls.enterClassContext(Site())
+        cls.server = cls.enterClassContext(Server(
             "--allow-private-networks", "--trust-forwarded", "--allow-anonymous", host="0.0.0.0"))
         # Another address of this machine stands in for a remote one.
-        cls.public.address = f"127.0.0.2:{cls.public.port}"
+        cls.server.address = f"127.0.0.2:{cls.server.port}"
+        # A connection with this query joins a running session, which saves starting a browser.
+        cls.join = f"session={uuid.uuid4()}"
+        cls.enterClassContext(Client(f"ws://{cls.server.address}/?{cls.join}"))
 
     def check_playwright(self, url):
         with contextlib.closing(connect(url)) as browser:
             page = browser.contexts[0].pages[0]
             page.goto(self.site.url, timeout=TIMEOUT * 1000)
             self.assertEqual(page.title(), "home")
-
-    def client(self, url=None, **options):
-        client = Client(url or self.server.browser_url, **options)
-        self.addCleanup(client.close)
-        return client
 
     def test_urls_use_the_host_header(self):
         for host in ("browsers.example:1234", "browsers.example", "10.1.2.3", "[::1]:9222"):
@@ -98,17 +56,14 @@ class Discovery(unittest.TestCase):
 
     def test_the_host_header_cannot_inject_into_responses(self):
         for host in ('a"b', "a/b", "a b", "a\\b", "<b>", "a?b", "user@host"):
-            status, _, body = self.server.get("/json/version", Host=host)
-            if status == 200:
-                self.assertNotIn(host, json.loads(body)["webSocketDebuggerUrl"])
+            response = self.server.get("/json/version", Host=host)
+            if response.status == 200:
+                self.assertNotIn(host, response.json()["webSocketDebuggerUrl"])
             else:
-                self.assertEqual(status, 400)
+                self.assertEqual(response.status, 400)
 
-    def test_forwarded_headers_apply_only_if_trusted(self):
-        answer = self.server.discover(X_Forwarded_Host="evil.example", X_Forwarded_Prefix="/x",
-                                      Forwarded="host=evil.example;proto=https")
-        self.assertNotIn("evil.example", answer["webSocketDebuggerUrl"])
-        server = self.public
+    def test_trusted_forwarded_headers_apply(self):
+        server = self.server
         for fields, url in (
             ({"X_Forwarded_Host": "a.example", "X_Forwarded_Proto": "https"},
              "wss://a.example/devtools/"),
@@ -127,25 +82,37 @@ class Discovery(unittest.TestCase):
                                 server.discover(**fields))
 
     def test_through_a_prefix(self):
-        proxy = Prefixed(self.public, "/team/browsers", None)
-        self.addCleanup(proxy.stop)
-        url = f"http://127.0.0.1:{proxy.port}/team/browsers"
-        self.check_playwright(url)
-        client = self.client(json.loads(request(url + "/json/list")[2])[0]["webSocketDebuggerUrl"])
-        self.assertEqual(client.evaluate(None, "1+1"), 2)
+        proxy = self.enterContext(FaultProxy(self.server.port))
+
+        def act_as_a_reverse_proxy(direction, data):
+            if direction == "download" or not data.startswith(b"GET "):
+                return data
+            if not data.startswith(b"GET /team/browsers/"):
+                raise ConnectionError("the request lacks the prefix")
+            headers = (f"\r\nX-Forwarded-Host: {proxy.address}\r\nX-Forwarded-Proto: http\r\n"
+                       "X-Forwarded-Prefix: /team/browsers\r\n")
+            return data.replace(b"/team/browsers", b"", 1).replace(b"\r\n", headers.encode(), 1)
+
+        proxy.edit = act_as_a_reverse_proxy
+        url = f"http://{proxy.address}/team/browsers"
+        self.check_playwright(f"{url}?{self.join}")
+        [page] = http_client.get(f"{url}/json/list?{self.join}").json()
+        self.assertTrue(page["webSocketDebuggerUrl"].startswith(f"ws://{proxy.address}/team/browsers/"), page)
+        with Client(page["webSocketDebuggerUrl"]) as client:
+            self.assertEqual(client.evaluate(None, "1+1"), 2)
 
     def test_from_another_address(self):
-        self.check_playwright(self.public.url + "/")
-        client = self.client("ws://browsers.example:1234/", sock=self.public.socket())
-        self.assertIn("Chrome/", client("Browser.getVersion")["product"])
+        self.check_playwright(f"{self.server.url}/?{self.join}")
+        with (http_client.RawConnection(self.server.port) as connection,
+              Client(f"ws://browsers.example:1234/?{self.join}", sock=connection.socket) as client):
+            self.assertIn("Chrome/", client("Browser.getVersion")["product"])
 
     def test_every_browser_path_connects(self):
-        for path in ("/", "/devtools/browser", "/devtools/browser/", "/devtools/browser/anything",
-                     "/?launch=1"):
-            with self.subTest(path=path):
-                client = self.client(f"ws://{self.server.address}{path}")
+        paths = ["/?", "/devtools/browser?", "/devtools/browser/?", "/?launch=1&"]
+        # An ID that the client has invented starts a session.
+        for path in (*(path + self.join for path in paths), "/devtools/browser/anything"):
+            with self.subTest(path=path), Client(f"ws://{self.server.address}{path}") as client:
                 self.assertIn("Chrome/", client("Browser.getVersion")["product"])
-                client.close()
 
     def test_unknown_requests_are_rejected(self):
         for method, path, expected in (
@@ -154,36 +121,42 @@ class Discovery(unittest.TestCase):
             ("GET", "/devtools/page/unknown", 404), ("GET", "/%2e%2e/etc/passwd", 404),
         ):
             with self.subTest(path=path, method=method):
-                self.assertIn(self.server.get(path, method)[0], (expected, 400, 426))
+                self.assertEqual(self.server.get(path, method).status, expected)
         for path in ("/devtools/page/unknown", "/nothing", "/json/version"):
             with self.assertRaises(InvalidStatus) as raised:
-                self.client(f"ws://{self.server.address}{path}")
+                Client(f"ws://{self.server.address}{path}")
             self.assertEqual(raised.exception.response.status_code, 404, path)
 
 
 class Tokens(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.stack = Stack()
-        cls.addClassCleanup(cls.stack.close)
-        cls.file = cls.stack.enter_context(tempfile.TemporaryDirectory()) + "/tokens"
+        cls.file = cls.enterClassContext(tempfile.TemporaryDirectory()) + "/tokens"
         cls.write("s3cret+/=token\n")
-        cls.server = cls.stack.start(Server("--token-file", cls.file, host="0.0.0.0"))
-        cls.server.address = f"127.0.0.1:{cls.server.address.rsplit(':', 1)[1]}"
+        cls.server = cls.enterClassContext(Server("--token-file", cls.file, host="0.0.0.0"))
+        cls.server.address = f"127.0.0.1:{cls.server.port}"
         cls.token = "s3cret+/=token"
         cls.query = "token=" + urllib.parse.quote(cls.token, safe="")
+        # A connection with this query joins a running session, which saves starting a browser.
+        cls.join = f"session={uuid.uuid4()}"
+        cls.enterClassContext(Client(f"ws://{cls.server.address}/?{cls.query}&{cls.join}"))
+
+    def test_forwarded_headers_are_ignored_by_default(self):
+        answer = self.server.discover(f"/json/version?{self.query}", X_Forwarded_Host="evil.example",
+                                      X_Forwarded_Prefix="/x", Forwarded="host=evil.example;proto=https")
+        self.assertTrue(answer["webSocketDebuggerUrl"].startswith(f"ws://{self.server.address}/devtools/"), answer)
 
     def test_a_token_is_required(self):
         for path in ("/json/version", "/json", "/json/list", "/json/protocol", "/json/close/x",
                      "/json/version?token=wrong", "/json/version?token=", "/nothing"):
-            status, fields, body = self.server.get(path)
-            self.assertEqual(status, 401, path)
-            self.assertIn("Bearer", fields["WWW-Authenticate"])
-            self.assertNotIn(self.token.encode(), body)
-        self.assertEqual(self.server.get("/json/new", "PUT")[0], 401)
+            response = self.server.get(path)
+            self.assertEqual(response.status, 401, path)
+            self.assertIn("Bearer", response.headers["WWW-Authenticate"])
+            self.assertNotIn(self.token, response.text)
+        self.assertEqual(self.server.get("/json/new", "PUT").status, 401)
         for authorization in ("Bearer wrong", "Bearer", "Basic czNjcmV0", self.token):
             self.assertEqual(
-                self.server.get("/json/version", Authorization=authorization)[0], 401)
+                self.server.get("/json/version", Authorization=authorization).status, 401)
         for path in ("/", "/devtools/browser/x", "/?token=wrong"):
             with self.assertRaises(InvalidStatus) as raised:
                 Client(f"ws://{self.server.address}{path}")
@@ -191,24 +164,25 @@ class Tokens(unittest.TestCase):
 
     def test_the_token_in_a_header_or_the_query(self):
         bearer = {"Authorization": f"Bearer {self.token}"}
-        self.assertEqual(self.server.get("/json/version", **bearer)[0], 200)
-        self.assertEqual(self.server.get(f"/json/version?{self.query}")[0], 200)
-        for client in (
-            Client(f"ws://{self.server.address}/", headers=bearer),
-            Client(f"ws://{self.server.address}/?{self.query}"),
-            Client(self.server.discover(**bearer)["webSocketDebuggerUrl"], headers=bearer),
+        both = f"{self.query}&{self.join}"
+        for url, headers in (
+            (f"ws://{self.server.address}/?{self.join}", bearer),
+            (f"ws://{self.server.address}/?{both}", {}),
+            (self.server.discover(f"/json/version?{self.join}", **bearer)["webSocketDebuggerUrl"], bearer),
             # A request with the token gets a URL that contains it.
-            Client(self.server.discover(f"/json/version?{self.query}")["webSocketDebuggerUrl"]),
-            Client(self.server.discover(f"/json/list?{self.query}")[0]["webSocketDebuggerUrl"]),
+            (self.server.discover(f"/json/version?{both}")["webSocketDebuggerUrl"], {}),
+            (self.server.discover(f"/json/list?{both}")[0]["webSocketDebuggerUrl"], {}),
         ):
-            with client:
+            with self.subTest(url=url), Client(url, headers=headers) as client:
                 self.assertTrue(client("Target.getTargetInfo")["targetInfo"]["targetId"])
+        for page in (self.server.discover(f"/json/version?{self.query}"), *self.server.discover(f"/json/list?{self.query}")):
+            self.assertTrue(page["webSocketDebuggerUrl"].endswith(f"?{self.query}"), page)
 
     def test_playwright_with_a_token(self):
         for url, headers in (
-            (self.server.url, {"Authorization": f"Bearer {self.token}"}),
-            (f"{self.server.url}?{self.query}", None),
-            (f"ws://{self.server.address}/?{self.query}", None),
+            (f"{self.server.url}?{self.join}", {"Authorization": f"Bearer {self.token}"}),
+            (f"{self.server.url}?{self.query}&{self.join}", None),
+            (f"ws://{self.server.address}/?{self.query}&{self.join}", None),
         ):
             with self.subTest(url=url), contextlib.closing(connect(url, headers=headers)) as browser:
                 self.assertEqual(browser.contexts[0].pages[0].evaluate("1+1"), 2)
@@ -216,7 +190,7 @@ class Tokens(unittest.TestCase):
 
     def test_a_new_token_needs_no_restart(self):
         def asks(token):
-            return self.server.get("/json/version", Authorization=f"Bearer {token}")[0]
+            return self.server.get("/json/version", Authorization=f"Bearer {token}").status
 
         try:
             self.write("another-one\n")
@@ -224,7 +198,7 @@ class Tokens(unittest.TestCase):
             self.assertEqual(asks(self.token), 401)
             # An invalid file changes nothing.
             self.write("")
-            until(lambda: self.server.logged("File is invalid"), "the file is rejected")
+            self.server.wait_for_log("File is invalid")
             self.assertEqual(asks("another-one"), 200)
         finally:
             self.write(self.token + "\n")
@@ -237,21 +211,20 @@ class Tokens(unittest.TestCase):
         os.replace(cls.file + ".new", cls.file)
 
     def test_the_token_is_never_disclosed(self):
-        with Client(f"ws://{self.server.address}/?{self.query}"):
-            self.server.get("/json/version?token=wr0ngtoken")
-            metrics = request(f"http://{self.server.monitor}/metrics")[2].decode()
-        for text in (metrics, self.server.text):
+        # The class's session was started with the token.
+        self.server.get("/json/version?token=wr0ngtoken")
+        for text in (self.server.probe("/metrics").text, self.server.output):
             self.assertNotIn("s3cret", text)
             self.assertNotIn("wr0ngtoken", text)
-        for _, command in self.server.commands():
-            self.assertNotIn(b"s3cret", command)
+        commands = b" ".join(command for _, command in self.server.commands())
+        self.assertIn(b"--user-data-dir", commands)
+        self.assertNotIn(b"s3cret", commands)
 
 
 class Start(unittest.TestCase):
     def test_anonymous_access_needs_a_flag(self):
-        with Stack() as stack:
-            with self.assertRaisesRegex(AssertionError, "ended with"):
-                stack.start(Server(host="0.0.0.0"))
+        with self.assertRaisesRegex(AssertionError, "(?s)exit status.*--allow-anonymous"):
+            self.enterContext(Server(host="0.0.0.0"))
 
 
 if __name__ == "__main__":

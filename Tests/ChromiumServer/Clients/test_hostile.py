@@ -5,7 +5,6 @@ import contextlib
 import json
 import os
 import random
-import select
 import signal
 import socket
 import struct
@@ -13,8 +12,9 @@ import time
 import unittest
 import urllib.parse
 
-from servers import Client, Server, Stack, until
-from testbed import TIMEOUT, size
+from http_client import RawConnection
+from servers import Client, Server, until
+from testbed import size
 
 UPGRADE = {
     "Host": "a", "Connection": "Upgrade", "Upgrade": "websocket",
@@ -43,45 +43,26 @@ def frame(payload=b"", code=1, end=True, mask=b"\0\0\0\0", reserved=0, length=No
     return start + (mask or b"") + payload
 
 
-class RawConnection:
-    """A raw TCP connection."""
-
-    def __init__(self, server, timeout=TIMEOUT):
-        self.socket = server.socket(timeout)
-        self.buffer = b""
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self.socket.close()
+class Wire(RawConnection):
+    """A WebSocket connection that checks nothing."""
 
     def take(self, count):
-        result, self.buffer = bytearray(self.buffer[:count]), self.buffer[count:]
-        while len(result) < count:
-            data = self.socket.recv(min(1 << 20, count - len(result)))
-            if not data:
-                raise EOFError
-            result += data
-        return bytes(result)
+        if len(data := self.reader.read(count)) < count:
+            raise ConnectionError("the connection ended")
+        return data
 
     def upgrade(self, **changes):
-        self.socket.sendall(head(**changes))
+        self.send(head(**changes))
         return self.status()
 
     def status(self):
-        """Reads a response head and returns its status, if there is one."""
+        """Reads a response head into `headers`, and returns its status. Returns None if the connection ends."""
         try:
-            while b"\r\n\r\n" not in self.buffer:
-                data = self.socket.recv(1 << 16)
-                if not data:
-                    return None
-                self.buffer += data
+            response = self.read_head()
         except ConnectionError:
             return None
-        answer, self.buffer = self.buffer.split(b"\r\n\r\n", 1)
-        self.head = answer
-        return int(answer.split(b" ", 2)[1])
+        self.headers = response.headers
+        return response.status
 
     def frame(self):
         first, second = self.take(2)
@@ -99,28 +80,16 @@ class RawConnection:
                 code, payload = self.frame()
                 if code == 8:
                     return struct.unpack(">H", payload[:2])[0] if payload else 1005
-        except (EOFError, ConnectionError):
-            return 1006
-
-    def ended(self):
-        try:
-            while self.socket.recv(1 << 16):
-                pass
-            return True
         except ConnectionError:
-            return True
-        except TimeoutError:
-            return False
+            return 1006
 
 
 class Hostile(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.stack = Stack()
-        cls.addClassCleanup(cls.stack.close)
-        cls.server = cls.stack.start(Server("--prewarm", "0"))
+        cls.server = cls.enterClassContext(Server())
         url = cls.server.browser_url
-        cls.witness = cls.stack.enter_context(Client(url))
+        cls.witness = cls.enterClassContext(Client(url))
         # A connection to this path joins the witness's session, which saves starting a browser.
         cls.session = urllib.parse.urlsplit(url).path
         cls.page = cls.witness.page()
@@ -135,17 +104,14 @@ class Hostile(unittest.TestCase):
         until(lambda: self.server.sessions == 1, "only the neighbour's session is left")
 
     def wire(self):
-        wire = RawConnection(self.server)
-        self.addCleanup(wire.socket.close)
-        return wire
+        return self.enterContext(Wire(self.server.port))
 
     def memory(self):
         """Returns the server's heap and stacks in KiB, without pages of the executable."""
         return self.server.memory("RssAnon")
 
     def test_invalid_http(self):
-        seed = random.randrange(1 << 32)
-        noise = random.Random(seed).randbytes
+        noise = random.Random(1).randbytes
         for data in (
             noise(5000), b"\r\n" * 100, b"GET\r\n\r\n", b"\x16\x03\x01\x02\x00" + noise(500),
             b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", b"GET / HTTP/9.9\r\n\r\n", b"\0" * 100,
@@ -154,11 +120,11 @@ class Hostile(unittest.TestCase):
             b"GET / HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\nContent-Length: 2\r\n\r\n",
             b"GET / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: what\r\n\r\n",
         ):
-            with self.subTest(data=data[:40], seed=seed):
+            with self.subTest(data=data[:40]):
                 wire = self.wire()
                 # The server may have reset the connection already.
                 with contextlib.suppress(OSError):
-                    wire.socket.sendall(data)
+                    wire.send(data)
                     wire.socket.shutdown(socket.SHUT_WR)
                 status = wire.status()
                 self.assertTrue(status is None or 400 <= status < 600, status)
@@ -171,7 +137,7 @@ class Hostile(unittest.TestCase):
         ):
             wire = self.wire()
             try:
-                wire.socket.sendall(data)
+                wire.send(data)
                 self.assertIn(wire.status(), (400, 414, 431, None))
             except ConnectionError:
                 pass
@@ -203,21 +169,21 @@ class Hostile(unittest.TestCase):
                 wire = self.wire()
                 self.assertEqual(wire.upgrade(path=self.session, **changes), 101)
                 # As RFC 6455 computes it for this key.
-                self.assertIn(b"s3pplmbitxaq9kygzzhzrbk+xoo=", wire.head.lower())
-                self.assertNotIn(b"permessage-deflate", wire.head)
+                self.assertEqual(wire.headers["Sec-WebSocket-Accept"], "s3pPLMBiTxaQ9kYGzzhZRbK+xOo=")
+                self.assertNotIn("Sec-WebSocket-Extensions", wire.headers)
                 # A frame may come along with the handshake.
-                wire.socket.sendall(frame(b'{"id":1,"method":"Browser.getVersion"}'))
+                wire.send(frame(b'{"id":1,"method":"Browser.getVersion"}'))
                 self.assertIn(b"Chrome/", wire.frame()[1])
 
     def test_frames_that_do_not_wait_for_the_handshake(self):
         # RFC 6455 forbids early frames (4.1). They are processed or end the connection, but are
         # never lost.
         wire = self.wire()
-        wire.socket.sendall(head(self.session) + frame(b'{"id":1,"method":"Browser.getVersion"}'))
+        wire.send(head(self.session) + frame(b'{"id":1,"method":"Browser.getVersion"}'))
         try:
             self.assertIn(wire.status(), (101, 400))
             self.assertIn(b"Chrome/", wire.frame()[1])
-        except (EOFError, ConnectionError):
+        except ConnectionError:
             pass
 
     def test_frames_that_break_the_rules(self):
@@ -245,22 +211,28 @@ class Hostile(unittest.TestCase):
                 wire = self.wire()
                 # The first case also shows that such a client's own session ends.
                 self.assertEqual(wire.upgrade(path="/" if what == "not masked" else self.session), 101)
-                wire.socket.sendall(data)
+                wire.send(data)
                 self.assertIn(wire.close_code(), expected | {1006} if what.startswith("a close")
                               else expected)
-                self.assertTrue(wire.ended())
+                # This times out unless the server closes the connection.
+                wire.read_to_end()
+
+    def check_served_or_closed(self, data):
+        """Sends `data` and a valid command, which must get its result unless the server sends a close frame."""
+        with self.wire() as wire:
+            self.assertEqual(wire.upgrade(path=self.session), 101)
+            # The server may close the connection before everything is sent.
+            with contextlib.suppress(ConnectionError):
+                wire.send(data + frame(b'{"id":2,"method":"Browser.getVersion"}'))
+            code, payload = wire.frame()
+            while code != 8 and not payload.startswith(b'{"id":2,"result"'):
+                code, payload = wire.frame()
+            if code == 8:
+                self.assertIn(struct.unpack_from(">H", payload)[0], (1002, 1003, 1007, 1008, 1009))
 
     def test_invalid_utf8(self):
-        wire = self.wire()
-        self.assertEqual(wire.upgrade(path=self.session), 101)
-        wire.socket.sendall(frame(b'{"id":1,"method":"\xff\xfe\xc3"}') + frame(b"\xff" * 1000, code=2)
-                            + frame(b'{"id":2,"method":"Browser.getVersion"}'))
-        # The client gets either an error reply or a close frame.
-        try:
-            while b"Chrome/" not in wire.frame()[1]:
-                pass
-        except (EOFError, ConnectionError):
-            pass
+        self.check_served_or_closed(frame(b'{"id":1,"method":"\xff\xfe\xc3"}'))
+        self.check_served_or_closed(frame(b"\xff" * 1000, code=2))
 
     def test_deep_and_endless_json(self):
         texts = (
@@ -269,17 +241,8 @@ class Hostile(unittest.TestCase):
             '{"a":"' + "\\u0000" * size(200_000, 500_000) + '"}',
             '{"id":' + "9" * 10_000 + ',"method":"Browser.getVersion"}')
         for text in texts:
-            with self.subTest(text=text[:30]), self.wire() as wire:
-                self.assertEqual(wire.upgrade(path=self.session), 101)
-                # The server may close the connection before everything is sent.
-                with contextlib.suppress(ConnectionError):
-                    wire.socket.sendall(
-                        frame(text.encode()) + frame(b'{"id":2,"method":"Browser.getVersion"}'))
-                code, payload = wire.frame()
-                while code != 8 and not payload.startswith(b'{"id":2,"result"'):
-                    code, payload = wire.frame()
-                if code == 8:
-                    self.assertIn(struct.unpack_from(">H", payload)[0], (1002, 1003, 1007, 1008, 1009))
+            with self.subTest(text=text[:30]):
+                self.check_served_or_closed(frame(text.encode()))
 
     def test_incomplete_input(self):
         for path, data in (
@@ -289,14 +252,15 @@ class Hostile(unittest.TestCase):
             with self.subTest(data=data[-20:]), self.wire() as wire:
                 if path:
                     self.assertEqual(wire.upgrade(path=path), 101)
-                wire.socket.sendall(data)
+                wire.send(data)
                 wire.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
 
     def test_half_closed_connections(self):
         wire = self.wire()
         self.assertEqual(wire.upgrade(), 101)
         wire.socket.shutdown(socket.SHUT_WR)
-        self.assertTrue(wire.ended())
+        # This times out unless the server closes the connection.
+        wire.read_to_end()
 
     def flood(self, wire, data):
         """Sends `data` repeatedly until backpressure stops it, and checks the server's memory."""
@@ -304,7 +268,7 @@ class Hostile(unittest.TestCase):
         wire.socket.settimeout(size(1, 3))
         with self.assertRaises(TimeoutError):
             while sent < 300 << 20:
-                wire.socket.sendall(data)
+                wire.send(data)
                 sent += len(data)
         self.assertLess(self.memory() - before, 32 << 10, "KiB more than before")
 
@@ -318,21 +282,21 @@ class Hostile(unittest.TestCase):
     def test_a_stalled_client_costs_no_memory(self):
         wire = self.wire()
         wire.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 16)
-        self.assertEqual(wire.upgrade(), 101)
+        self.assertEqual(wire.upgrade(path=self.session), 101)
         before, length = self.memory(), size(32 << 20, 200 << 20)
-        wire.socket.sendall(frame(
+        wire.send(frame(
             b'{"id":1,"method":"Target.createTarget","params":{"url":"about:blank"}}'))
         target = wire.frame()[1].split(b'"targetId":"')[1].split(b'"')[0]
-        wire.socket.sendall(frame(
+        wire.send(frame(
             b'{"id":2,"method":"Target.attachToTarget","params":{"flatten":true,"targetId":"'
             + target + b'"}}'))
         while b'"id":2' not in (answer := wire.frame()[1]):
             pass
         session = answer.split(b'"sessionId":"')[1].split(b'"')[0]
-        wire.socket.sendall(frame(
+        wire.send(frame(
             b'{"id":3,"method":"Runtime.evaluate","sessionId":"' + session + b'","params":'
             b'{"returnByValue":true,"expression":"\'x\'.repeat(%d)"}}' % length))
-        self.assertTrue(select.select([wire.socket], [], [], TIMEOUT)[0], "the response begins")
+        self.assertTrue(wire.reader.peek(1), "the response begins")
         for _ in range(size(10, 40)):
             time.sleep(0.1)
             self.assertLess(self.memory() - before, size(16 << 10, 32 << 10), "KiB more than before")
@@ -348,7 +312,7 @@ class Hostile(unittest.TestCase):
         # read.
         wire = self.wire()
         self.assertEqual(wire.upgrade(), 101)
-        wire.socket.sendall(frame(b'{"id":1,"method":"SystemInfo.getProcessInfo"}'))
+        wire.send(frame(b'{"id":1,"method":"SystemInfo.getProcessInfo"}'))
         processes = json.loads(wire.frame()[1])["result"]["processInfo"]
         browser = next(info["id"] for info in processes if info["type"] == "browser")
         data = frame(b'{"id":1,"method":"Browser.getVersion","params":{"x":"' + b"x" * 4000 + b'"}}')

@@ -3,7 +3,7 @@
 import json
 import unittest
 
-from servers import Client, Refused, Server, Site, Stack, until
+from servers import Client, Refused, Server, Site, until
 
 STATE = """(async () => ({
   cookies: document.cookie,
@@ -26,24 +26,17 @@ NOTHING = {"cookies": "", "local": None, "databases": 0, "caches": 0, "files": F
 class Isolation(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.stack = Stack()
-        cls.addClassCleanup(cls.stack.close)
-        cls.site = cls.stack.start(Site())
-        cls.server = cls.stack.start(Server("--allow-private-networks"))
+        cls.site = cls.enterClassContext(Site())
+        cls.server = cls.enterClassContext(Server("--allow-private-networks"))
         # Two sessions that all tests share, each a client and its page. The first is the victim.
-        cls.first, cls.second = (
-            cls.visit(cls.stack.enter_context(Client(f"ws://{cls.server.address}/"))) for _ in range(2))
+        cls.urls = [cls.server.browser_url for _ in range(2)]
+        cls.first, cls.second = (cls.visit(cls.enterClassContext(Client(url))) for url in cls.urls)
 
     def setUp(self):
         self.wait_for_other_sessions_to_end()
 
     def wait_for_other_sessions_to_end(self):
         until(lambda: self.server.sessions == 2, "only the two shared sessions are left")
-
-    def client(self):
-        client = Client(f"ws://{self.server.address}/")
-        self.addCleanup(client.close)
-        return client
 
     @classmethod
     def visit(cls, client):
@@ -53,7 +46,7 @@ class Isolation(unittest.TestCase):
         return client, page
 
     def visitor(self):
-        return self.visit(self.client())
+        return self.visit(self.enterContext(Client(f"ws://{self.server.address}/")))
 
     def leave_traces(self, client, page):
         self.assertIn("a=1", client.evaluate(page, LEAVE))
@@ -126,7 +119,7 @@ class Isolation(unittest.TestCase):
         self.assertGreaterEqual(len(ids), 2)
         self.assertFalse(ids & self.ids(second))
         self.assertNotIn(context, second("Target.getBrowserContexts")["browserContextIds"])
-        target = next(iter(ids))
+        target = first("Target.getTargetInfo", first_page)["targetInfo"]["targetId"]
         for method, parameters in (
             ("Target.attachToTarget", {"targetId": target, "flatten": True}),
             ("Target.attachToTarget", {"targetId": target}),
@@ -154,7 +147,8 @@ class Isolation(unittest.TestCase):
         self.assertEqual(first.evaluate(first_page, "6*7"), 42)
 
     def test_foreign_events_are_hidden(self):
-        watcher = self.client()
+        # A further connection to the first session, so that its settings end with this test.
+        watcher = self.enterContext(Client(self.urls[0]))
         watcher("Target.setDiscoverTargets", discover=True)
         watcher("Target.setAutoAttach", autoAttach=True, waitForDebuggerOnStart=True, flatten=True)
         client, page = self.visit(self.second[0])

@@ -10,7 +10,8 @@ import unittest
 
 from websockets.exceptions import InvalidStatus
 
-from servers import HANDSHAKE, Client, Server, Stack, request, sandbox, until
+from http_client import RawConnection
+from servers import HANDSHAKE, Client, Server, until
 from testbed import SOAK, TIMEOUT, size
 
 
@@ -42,7 +43,7 @@ def kill_children(server, name):
 
 class ServerCase(unittest.TestCase):
     def start(self, *options, **more):
-        return self.enterContext(Stack()).start(Server(*options, **more))
+        return self.enterContext(Server(*options, **more))
 
     def client(self, server):
         return self.enterContext(Client(f"ws://{server.address}/"))
@@ -60,7 +61,7 @@ class Leaks(ServerCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.server = cls.enterClassContext(Stack()).start(Server("--prewarm", "0"))
+        cls.server = cls.enterClassContext(Server())
 
     def setUp(self):
         self.check_nothing_is_left(self.server)
@@ -101,8 +102,8 @@ class Leaks(ServerCase):
 
     def test_a_client_that_goes_away_while_its_browser_starts(self):
         for _ in range(size(1, 10)):
-            with self.server.socket() as connection:
-                connection.sendall(HANDSHAKE)
+            with RawConnection(self.server.port) as connection:
+                connection.send(HANDSHAKE)
                 until(self.server.processes, "a browser starts")
             self.check_nothing_is_left(self.server)
 
@@ -122,8 +123,7 @@ class Leaks(ServerCase):
         self.assertTrue(server.files())
         # It is ready only when a new browser has responded.
         server.start()
-        server.process.terminate()
-        self.assertEqual(server.process.wait(TIMEOUT), 0)
+        self.assertEqual(server.terminate(), 0)
         until(lambda: not server.processes(), "no process is left")
         self.assertEqual(server.files(), [])
         self.assertIn("Chrome/", beside("Browser.getVersion")["product"])
@@ -163,12 +163,11 @@ class Pools(ServerCase):
                 self.client(server)
             self.assertEqual(raised.exception.response.status_code, 503)
             self.assertEqual(server.sessions, 0)
-            self.assertEqual(request(f"http://{server.monitor}/healthz")[0], 200)
+            self.assertEqual(server.probe("/healthz").status, 200)
 
         install("echo 'no matter' >&2; echo 'no display' >&2; exit 3")
-        server = self.start("--chromium", program, "--prewarm", "0", ready=False)
-        until(lambda: b"exited with status 3: no display" in request(f"http://{server.monitor}/readyz")[2],
-              "readiness names the cause")
+        server = self.start("--chromium", program, ready=False)
+        until(lambda: "exited with status 3: no display" in server.probe("/readyz").text, "readiness names the cause")
         check_refused()
         # This waits for the start timeout of 30 s, which no flag changes.
         install("exec sleep 1000")
@@ -181,39 +180,35 @@ class Pools(ServerCase):
         self.check_nothing_is_left(server)
 
 
-class Containers(unittest.TestCase):
+class Containers(ServerCase):
     """Container conditions: PID 1, a read-only root file system, and an unprivileged user."""
 
     def test_process_1_reaps_orphans(self):
         user = [] if os.geteuid() == 0 else ["--user", "--map-root-user"]
-        with Stack() as stack:
-            server = stack.start(Server(
-                "--prewarm", "0", "--termination-grace-period", "1h",
-                *([] if sandbox() else ["--no-sandbox"]),
-                prefix=["unshare", *user, "--pid", "--fork", "--mount-proc", "--kill-child"]))
-            parent = server.process.pid
-            first = int(pathlib.Path(f"/proc/{parent}/task/{parent}/children").read_text().split()[0])
-            self.assertIn("NSpid:\t%d\t1" % first, pathlib.Path(f"/proc/{first}/status").read_text())
-            for _ in range(size(1, 3)):
-                with Client(f"ws://{server.address}/") as client:
-                    client.page()
-            # Orphans are reparented to the server.
-            subprocess.run(
-                ["nsenter", "--target", str(first), "--pid", "--mount",
-                 *(["--user", "--preserve-credentials"] if user else []), "sh", "-c",
-                 "for i in 1 2 3; do (sleep 0.$i &) ; done"], check=True)
-            until(lambda: not server.processes(), "no browser is left")
-            tasks = pathlib.Path(f"/proc/{first}/task")
-            until(lambda: not any(path.read_text() for path in tasks.glob("*/children")),
-                  "all children are reaped")
-            # PID 1 has no default signal actions, so the server must handle SIGTERM.
-            os.kill(first, signal.SIGTERM)
-            self.assertEqual(server.process.wait(TIMEOUT), 0)
+        server = self.start("--termination-grace-period", "1h", "--no-sandbox",
+                            prefix=["unshare", *user, "--pid", "--fork", "--mount-proc", "--kill-child"])
+        parent = server.process.pid
+        first = int(pathlib.Path(f"/proc/{parent}/task/{parent}/children").read_text().split()[0])
+        self.assertIn("NSpid:\t%d\t1" % first, pathlib.Path(f"/proc/{first}/status").read_text())
+        for _ in range(size(1, 3)):
+            with Client(f"ws://{server.address}/") as client:
+                client.page()
+        # Orphans are reparented to the server.
+        subprocess.run(
+            ["nsenter", "--target", str(first), "--pid", "--mount",
+             *(["--user", "--preserve-credentials"] if user else []), "sh", "-c",
+             "for i in 1 2 3; do (sleep 0.$i &) ; done"], check=True)
+        until(lambda: not server.processes(), "no browser is left")
+        tasks = pathlib.Path(f"/proc/{first}/task")
+        until(lambda: not any(path.read_text() for path in tasks.glob("*/children")),
+              "all children are reaped")
+        # PID 1 has no default signal actions, so the server must handle SIGTERM.
+        os.kill(first, signal.SIGTERM)
+        self.assertEqual(server.process.wait(TIMEOUT), 0)
 
     def test_a_failed_start_mentions_the_sandbox_only_if_it_is_on(self):
         for option, has_hint in (("--sandbox", True), ("--no-sandbox", False)):
-            with self.subTest(option), Stack() as stack:
-                server = stack.start(Server(option, "--chromium", "false", ready=False))
+            with self.subTest(option), Server(option, "--chromium", "false", ready=False) as server:
                 failures = until(lambda: [line for line in server.lines() if line["level"] == "error"],
                                  "the failure is logged")
                 self.assertEqual("sandbox" in failures[0].get("hint", ""), has_hint)
@@ -234,66 +229,45 @@ class Containers(unittest.TestCase):
         sandboxed = subprocess.run(
             [*(become if root else []), "unshare", "--user", "true"], check=False).returncode == 0
         namespaces = ["--mount"] if root else ["--user", "--map-root-user", "--mount"]
-        options = [] if sandboxed and root else ["--no-sandbox"]
-        with Stack() as stack:
-            server = stack.start(Unprivileged(
-                "--prewarm", "0", *options, directory=directory,
-                prefix=["env", f"DATA={directory}/data", "HOME=/nonexistent", "unshare",
-                        *namespaces, "sh", "-c", script, "sh", *(become if root else [])]))
-            with Client(f"ws://{server.address}/") as client:
-                page = client.page("data:text/html,<h1>x</h1>")
-                self.assertTrue(client("Page.captureScreenshot", page)["data"])
-                flags = [command for _, command in server.commands() if b"--type=" not in command]
-                self.assertEqual(any(b"--no-sandbox" in command for command in flags),
-                                 bool(options))
-            until(lambda: not server.processes(), "no browser is left")
-            until(lambda: not [path for path in server.files() if path.count("/") > 1],
-                  "no profile is left")
+        option = "--sandbox" if sandboxed and root else "--no-sandbox"
+        server = self.start(option, folder=directory, prefix=[
+            "env", f"DATA={directory}/data", "HOME=/nonexistent", "unshare", *namespaces, "sh", "-c", script, "sh",
+            *(become if root else [])])
+        with Client(f"ws://{server.address}/") as client:
+            page = client.page("data:text/html,<h1>x</h1>")
+            self.assertTrue(client("Page.captureScreenshot", page)["data"])
+            flags = [command for _, command in server.commands() if b"--type=" not in command]
+            self.assertEqual(any(b"--no-sandbox" in command for command in flags), option == "--no-sandbox")
+        until(lambda: not server.processes(), "no browser is left")
+        until(lambda: not [path for path in server.files() if path.count("/") > 1],
+              "no profile is left")
 
 
-class Directories(unittest.TestCase):
+class Directories(ServerCase):
     """Chromium puts a socket beside its profile, whose path must not be long."""
 
-    def folder(self):
-        # Not in TMPDIR, whose length varies.
-        return self.enterContext(tempfile.TemporaryDirectory(prefix="d", dir="/tmp"))
+    def parent(self, name, length):
+        """Returns a new directory in which `name` has a path of this length."""
+        # Not in TMPDIR, whose length varies. Eight random characters follow the prefix.
+        prefix = "x" * (length - len(f"/tmp/12345678/{name}"))
+        return self.enterContext(tempfile.TemporaryDirectory(prefix=prefix, dir="/tmp"))
 
-    def start_with_length(self, length):
-        """Starts a server with a data directory of this length. It is ready once a browser responds."""
-        folder = self.folder()
-        directory = os.path.join(folder, "x" * (length - len(f"{folder}//data")))
-        os.mkdir(directory)
-        Server("--prewarm", "0", directory=directory).stop()
+    def test_the_default_directory_works_with_the_longest_path(self):
+        temporary = self.parent("chrome-devtools-protocol-server", 48)
+        # It is ready once a browser responds.
+        self.enterContext(WithoutDataDirectory(prefix=["env", f"TMPDIR={temporary}"]))
+        self.assertEqual([len(str(path)) for path in pathlib.Path(temporary).iterdir()], [48])
 
-    def test_the_longest_name_works(self):
-        self.start_with_length(48)
-
-    def test_a_longer_name_is_refused(self):
-        with self.assertRaisesRegex(AssertionError, "(?s)ended with.*data-dir"):
-            self.start_with_length(49)
-
-    def test_the_default_folder_works(self):
-        WithoutDataDirectory("--prewarm", "0", directory=self.folder()).stop()
+    def test_a_longer_path_is_refused(self):
+        with self.assertRaisesRegex(AssertionError, "(?s)exit status.*--data-dir.* is too long"):
+            self.start(folder=self.parent("data", 49))
 
 
 class WithoutDataDirectory(Server):
     """A server without --data-dir."""
 
-    def launch(self, *prefix):
-        if "--data-dir" in self.command:
-            place = self.command.index("--data-dir")
-            del self.command[place:place + 2]
-        self.temporary = self.data = self.directory
-        super().launch(*prefix)
-
-
-class Unprivileged(Server):
-    """A server that root starts as another user, without the flags that root needs."""
-
-    def launch(self, *prefix):
-        for option in sandbox():
-            self.command.remove(option)
-        super().launch(*prefix)
+    def data_options(self, _folder):
+        return []
 
 
 if __name__ == "__main__":

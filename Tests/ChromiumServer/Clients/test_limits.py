@@ -1,7 +1,6 @@
 """Limits on concurrency, queueing and session duration."""
 
 import concurrent.futures
-import json
 import os
 import signal
 import time
@@ -9,13 +8,14 @@ import unittest
 
 from websockets.exceptions import ConnectionClosed, InvalidMessage, InvalidStatus
 
-from servers import HANDSHAKE, Client, Server, Stack, request, until
-from testbed import SOAK, TIMEOUT, size
+from http_client import RawConnection
+from servers import HANDSHAKE, Client, Server, until
+from testbed import TIMEOUT, size
 
 
 class ServerCase(unittest.TestCase):
     def start(self, *options):
-        self.server = self.enterContext(Stack()).start(Server(*options))
+        self.server = self.enterContext(Server(*options))
         return self.server
 
     def client(self, path="/"):
@@ -46,12 +46,12 @@ class Limits(ServerCase):
         self.assertEqual(self.metric(f'chromium_sessions_total{{end="{reason}"}}'), count)
 
     def test_clients_beyond_the_concurrency_are_queued_or_refused(self):
-        self.start("--prewarm", "0", "--concurrency", "2", "--queue", self.QUEUE)
+        self.start("--concurrency", "2", "--queue", self.QUEUE)
         holders = [self.client(), self.client()]
 
         # A client that disconnects leaves the queue.
-        with self.server.socket() as waiting:
-            waiting.sendall(HANDSHAKE)
+        with RawConnection(self.server.port) as waiting:
+            waiting.send(HANDSHAKE)
             self.wait_for_queue(1)
         self.wait_for_queue(0)
 
@@ -73,7 +73,7 @@ class Limits(ServerCase):
             self.wait_for_queue(self.QUEUE)
             self.assertEqual(self.server.sessions, 2)
             until(lambda: len(self.server.browsers()) == 2, "queued clients have no browser")
-            self.assertEqual(request(f"http://{self.server.monitor}/healthz")[0], 200)
+            self.assertEqual(self.server.probe("/healthz").status, 200)
             for holder in holders:
                 holder.close()
         self.assertEqual(sum(result.result() for result in results), self.QUEUE)
@@ -88,7 +88,7 @@ class Limits(ServerCase):
         until(lambda: not self.server.processes(), "no browser is left")
 
     def test_a_client_leaves_the_queue_after_the_queue_timeout(self):
-        self.start("--prewarm", "0", "--concurrency", "1", "--queue-timeout", "500ms")
+        self.start("--concurrency", "1", "--queue-timeout", "500ms")
         holder = self.client()
         started = time.monotonic()
         response = self.refusal()
@@ -101,7 +101,7 @@ class Limits(ServerCase):
         self.check_ended("left")
 
     def test_commands_postpone_the_idle_timeout_and_pings_do_not(self):
-        self.start("--prewarm", "0", "--idle-timeout", "3s")
+        self.start("--idle-timeout", "3s")
         sent = [time.monotonic()] * 2
         client = self.client()
         # If this process stalls, the session rightly ends during the commands.
@@ -119,7 +119,7 @@ class Limits(ServerCase):
         self.check_ended("idle")
 
     def test_the_session_timeout_ends_busy_sessions_and_hung_browsers(self):
-        self.start("--prewarm", "0", "--session-timeout", "15s")
+        self.start("--session-timeout", "15s")
         hung = self.client()
         os.kill(hung.browser_process(), signal.SIGSTOP)
         started = time.monotonic()
@@ -134,16 +134,16 @@ class Limits(ServerCase):
         self.assertEqual(self.metric("chromium_leaked_processes"), 0)
 
     def test_pages_that_no_client_attaches_to_end(self):
-        self.start("--prewarm", "0", "--connect-timeout", "15s")
+        self.start("--connect-timeout", "15s")
 
         def new_page():
-            return json.loads(self.server.get("/json/new?about:blank", "PUT")[2])["id"]
+            return self.server.get("/json/new?about:blank", "PUT").json()["id"]
 
         client = self.client(f"/devtools/page/{new_page()}")
         unused = new_page()
         self.wait_for_sessions(1)
         until(lambda: len(self.server.browsers()) == 1, "its browser is gone")
-        self.assertEqual(self.server.get(f"/json/activate/{unused}")[0], 404)
+        self.assertEqual(self.server.get(f"/json/activate/{unused}").status, 404)
         self.assertEqual(self.refusal(f"/devtools/page/{unused}").status_code, 404)
         # The older session stays, because it has a client.
         self.assertEqual(client.evaluate(None, "1+1"), 2)
@@ -164,10 +164,10 @@ class Shutdown(ServerCase):
         return True
 
     def test_sessions_may_end_within_the_grace_period(self):
-        server = self.start("--termination-grace-period", "1h")
+        server = self.start("--termination-grace-period", "1h", "--prewarm", "1")
         client = self.client()
         server.process.terminate()
-        until(lambda: request(f"http://{server.monitor}/readyz")[0] == 503, "it is unready")
+        until(lambda: server.probe("/readyz").status == 503, "it is unready")
         # Readiness fails first, so a client may still be admitted in between.
         until(self.is_refused, "new clients are refused")
         self.assertEqual(client.evaluate(client.page(), "6*7"), 42)
@@ -176,17 +176,12 @@ class Shutdown(ServerCase):
         self.assertEqual((server.processes(), server.files()), ([], []))
 
     def test_remaining_sessions_close_after_the_grace_period(self):
-        server = self.start("--termination-grace-period", "5s", "--prewarm", "0")
+        server = self.start("--termination-grace-period", "5s")
         clients = [self.client() for _ in range(size(1, 3))]
         server.process.terminate()
         closures = [client.closed() for client in clients]
         self.assertEqual(set(closures), {(1001, "the server is shutting down")})
-        status = server.process.wait(TIMEOUT)
-        # The server leaves 3 s for the cleanup. Only `make soak` has a machine idle enough to require that.
-        if not SOAK and server.logged("Graceful shutdown timed out"):
-            self.assertNotEqual(status, 0)
-            return
-        self.assertEqual(status, 0)
+        self.assertEqual(server.process.wait(TIMEOUT), 0, server.output)
         self.assertEqual((server.processes(), server.files()), ([], []))
 
 

@@ -4,14 +4,13 @@ import base64
 import contextlib
 import functools
 import socket
-import threading
 import time
 import unittest
 
 from playwright.sync_api import sync_playwright
 
 from namespaces import OWN, OWN6, PRIVATE, PRIVATE6, PUBLIC, PUBLIC6, DNSServer, Network
-from servers import Client, Refused, Server, Site, Stack, until
+from servers import Client, Refused, Server, Site, until
 from testbed import TIMEOUT, size
 
 
@@ -22,37 +21,13 @@ def setUpModule():
     unittest.addModuleCleanup(names.stop)
 
 
-class UDPListener:
-    """Records whether any UDP datagram arrives at a port."""
-
-    def __init__(self, port):
-        self.heard = []
-        self.socket = socket.socket(socket.AF_INET6, socket.SOCK_DGRAM)
-        self.socket.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY, 0)
-        self.socket.bind(("::", port))
-        threading.Thread(target=self.listen, daemon=True).start()
-
-    def stop(self):
-        self.socket.close()
-
-    def listen(self):
-        try:
-            while True:
-                self.heard.append(self.socket.recv(4096))
-        except OSError:
-            pass
-
-
 class PasswordProxy(Site):
     """An HTTP proxy that requires a password, and serves its own pages for every host."""
 
-    def answer(self, handler):
-        if handler.headers["Proxy-Authorization"] == "Basic " + base64.b64encode(b"me:secret").decode():
-            return super().answer(handler)
-        handler.send_response(407)
-        handler.send_header("Proxy-Authenticate", 'Basic realm="proxy"')
-        handler.send_header("Content-Length", "0")
-        handler.end_headers()
+    def answer(self, request):
+        if request.headers["Proxy-Authorization"] == "Basic " + base64.b64encode(b"me:secret").decode():
+            return super().answer(request)
+        return 407, {"Proxy-Authenticate": 'Basic realm="proxy"'}, ""
 
 
 # A private address that is allowed for proxies, but not for pages.
@@ -64,12 +39,9 @@ class Networks(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.stack = Stack()
-        cls.addClassCleanup(cls.stack.close)
         # One site serves all addresses. Its request log shows which requests got through.
-        cls.site = cls.stack.start(Site("::"))
+        cls.site = cls.enterClassContext(Site("::"))
         cls.port = cls.site.port
-        cls.datagrams = cls.stack.start(UDPListener(cls.port))
         names.answers.update({
             "public.example": [PUBLIC], "both.example": [PUBLIC6, PUBLIC],
             "home.example": ["127.0.0.1"], "home6.example": ["::1"],
@@ -77,8 +49,8 @@ class Networks(unittest.TestCase):
             "mapped.example": ["::ffff:127.0.0.1"], "metadata.example": ["169.254.169.254"],
         })
         names.asked.clear()
-        cls.server = cls.stack.start(Server("--prewarm", "0", *cls.options))
-        cls.client = cls.stack.enter_context(Client(f"ws://{cls.server.address}/"))
+        cls.server = cls.enterClassContext(Server(*cls.options))
+        cls.client = cls.enterClassContext(Client(f"ws://{cls.server.address}/"))
 
     def setUp(self):
         self.site.seen.clear()
@@ -120,6 +92,18 @@ class Networks(unittest.TestCase):
     def evaluate(self, expression):
         return self.client.evaluate(self.page, expression)
 
+    def fetch(self, url):
+        """Returns whether the page can fetch `url`. A navigation to another site would cost a process."""
+        return self.evaluate(f"fetch('{url}', {{mode: 'no-cors'}}).then(() => true, () => false)")
+
+    def check_reachable(self, first, *others):
+        self.assertIsNone(self.open(self.url(first)))
+        self.assertEqual(self.evaluate("document.title"), "home")
+        for number, host in enumerate(others):
+            with self.subTest(host=host):
+                self.assertTrue(self.fetch(self.url(host, f"/?{number}")))
+                self.assertIn(f"/?{number}", self.site.seen)
+
     def private_hosts(self):
         return [
             "127.0.0.1", "localhost", "localhost.", "any.localhost", "127.1", "127.9.9.9", "0",
@@ -147,9 +131,7 @@ class Blocked(Networks):
         for number, host in enumerate(self.private_hosts()):
             with self.subTest(host=host):
                 refused = self.server.metrics()["chromium_refused_connections_total"]
-                self.assertEqual(self.evaluate(
-                    f"fetch('{self.url(host, f'/secret{number}')}', {{mode: 'no-cors'}})"
-                    ".then(() => 'loaded', () => 'no')"), "no")
+                self.assertIs(self.fetch(self.url(host, f"/secret{number}")), False)
                 # Chromium's own checks must not be what stopped it. A name may have no address.
                 if "localhost" not in host:
                     self.assertGreater(self.server.metrics()["chromium_refused_connections_total"], refused)
@@ -205,7 +187,7 @@ class Blocked(Networks):
                 self.client("Target.createBrowserContext", proxyServer=server, proxyBypassList=bypass)
 
     def test_a_context_sends_everything_to_its_proxy(self):
-        proxy = self.enterContext(Stack()).start(Site("::"))
+        proxy = self.enterContext(Site("::"))
         page = self.page_in_new_context(proxyServer=f"{PROXY}:{proxy.port}")
         # By default, Chromium bypasses a proxy for these addresses.
         for host in ("127.0.0.1", "169.254.169.254"):
@@ -242,6 +224,10 @@ class Blocked(Networks):
         self.check_unseen()
 
     def test_datagrams(self):
+        listener = self.enterContext(socket.socket(socket.AF_INET6, socket.SOCK_DGRAM))
+        listener.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY, 0)
+        listener.bind(("::", self.port))
+        listener.settimeout(TIMEOUT)
         self.open(self.url(PUBLIC))
         for host in ("127.0.0.1", PUBLIC, "10.1.2.3"):
             self.evaluate("""(async url => {
@@ -255,8 +241,10 @@ class Blocked(Networks):
             self.assertNotRegex(self.evaluate("found"), r"candidate.* udp .*(typ host|typ srflx)")
             self.evaluate("""(url => { try { new WebTransport('https://' + url) } catch {} })
               ('%s:%d')""" % (host, self.port))
+        # There is no event to wait for: nothing is to happen. Then the test's own datagram must be the first.
         time.sleep(0.5)
-        self.assertEqual(self.datagrams.heard, [])
+        listener.sendto(b"first", (f"::ffff:{PUBLIC}", self.port))
+        self.assertEqual(listener.recv(4096), b"first")
 
     def test_files_and_pages_of_the_browser(self):
         for url in (
@@ -315,9 +303,8 @@ class Blocked(Networks):
                     flatten=True, filter=[{"type": "tab", "exclude": True}, {}])
         self.addCleanup(self.client, "Target.setAutoAttach", autoAttach=False,
                         waitForDebuggerOnStart=False, flatten=True)
-        self.new_page()
-        time.sleep(0.5)
-        self.client("Browser.getVersion")
+        # The existing targets are attached first, and the new page before it responds.
+        self.client.evaluate(self.new_page(), "1")
         for event in self.client.events:
             if event.get("method") == "Target.attachedToTarget":
                 info = event["params"]["targetInfo"]
@@ -373,9 +360,7 @@ class Blocked(Networks):
         self.check_no_lookups_of_its_own()
 
     def test_public_addresses_are_reachable(self):
-        for host in (PUBLIC, f"[{PUBLIC6}]", "public.example", "both.example", "PUBLIC.example."):
-            self.assertIsNone(self.open(self.url(host)), host)
-            self.assertEqual(self.evaluate("document.title"), "home")
+        self.check_reachable("public.example", PUBLIC, f"[{PUBLIC6}]", "both.example", "PUBLIC.example.")
 
     def test_redirects(self):
         self.site.pages["/script"] = (
@@ -411,7 +396,7 @@ class Blocked(Networks):
         self.assertNotIn("127.0.0.1", self.site.addresses)
 
     def test_the_address_of_a_proxy_is_checked_for_each_connection(self):
-        proxy = self.enterContext(Stack()).start(Site("::"))
+        proxy = self.enterContext(Site("::"))
         names.answers["proxy.example"] = [PUBLIC]
         first, second = (self.page_in_new_context(proxyServer=f"proxy.example:{proxy.port}") for _ in range(2))
         self.assertIsNone(self.client.navigate(first, "http://elsewhere.example/"))
@@ -424,7 +409,7 @@ class Blocked(Networks):
             with open(f"/proc/{self.server.process.pid}/net/tcp") as table:
                 return {row[1] for row in map(str.split, table) if row[3] == "0A"}
 
-        proxy = self.enterContext(Stack()).start(PasswordProxy("::"))
+        proxy = self.enterContext(PasswordProxy("::"))
         before = listeners()
         with sync_playwright() as playwright:
             browser = playwright.chromium.connect_over_cdp(self.server.url, timeout=TIMEOUT * 1000)
@@ -449,13 +434,13 @@ class Blocked(Networks):
         for number in range(15):
             name = f"n{number}.flux.example"
             names.answers[name] = alternate
-            self.evaluate(f"fetch('{self.url(name)}', {{mode: 'no-cors'}}).catch(() => {{}})")
+            self.fetch(self.url(name))
         self.assertLessEqual(self.site.addresses, {PUBLIC, PUBLIC6})
         self.assertGreater(state["count"], 0)
 
     def test_its_own_ports(self):
-        for address in (self.server.address, self.server.monitor):
-            self.assertTrue(self.open(f"http://{address}/"))
+        for url in (f"{self.server.url}/json/version", f"{self.server.monitor}/healthz"):
+            self.assertEqual(self.open(url), "net::ERR_SOCKS_CONNECTION_FAILED")
 
 
 class Allowed(Networks):
@@ -465,11 +450,9 @@ class Allowed(Networks):
         self.check_no_lookups_of_its_own()
 
     def test_all_networks_are_reachable(self):
-        for number, host in enumerate(("127.0.0.1", "localhost", "[::1]", "10.1.2.3", "[fd00::1]",
-                                       "home.example", "inside.example", "public.example", PUBLIC)):
-            with self.subTest(host=host):
-                self.assertIsNone(self.open(self.url(host, f"/?{number}")))
-                self.assertIn(f"/?{number}", self.site.seen)
+        self.check_reachable(
+            "127.0.0.1", "localhost", "[::1]", "10.1.2.3", "[fd00::1]", "home.example", "inside.example",
+            "public.example", PUBLIC)
 
     def test_file_urls_stay_blocked(self):
         self.assertRaises(
@@ -484,8 +467,7 @@ class Allowed(Networks):
 class BehindAProxy(Networks):
     @classmethod
     def setUpClass(cls):
-        cls.proxy = Site("::")
-        cls.addClassCleanup(cls.proxy.stop)
+        cls.proxy = cls.enterClassContext(Site("::"))
         cls.options = ("--allow-private-networks", "--proxy-server",
                        f"http://127.0.0.1:{cls.proxy.port}")
         super().setUpClass()

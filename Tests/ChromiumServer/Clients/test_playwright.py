@@ -9,7 +9,7 @@ import unittest
 from playwright.async_api import async_playwright
 from playwright.sync_api import Error, sync_playwright
 
-from servers import DIRECT, Site, Stack, start, until
+from servers import DIRECT, Site, start, until
 from testbed import TIMEOUT, size
 
 
@@ -32,25 +32,22 @@ class Playwright(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.stack = Stack()
-        cls.addClassCleanup(cls.stack.close)
-        cls.site = cls.stack.start(Site())
+        cls.site = cls.enterClassContext(Site())
         cls.site.pages.update({
             "/popup": "<a target=_blank href='/?popup'>open</a>",
             "/frames": "<iframe src='/?inner'></iframe>",
             "/links": "<a id=file href='/file'>file</a>",
             "/upload": "<input type=file>",
         })
-        cls.shared = pathlib.Path(cls.stack.enter_context(tempfile.TemporaryDirectory()))
+        cls.shared = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
         (cls.shared / "downloads").mkdir()
-        cls.server = start(cls.stack, "--shared-dir", cls.shared, "--allow-private-networks")
-        cls.browser = cls.connect(cls.stack, cls.server.url)
+        cls.server = cls.enterClassContext(start("--shared-dir", cls.shared, "--allow-private-networks"))
+        cls.browser = cls.enterClassContext(cls.connect(cls.server.url))
         cls.page = new_context(cls.browser).new_page()
 
     @staticmethod
-    def connect(stack, url, **options):
+    def connect(url, **options):
         browser = playwright.chromium.connect_over_cdp(url, timeout=TIMEOUT * 1000, **options)
-        stack.callback(browser.close)
         browser.contexts[0].set_default_timeout(TIMEOUT * 1000)
         return browser
 
@@ -213,8 +210,8 @@ class Playwright(unittest.TestCase):
         self.assertEqual(answer.body(), b"content of a file")
 
     def test_downloads_and_uploads_through_a_shared_folder(self):
-        browser = self.connect(self.enterContext(Stack()), self.server.browser_url, is_local=True,
-                               artifacts_dir=self.shared / "downloads")
+        browser = self.enterContext(
+            self.connect(self.server.browser_url, is_local=True, artifacts_dir=self.shared / "downloads"))
         page = new_context(browser).new_page()
         download = self.download(page)
         self.assertIsNone(download.failure())
@@ -237,10 +234,12 @@ class Playwright(unittest.TestCase):
             until(is_refused, "a file outside the folder is refused")
 
     def test_large_urls(self):
-        page = self.browser.contexts[0].new_page()
-        self.addCleanup(page.close)
-        page.goto("data:text/html,<!--" + "x" * 1_100_000 + "--><title>large</title>")
-        self.assertEqual(page.title(), "large")
+        # In a frame, because Chromium takes seconds to format such a URL for a page's address bar.
+        self.page.goto(self.site.url + "/frames")
+        self.addCleanup(self.page.goto, "about:blank")
+        frame = self.page.frames[1]
+        frame.goto("data:text/html,<!--" + "x" * 1_100_000 + "--><title>large</title>")
+        self.assertEqual(frame.title(), "large")
 
     def test_several_clients_at_once(self):
         clients, steps = size(2, 4), size(2, 5)

@@ -6,20 +6,18 @@ import urllib.parse
 
 from websockets.exceptions import InvalidStatus
 
-from servers import DIRECT, Client, Refused, Site, Stack, ours, start, until
+from servers import DIRECT, Client, Refused, Site, ours, start, until
 from testbed import TIMEOUT, size
 
 
 class Protocol(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.stack = Stack()
-        cls.addClassCleanup(cls.stack.close)
-        cls.site = cls.stack.start(Site())
-        cls.server = start(cls.stack, "--allow-private-networks")
+        cls.site = cls.enterClassContext(Site())
+        cls.server = cls.enterClassContext(start("--allow-private-networks"))
         # Keeps one session open, so that a test can join it without starting a browser.
         cls.session = cls.server.browser_url
-        cls.stack.enter_context(Client(cls.session))
+        cls.enterClassContext(Client(cls.session))
 
     def client(self, url=None, **options):
         client = Client(url or self.session, **options)
@@ -28,10 +26,10 @@ class Protocol(unittest.TestCase):
 
     def test_version_matches_chromium(self):
         for path in ("/json/version", "/json/version/", "/json/version?t=1"):
-            status, fields, body = self.server.get(path)
-            self.assertEqual(status, 200, path)
-            self.assertTrue(fields["Content-Type"].startswith("application/json"))
-            version = json.loads(body)
+            response = self.server.get(path)
+            self.assertEqual(response.status, 200, path)
+            self.assertTrue(response.headers["Content-Type"].startswith("application/json"))
+            version = response.json()
             self.assertRegex(version["Browser"], r"Chrome/\d+")
             self.assertEqual(version["Protocol-Version"], "1.3")
             self.assertIn("V8-Version", version)
@@ -56,23 +54,22 @@ class Protocol(unittest.TestCase):
         client.close()
 
     def test_new_pages(self):
-        self.assertEqual(self.server.get("/json/new?about:blank")[0], 405)
-        status, _, body = self.server.get(
-            "/json/new?" + urllib.parse.quote(self.site.url + "/?new", safe=""), "PUT")
-        self.assertEqual(status, 200)
-        page = json.loads(body)
+        self.assertEqual(self.server.get("/json/new?about:blank").status, 405)
+        response = self.server.get("/json/new?" + urllib.parse.quote(self.site.url + "/?new", safe=""), "PUT")
+        self.assertEqual(response.status, 200)
+        page = response.json()
         self.assertEqual(page["type"], "page")
         until(lambda: "/?new" in self.site.seen, "the page is loaded")
-        self.assertEqual(self.server.get(f"/json/activate/{page['id']}")[0], 200)
+        self.assertEqual(self.server.get(f"/json/activate/{page['id']}").status, 200)
         client = self.client(page["webSocketDebuggerUrl"])
         until(lambda: client.evaluate(None, "location.search") == "?new", "the page is shown", Refused)
-        self.assertEqual(self.server.get(f"/json/close/{page['id']}")[0], 200)
+        self.assertEqual(self.server.get(f"/json/close/{page['id']}").status, 200)
         client.closed()
-        until(lambda: self.server.get(f"/json/activate/{page['id']}")[0] == 404, "it is gone")
+        until(lambda: self.server.get(f"/json/activate/{page['id']}").status == 404, "it is gone")
         for path in ("/json/close/unknown", "/json/activate/unknown", "/json/close/"):
-            self.assertEqual(self.server.get(path)[0], 404, path)
+            self.assertEqual(self.server.get(path).status, 404, path)
         for url in () if DIRECT else ("file:///etc/hostname", "chrome://version"):
-            self.assertIn(self.server.get("/json/new?" + url, "PUT")[0], (400, 403), url)
+            self.assertIn(self.server.get("/json/new?" + url, "PUT").status, (400, 403), url)
 
     def test_the_protocol_describes_itself(self):
         protocol = self.server.discover("/json/protocol")

@@ -2,10 +2,9 @@
 
 import concurrent.futures
 import contextlib
-import json
 import pathlib
-import socket
 import tempfile
+import threading
 import time
 import unittest
 import uuid
@@ -13,7 +12,8 @@ import uuid
 from playwright.sync_api import sync_playwright
 from websockets.exceptions import InvalidStatus
 
-from servers import Client, Server, Stack, until
+from scripted_server import ScriptedServer
+from servers import Client, Server, until
 from testbed import TIMEOUT, size
 
 
@@ -24,7 +24,7 @@ def targets(client):
 
 class ReconnectCase(unittest.TestCase):
     def start(self, *options):
-        self.server = self.enterContext(Stack()).start(Server(*options))
+        self.server = self.enterContext(Server(*options))
         return self.server
 
     def client(self, url, **options):
@@ -39,7 +39,7 @@ class ReconnectCase(unittest.TestCase):
 
 class Reconnect(ReconnectCase):
     def test_a_client_returns_to_its_pages(self):
-        server = self.start("--prewarm", "0", "--reconnect-timeout", "1h",
+        server = self.start("--reconnect-timeout", "1h",
                             "--concurrency", "1", "--queue", "0", "--termination-grace-period", "1h")
         url = server.browser_url
         client = self.client(url)
@@ -58,28 +58,30 @@ class Reconnect(ReconnectCase):
 
         # Shutdown does not wait for a session that has no client.
         client.close()
-        server.process.terminate()
-        self.assertEqual(server.process.wait(TIMEOUT), 0)
+        self.assertEqual(server.terminate(), 0)
         self.assertEqual((server.processes(), server.files()), ([], []))
 
     def test_the_session_ends_after_the_timeout(self):
         server = self.start("--reconnect-timeout", "1s", "--allow-private-networks")
-        listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
-        listener.settimeout(TIMEOUT)
+        request_ended = threading.Event()
+
+        def hold(request):
+            with contextlib.suppress(ConnectionError):
+                request.rfile.read()
+            request_ended.set()
+
+        site = self.enterContext(ScriptedServer(hold))
         url = server.browser_url
         with Client(url) as client:
             page = client.page(browserContextId=client("Target.createBrowserContext")["browserContextId"])
             # The page holds a request open for as long as it exists.
-            client.send("Page.navigate", page, url=f"http://127.0.0.1:{listener.getsockname()[1]}/")
-            connection = self.enterContext(listener.accept()[0])
+            client.send("Page.navigate", page, url=site.url)
+            until(lambda: site.requests, "the request has arrived")
             old = targets(client)
             left = time.monotonic()
         until(lambda: server.sessions == 0, "the session has ended")
         self.assertGreaterEqual(time.monotonic() - left, 1)
-        connection.settimeout(TIMEOUT)
-        with contextlib.suppress(ConnectionError):
-            while connection.recv(1 << 16):
-                pass
+        self.assertTrue(request_ended.wait(TIMEOUT))
         self.assertFalse(old & targets(self.client(url)))
 
     def test_without_the_timeout_an_immediate_reconnect_is_not_refused(self):
@@ -95,7 +97,7 @@ class SecondConnections(ReconnectCase):
     def setUpClass(cls):
         tokens = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()), "tokens")
         tokens.write_text("first\nsecond\n")
-        cls.server = cls.enterClassContext(Stack()).start(Server(
+        cls.server = cls.enterClassContext(Server(
             "--token-file", tokens, "--reconnect-timeout", "1h", "--concurrency", "20"))
 
     def setUp(self):
@@ -108,7 +110,7 @@ class SecondConnections(ReconnectCase):
         for address in (url, f"/devtools/page/{page}"):
             self.assertEqual(self.status(address), 401)
             self.assertEqual(self.status(address, token="second"), 404)
-        self.assertEqual(self.server.get(f"/json/close/{page}?token=second")[0], 404)
+        self.assertEqual(self.server.get(f"/json/close/{page}?token=second").status, 404)
         self.assertEqual(targets(self.client(url, token="first")), {page})
 
     def test_a_name_selects_the_session_on_every_path(self):
@@ -116,7 +118,7 @@ class SecondConnections(ReconnectCase):
             clients = list(pool.map(self.client, [
                 "/" + self.query, "/devtools/browser" + self.query,
                 self.server.discover("/json/version" + self.query)["webSocketDebuggerUrl"]]))
-        new = json.loads(self.server.get(f"/json/new{self.query}&about:blank", "PUT")[2])
+        new = self.server.get(f"/json/new{self.query}&about:blank", "PUT").json()
         listed = {page["id"] for page in self.server.discover("/json/list" + self.query)}
         self.assertEqual(len(listed), 2)
         self.assertIn(new["id"], listed)
