@@ -6,7 +6,8 @@ import unittest
 
 import http_client
 from hook_on_redis import HookOnRedis
-from testbed import ROOT, eventually
+from metric_reference import undocumented_metrics
+from testbed import eventually
 from webhook_process import LOCKS, PERMITS, admission_review
 
 
@@ -27,30 +28,14 @@ class Locks(unittest.TestCase):
         cls.hook.post("x")
 
     def scrape(self, url):
-        """Returns the metrics' types and samples, after comparing them with the hook's reference page.
-
-        To add a metric there, describe it in docs/reference/data and run `make reference`.
-        """
+        """Returns the metrics' types and samples, after comparing them with the hook's reference page."""
         response = http_client.get(url)
         self.assertRegex(response.headers["Content-Type"], "^text/plain")
         self.assertNotIn(self.sidecar.token, response.text)
-        page = (ROOT / f"docs/reference/{self.name}-hook.md").read_text()
-        rows = re.findall(r"^\| `([a-z_]+)(?:\{(.*?)\})?` \| ([a-z]+) \|", page, re.MULTILINE)
-        documented = {(name, kind): {"le", *labels.split(",")} for name, labels, kind in rows}
-        types, samples = {}, {}
-        for line in response.text.splitlines():
-            if line.startswith("# TYPE "):
-                name, kind = line.split()[2:]
-                self.assertNotIn(name, types)
-                self.assertTrue((name, kind) in documented, f"{name} is not documented as a {kind}")
-                types[name] = kind
-            elif not line.startswith("# HELP "):
-                self.assertRegex(line, rf"^{name}(_bucket|_sum|_count)?(\{{.*\}})? \S+$")
-                series, value = line.rsplit(" ", 1)
-                self.assertNotIn(series, samples)
-                self.assertLessEqual(set(re.findall(r'(\w+)="', series)), documented[name, kind], series)
-                samples[series] = float(value)
-        return types, samples
+        self.assertEqual(undocumented_metrics(f"{self.name}-hook", response.text), [])
+        types = re.findall(r"^# TYPE (\S+) (\S+)$", response.text, re.MULTILINE)
+        self.assertEqual(len(types), len(dict(types)), "a metric is declared twice")
+        return dict(types), http_client.metrics(url)
 
     def test_the_webhook_counts_each_request_under_documented_names(self):
         def total(name, label=""):

@@ -26,7 +26,6 @@ tables:
       LockGivenUp: "The application could not run, so the lock went to a waiting Pod."
       NodeUnreachable: "The webhook deleted the Pod, because its node is unreachable and its lock has expired."
 metrics:
-  reaper_evicted_total: "Pods that were deleted from unreachable nodes after their locks had expired."
   lock_held: "Sidecar: 1 while this Pod holds its lock."
   lock_acquired_total: "Sidecar: locks acquired."
   lock_released_total: "Sidecar: locks released."

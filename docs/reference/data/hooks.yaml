@@ -44,6 +44,7 @@ metrics:
   reaper_released_total{cause}: "Locks or permits that the reaper released. The Pod was `stopped`, `unbound` (deleted before scheduling), `refused` (by its kubelet) or `unclaimed` (never created)."
   reaper_watch_failures_total: "Failed requests to list or watch Pods and Nodes."
   reaper_label_failures_total: "Failed requests to change the label `holder` or `condition`."
+  reaper_evicted_total: "Pods that were deleted from unreachable nodes after their locks had expired. Holders of permits are not evicted."
   image_lookups_total{outcome}: "Registry lookups. The outcome is `resolved`, `stale` (the last known digest was used), `invalid`, `blocked` (by the SSRF protection), `denied`, `not_found`, `unavailable` or `timeout`."
   certificate_expiry_timestamp_seconds: "When the serving certificate expires, as Unix time."
   certificate_reloads_total: "Successful reloads of the serving certificate."

@@ -7,7 +7,6 @@ import pathlib
 import re
 import signal
 import socket
-import subprocess
 import threading
 import time
 
@@ -163,9 +162,9 @@ class Container:
             # A frozen program would block its probes, and so must not block its termination.
             probes = threading.Thread(target=self._probe, args=[process], daemon=True)
             probes.start()
-            while not self._has_exited(TICK) and not self.pod.is_ending.is_set():
-                pass
-            if not self._has_exited(0):
+            while process.process.poll() is None and not self.pod.is_ending.is_set():
+                time.sleep(TICK)
+            if process.process.returncode is None:
                 self._terminate()
             with contextlib.suppress(ProcessLookupError):
                 os.killpg(process.process.pid, signal.SIGKILL)
@@ -179,11 +178,6 @@ class Container:
                 self.exits.append(Exit(code if code >= 0 else 128 - code, message, self._started_at, timestamp()))
                 self.process, self.is_started, self.is_ready = None, False, False
                 self._waiting = {"reason": "CrashLoopBackOff"}
-
-    def _has_exited(self, timeout):
-        with contextlib.suppress(subprocess.TimeoutExpired):
-            self.process.process.wait(timeout)
-        return self.process.process.returncode is not None
 
     def _probe(self, process):
         if (hook := self.spec.get("lifecycle", {}).get("postStart")) and not self.passes(hook):
@@ -207,5 +201,5 @@ class Container:
             time.sleep(TICK)
         if not self.pod.is_dead.is_set():
             self.process.process.terminate()
-        while self.pod.has_time_left and not self._has_exited(TICK):
-            pass
+        while self.pod.has_time_left and self.process.process.poll() is None:
+            time.sleep(TICK)

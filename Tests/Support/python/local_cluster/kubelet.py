@@ -38,11 +38,12 @@ class Kubelet:
         return eventually(lambda: self._pods.get(stored["metadata"]["uid"]), f"{stored['metadata']['name']} has a node")
 
     def run(self, stored):
-        """Starts a stored Pod that has a node, and returns it."""
+        """Starts a stored Pod that has a node, and returns it. The caller may have changed its containers."""
         uid = stored["metadata"]["uid"]
         eventually(lambda: uid in self._stored, "the kubelet sees the Pod")
         with self._lock:
-            self._pods[uid] = pod = Pod(self, self._stored[uid])
+            self._pods[uid] = pod = Pod(self, stored)
+            pod.update(self._stored.get(uid))
             pod.thread.start()
         return pod
 
