@@ -3,12 +3,13 @@
 import contextlib
 import json
 import os
-import socket
 import subprocess
 import tempfile
 import unittest
 
-from testbed import PROGRAMS, ROOT, TIMEOUT, eventually, free_port
+from http_client import get
+from local_process import Process
+from testbed import PROGRAMS, ROOT, TIMEOUT, free_port
 
 VERSION = (ROOT / "VERSION").read_text().strip()
 CRANE = ROOT / ".build/tools/crane"
@@ -29,13 +30,9 @@ def registry():
         with open(f"{folder}/config.yaml", "w") as file:
             json.dump({"version": "0.1", "storage": {"filesystem": {"rootdirectory": folder}},
                        "http": {"addr": f"127.0.0.1:{port}"}}, file)
-        with subprocess.Popen(["docker-registry", "serve", file.name],
-                              stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as server:
-            try:
-                eventually(lambda: socket.create_connection(("127.0.0.1", port)).close() or True, "the registry listens")
-                yield f"127.0.0.1:{port}"
-            finally:
-                server.kill()
+        with Process("docker-registry", "serve", file.name) as server:
+            server.wait_until(lambda: get(f"http://127.0.0.1:{port}/v2/").status == 200, "the registry responds")
+            yield f"127.0.0.1:{port}"
 
 
 class ImageTests(unittest.TestCase):

@@ -1,7 +1,6 @@
 """Fixtures for agent tests: a website, real browsers, and access to what the model received."""
 
 import contextlib
-import http.server
 import json
 import os
 import pathlib
@@ -9,59 +8,32 @@ import signal
 import tempfile
 import threading
 
+import http_client
 import shapes
-from servers import Process, get
+from local_process import Process
+from scripted_server import ScriptedServer
 from test_openai import SDK
-from testbed import PROGRAMS, eventually, free_port
+from testbed import PROGRAMS, free_port
 
 PROMPT = [{"role": "user", "content": "What does the page say?"}]
 
 
-class Site(http.server.ThreadingHTTPServer):
-    """A website. `pages` maps each path to `(type, text)` or to a function that handles the
-    request.
-    """
+class Site(ScriptedServer):
+    """A website. `pages` maps each path to `(type, content)`, or to a function as ScriptedServer takes it."""
 
-    daemon_threads = True
+    def __init__(self):
+        self.pages = {}
+        super().__init__(self.serve)
 
-    def __init__(self, handler=None):
-        self.pages, self.seen = {}, []
-        super().__init__(("127.0.0.1", 0), handler or Pages)
-        threading.Thread(target=self.serve_forever, daemon=True).start()
-
-    @property
-    def url(self):
-        return f"http://127.0.0.1:{self.server_port}"
-
-    def stop(self):
-        self.shutdown()
-        self.server_close()
-
-    def handle_error(self, *_):
-        """Ignores client disconnects."""
-
-
-class Pages(http.server.BaseHTTPRequestHandler):
-    protocol_version = "HTTP/1.1"
-
-    def do_GET(self):
-        self.server.seen.append((self.path, dict(self.headers)))
-        page = self.server.pages.get(self.path)
+    def serve(self, request):
+        page = self.pages.get(request.path)
         if callable(page):
-            return page(self)
-        self.respond(page or ("text/plain", "no such page"), 200 if page else 404)
+            return page(request)
+        return response(*page) if page else response("text/plain", "no such page", 404)
 
-    def respond(self, page, status=200, **headers):
-        kind, data = page
-        data = data.encode() if isinstance(data, str) else data
-        self.send_response(status)
-        for name, value in {"Content-Type": kind, "Content-Length": len(data), **headers}.items():
-            self.send_header(name, value)
-        self.end_headers()
-        self.wfile.write(data)
 
-    def log_message(self, *_):
-        pass
+def response(kind, content, status=200, **headers):
+    return status, {"Content-Type": kind, **headers}, content
 
 
 class Browsers(Process):
@@ -73,11 +45,13 @@ class Browsers(Process):
         sandbox = ["--no-sandbox"] if os.geteuid() == 0 else []
         # The default is too long for Chromium's socket paths below the runner's temporary folder.
         self.data = tempfile.TemporaryDirectory(prefix="b", ignore_cleanup_errors=True)
+        # If the tests are killed, SIGTERM lets the server end its browsers.
         super().__init__(
-            program, "--data-dir", self.data.name,
+            "setpriv", "--pdeathsig", "TERM", program, "--data-dir", self.data.name,
             "--address", f"127.0.0.1:{self.port}", "--monitor-address",
             f"127.0.0.1:{self.monitor}", "--prewarm", "0", "--lameduck", "0s", *sandbox, *options)
-        eventually(self.serves, "the browser server is healthy")
+        self.wait_until(lambda: http_client.get(f"http://127.0.0.1:{self.monitor}/healthz").status == 200,
+                        "the browser server is healthy")
 
     @property
     def url(self):
@@ -87,8 +61,7 @@ class Browsers(Process):
         """Also kills the browsers: they have sessions of their own and outlive a killed server."""
         if self.process.poll() is not None:
             return
-        self.process.send_signal(signal.SIGSTOP)
-        os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+        self.freeze()
         children = [int(child) for task in pathlib.Path(f"/proc/{self.process.pid}/task").iterdir()
                     for child in (task / "children").read_text().split()]
         super().kill()
@@ -97,12 +70,12 @@ class Browsers(Process):
                 os.killpg(child, signal.SIGKILL)
 
     def stop(self):
+        self.kill()
         super().stop()
         self.data.cleanup()
 
-    def serves(self):
-        self.check()
-        return get(f"http://127.0.0.1:{self.monitor}/healthz")[0] == 200
+    def sessions(self):
+        return http_client.metrics(f"http://127.0.0.1:{self.monitor}/metrics")["chromium_sessions"]
 
 
 class AgentCase(SDK):
@@ -113,13 +86,22 @@ class AgentCase(SDK):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        cls.site = Site()
-        cls.addClassCleanup(cls.site.stop)
+        cls.site = cls.enterClassContext(Site())
 
     def setUp(self):
         super().setUp()
         self.site.pages.clear()
-        self.site.seen.clear()
+        self.site.requests.clear()
+
+    def hanging_page(self):
+        """Returns a page that does not respond while the test runs."""
+        ended = threading.Event()
+        self.addCleanup(ended.set)
+
+        def page(request):
+            ended.wait()
+
+        return page
 
     def agent(self, **more):
         return self.create(

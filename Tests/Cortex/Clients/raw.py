@@ -1,10 +1,11 @@
-"""An HTTP client that sends raw bytes and reads responses chunk by chunk."""
+"""A raw connection to the gateway, which sends JSON and reads responses event by event."""
 
 import json
 import socket
 import struct
 import time
 
+from http_client import RawConnection
 from testbed import TIMEOUT
 
 
@@ -39,39 +40,22 @@ class Event:
         return json.loads(self.data)
 
 
-class Wire:
-    """A raw HTTP/1.1 client connection."""
+class Wire(RawConnection):
+    """A connection that keeps the last response's `status` and `headers`. A truncated response raises."""
 
-    def __init__(self, address, timeout=TIMEOUT):
+    def __init__(self, address):
         host, port = address.rsplit(":", 1)
-        self.socket = socket.create_connection((host, int(port)), timeout)
-        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        self.buffer = b""
-        self.timeout, self.end = timeout, None
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self.close()
-
-    def close(self):
-        self.socket.close()
+        super().__init__(int(port), host)
 
     def reset(self):
         """Closes the connection with an RST."""
         self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
-        self.socket.close()
-
-    def limit(self, seconds):
-        """Sets one deadline for all further reads."""
-        self.end = time.monotonic() + seconds
-        return self
+        self.close()
 
     # Sending.
 
     def send(self, data):
-        self.socket.sendall(data)
+        super().send(data)
         return self
 
     def post(self, path, body, *headers, **more):
@@ -86,44 +70,35 @@ class Wire:
                  f"Content-Length: {len(body)}", *headers, *more, "", ""]
         return self.send("\r\n".join(lines).encode() + body)
 
-    def would_accept(self, path, length):
+    def would_accept(self, path, length, *headers):
         """Returns whether the server asks for a body of this length, and closes the connection."""
         with self:
-            self.send(f"POST {path} HTTP/1.1\r\nHost: gateway\r\nContent-Type: application/json\r\n"
-                      f"Content-Length: {length}\r\nExpect: 100-continue\r\n\r\n".encode())
-            return self.until(b"\r\n").startswith(b"HTTP/1.1 100 ")
+            self.send("\r\n".join([f"POST {path} HTTP/1.1", "Host: gateway", "Content-Type: application/json",
+                                   f"Content-Length: {length}", "Expect: 100-continue", *headers, "", ""]))
+            return self.read_head().status == 100
 
     # Reading.
 
-    def receive(self):
-        if self.end:
-            self.socket.settimeout(max(0.001, min(self.timeout, self.end - time.monotonic())))
-        data = self.socket.recv(1 << 20)
-        if not data:
-            raise ConnectionLost(f"after {self.buffer[:200]!r}")
-        self.buffer += data
-
     def take(self, count):
-        while len(self.buffer) < count:
-            self.receive()
-        data, self.buffer = self.buffer[:count], self.buffer[count:]
+        if len(data := self.reader.read(count)) < count:
+            raise ConnectionLost(f"after {data[:200]!r}")
         return data
 
     def until(self, end):
-        while (at := self.buffer.find(end)) < 0:
-            self.receive()
-        return self.take(at + len(end))
+        data = bytearray()
+        while not data.endswith(end):
+            data += self.take(1)
+        return bytes(data)
 
     def head(self):
         """Reads the response head and returns its status. Header names are lowercased."""
-        while True:
-            first, *headers = self.until(b"\r\n\r\n").decode("latin-1").split("\r\n")
-            self.headers = {name.lower(): value.strip() for name, _, value in
-                            (field.partition(":") for field in headers if field)}
-            self.status = int(first.split(" ")[1])
+        while self.reader.peek():
+            response = self.read_head()
+            self.status, self.headers = response.status, {name.lower(): value for name, value in response.headers.items()}
             # Skip informational responses.
             if self.status >= 200 or self.status == 101:
                 return self.status
+        raise ConnectionLost("before the response")
 
     def read_chunk(self):
         """Returns the next chunk of the body, or empty bytes at its end."""
@@ -144,9 +119,11 @@ class Wire:
         return self.status, self.body()
 
     def events(self):
-        """Yields events as they arrive. Raises if the stream ends inside an event."""
-        text = b""
+        """Yields events as they arrive. Raises if the stream ends inside an event, or does not end."""
+        text, deadline = b"", time.monotonic() + TIMEOUT
         while data := self.read_chunk():
+            if time.monotonic() > deadline:
+                raise AssertionError("the stream does not end")
             text += data
             while (at := text.find(b"\n\n")) >= 0:
                 event, text = Event(text[:at]), text[at + 2:]
@@ -154,16 +131,6 @@ class Wire:
                     yield event
         if Event(text).fields:
             raise ConnectionLost(f"half an event: {text!r}")
-
-    def is_closed(self):
-        """Reads all remaining data and returns whether the peer has closed the connection."""
-        try:
-            while True:
-                self.receive()
-        except (ConnectionLost, ConnectionError):
-            return True
-        except TimeoutError:
-            return False
 
 
 def text(events):

@@ -95,7 +95,7 @@ class RecordedCase(unittest.TestCase):
             gateway = Gateway(self.provider, **variables)
             try:
                 yield gateway
-                gateway.check()
+                gateway.assert_running()
             finally:
                 gateway.stop()
 

@@ -10,7 +10,7 @@ from cryptography.exceptions import InvalidSignature
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import padding, rsa
 
-from agents import Pages, Site
+from agents import Site, response
 
 GITHUB_TOKEN, SLACK_TOKEN = "ghp_s3cret", "xoxb-s3cret"
 EMAIL = "reader@project.iam.gserviceaccount.com"
@@ -23,7 +23,7 @@ class Services(Site):
     def __init__(self):
         self.key = rsa.generate_private_key(65537, 2048)
         self.busy = False
-        super().__init__(Handler)
+        super().__init__()
 
     @property
     def key_file(self):
@@ -35,90 +35,75 @@ class Services(Site):
                 serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8,
                 serialization.NoEncryption()).decode()})
 
+    def serve(self, request):
+        url = urllib.parse.urlsplit(request.path)
+        query = dict(urllib.parse.parse_qsl(url.query))
+        if (request.command, request.path) == ("POST", "/token"):
+            return self.token(dict(urllib.parse.parse_qsl(request.body.decode())))
+        for prefix, api in (("/api/v3/", self.github), ("/drive/v3/files/", self.drive), ("/api/", self.slack)):
+            if request.command == "GET" and url.path.startswith(prefix):
+                return api(request, url.path.removeprefix(prefix), query)
+        return 404, {}, {"message": "no such thing"}
 
-class Handler(Pages):
-    def do_GET(self):
-        self.server.seen.append((self.path, dict(self.headers)))
-        self.url = urllib.parse.urlsplit(self.path)
-        self.query = dict(urllib.parse.parse_qsl(self.url.query))
-        if self.url.path.startswith("/api/v3/"):
-            return self.github(self.url.path.removeprefix("/api/v3"))
-        if self.url.path.startswith("/drive/v3/files/"):
-            return self.drive(self.url.path.removeprefix("/drive/v3/files/"))
-        if self.url.path.startswith("/api/"):
-            return self.slack(self.url.path.removeprefix("/api/"))
-        self.json({"message": "no such thing"}, 404)
-
-    def do_POST(self):
-        body = self.rfile.read(int(self.headers["Content-Length"])).decode()
-        self.form = dict(urllib.parse.parse_qsl(body))
-        if self.path == "/token":
-            return self.token()
-        self.json({"message": "no such thing"}, 404)
-
-    def json(self, value, status=200, **headers):
-        self.respond(("application/json", json.dumps(value)), status, **headers)
-
-    def has(self, token):
-        return self.headers["Authorization"] == f"Bearer {token}"
-
-    def github(self, path):
-        if not self.has(GITHUB_TOKEN) or not self.headers["User-Agent"]:
-            return self.json({"message": "Bad credentials"}, 401)
-        if self.server.busy:
-            return self.json({"message": "API rate limit exceeded"}, 403, **{
-                "X-RateLimit-Remaining": 0, "X-RateLimit-Reset": int(time.time()) + 600})
-        if page := self.server.pages.get(path):
-            return page(self)
-        if path == "/repos/o/r/issues/7":
-            return self.json({
+    def github(self, request, path, query):
+        if not has_token(request, GITHUB_TOKEN) or not request.headers["User-Agent"]:
+            return 401, {}, {"message": "Bad credentials"}
+        if self.busy:
+            headers = {"X-RateLimit-Remaining": 0, "X-RateLimit-Reset": int(time.time()) + 600}
+            return 403, headers, {"message": "API rate limit exceeded"}
+        if page := self.pages.get(f"/{path}"):
+            return page(request)
+        if path == "repos/o/r/issues/7":
+            return 200, {}, {
                 "title": "It breaks", "state": "open", "body": "Always.",
-                "user": {"login": "ann"}, "created_at": "2027-01-01T00:00:00Z"})
-        if path == "/repos/o/r/issues/7/comments":
-            size, page = int(self.query["per_page"]), int(self.query["page"])
+                "user": {"login": "ann"}, "created_at": "2027-01-01T00:00:00Z"}
+        if path == "repos/o/r/issues/7/comments":
+            size, page = int(query["per_page"]), int(query["page"])
             last = -(-len(COMMENTS) // size)
-            link = f"<{self.server.url}{self.url.path}?per_page={size}&page={last}>; rel=\"last\""
-            return self.json(COMMENTS[(page - 1) * size:page * size], Link=link)
-        self.json({"message": "Not Found"}, 404)
+            link = f'<{self.url}/api/v3/{path}?per_page={size}&page={last}>; rel="last"'
+            return 200, {"Link": link}, COMMENTS[(page - 1) * size:page * size]
+        return 404, {}, {"message": "Not Found"}
 
-    def slack(self, method):
-        if not self.has(SLACK_TOKEN):
-            return self.json({"ok": False, "error": "not_authed"})
+    def slack(self, request, method, query):
+        if not has_token(request, SLACK_TOKEN):
+            return 200, {}, {"ok": False, "error": "not_authed"}
         if method == "conversations.info":
-            return self.json({"ok": True, "channel": {
-                "name": "general", "is_private": self.query["channel"] != "C1"}})
+            return 200, {}, {"ok": True, "channel": {"name": "general", "is_private": query["channel"] != "C1"}}
         if method == "conversations.replies":
-            return self.json({"ok": True, "messages": [
-                {"type": "message", "ts": self.query["ts"], "user": "U1",
-                 "text": "Lunch at &lt;one&gt;?"}]})
+            return 200, {}, {"ok": True, "messages": [
+                {"type": "message", "ts": query["ts"], "user": "U1", "text": "Lunch at &lt;one&gt;?"}]}
         if method == "users.info":
-            return self.json({"ok": True, "user": {"id": "U1", "profile": {"display_name": "Ann"}}})
-        self.json({"ok": False, "error": "unknown_method"})
+            return 200, {}, {"ok": True, "user": {"id": "U1", "profile": {"display_name": "Ann"}}}
+        return 200, {}, {"ok": False, "error": "unknown_method"}
 
-    def token(self):
+    def token(self, form):
         """Issues an access token for a JWT signed by the service account (RFC 7523)."""
-        head, claims, signature = self.form.get("assertion", "..").split(".")
+        head, claims, signature = form.get("assertion", "..").split(".")
         try:
-            self.server.key.public_key().verify(
+            self.key.public_key().verify(
                 decoded(signature), f"{head}.{claims}".encode(), padding.PKCS1v15(), hashes.SHA256())
             jwt = json.loads(decoded(claims))
-            assert jwt["iss"] == EMAIL and jwt["aud"] == f"{self.server.url}/token"
+            assert jwt["iss"] == EMAIL and jwt["aud"] == f"{self.url}/token"
             assert abs(jwt["iat"] - time.time()) < 60 and jwt["exp"] <= jwt["iat"] + 3600
-            assert self.form["grant_type"] == "urn:ietf:params:oauth:grant-type:jwt-bearer"
+            assert form["grant_type"] == "urn:ietf:params:oauth:grant-type:jwt-bearer"
         except (AssertionError, InvalidSignature):
-            return self.json({"error": "invalid_grant"}, 400)
-        self.json({"access_token": "ya29.s3cret", "expires_in": 3599, "token_type": "Bearer"})
+            return 400, {}, {"error": "invalid_grant"}
+        return 200, {}, {"access_token": "ya29.s3cret", "expires_in": 3599, "token_type": "Bearer"}
 
-    def drive(self, path):
-        if not self.has("ya29.s3cret"):
-            return self.json({"error": {"code": 401, "message": "Invalid Credentials"}}, 401)
+    def drive(self, request, path, query):
+        if not has_token(request, "ya29.s3cret"):
+            return 401, {}, {"error": {"code": 401, "message": "Invalid Credentials"}}
         if path == "1abcdefghijklmnopqrstuvwxyz":
-            return self.json({
+            return 200, {}, {
                 "name": "Plan", "mimeType": "application/vnd.google-apps.document",
-                "modifiedTime": "2027-01-02T03:04:05Z"})
-        if path == "1abcdefghijklmnopqrstuvwxyz/export" and self.query["mimeType"] == "text/markdown":
-            return self.respond(("text/markdown", "First **bread**, then butter."))
-        self.json({"error": {"code": 404, "message": "File not found"}}, 404)
+                "modifiedTime": "2027-01-02T03:04:05Z"}
+        if path == "1abcdefghijklmnopqrstuvwxyz/export" and query["mimeType"] == "text/markdown":
+            return response("text/markdown", "First **bread**, then butter.")
+        return 404, {}, {"error": {"code": 404, "message": "File not found"}}
+
+
+def has_token(request, token):
+    return request.headers["Authorization"] == f"Bearer {token}"
 
 
 def decoded(text):

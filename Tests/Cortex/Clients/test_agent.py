@@ -3,8 +3,6 @@
 import json
 import pathlib
 import re
-import shutil
-import socket
 import sys
 import tempfile
 import threading
@@ -12,10 +10,11 @@ import threading
 import openai
 
 import shapes
-from agents import PROMPT, AgentCase, Browsers, Site, pdf
-from servers import Process, Redis, get
+from agents import PROMPT, AgentCase, Browsers, Site, pdf, response
+from budget_store import Redis
+from local_process import Process
 from services import GITHUB_TOKEN, SLACK_TOKEN, Services
-from testbed import TIMEOUT, eventually, free_port
+from testbed import eventually, free_port
 
 ADD = {"type": "function", "function": {
     "name": "add_note", "parameters": {"type": "object",
@@ -44,9 +43,9 @@ class Pages(AgentCase):
 
     def test_calls_of_one_round_run_concurrently(self):
         # Each response waits until all three pages have been requested.
-        def page(handler):
-            eventually(lambda: len(self.site.seen) == 3, "the others are requested")
-            handler.respond(("text/plain", f"this is {handler.path}"))
+        def page(request):
+            eventually(lambda: len(self.site.requests) == 3, "the others are requested")
+            return response("text/plain", f"this is {request.path}")
 
         self.site.pages |= {f"/{number}": page for number in range(3)}
         self.call(*(("open_url", {"url": f"{self.site.url}/{number}"}) for number in range(3)))
@@ -91,15 +90,7 @@ class Pages(AgentCase):
         self.assertTrue(shown["image_url"]["url"].startswith("data:image/png;base64,"))
 
     def test_page_of_50_megabytes_is_truncated(self):
-        def endless(handler):
-            handler.send_response(200)
-            handler.send_header("Content-Type", "text/plain")
-            handler.send_header("Content-Length", 50 << 20)
-            handler.end_headers()
-            for _ in range(50):
-                handler.wfile.write(b"All work. " * ((1 << 20) // 10))
-
-        self.site.pages["/"] = endless
+        self.site.pages["/"] = "text/plain", b"All work. " * (5 << 20)
         result = self.open(self.site.url)
         self.assertIn("All work.", result)
         self.assertLess(len(result), 60_000)
@@ -107,10 +98,10 @@ class Pages(AgentCase):
 
     def test_slow_documents_do_not_block_others(self):
         # Large documents are requested twice. Each response waits for all three second requests.
-        def page(handler):
-            if sum(path == handler.path for path, _ in self.site.seen) == 2:
-                eventually(lambda: len(self.site.seen) == 6, "the others are requested again")
-            handler.respond(("image/png", b"\x89PNG\r\n\x1a\n" + bytes(2 << 20)))
+        def page(request):
+            if sum(one.path == request.path for one in self.site.requests) == 2:
+                eventually(lambda: len(self.site.requests) == 6, "the others are requested again")
+            return response("image/png", b"\x89PNG\r\n\x1a\n" + bytes(2 << 20))
 
         paths = [f"/{number}.png" for number in range(3)]
         self.site.pages |= dict.fromkeys(paths, page)
@@ -122,10 +113,9 @@ class Pages(AgentCase):
             self.assertIn("An image from", result)
 
     def test_redirect_loops_and_error_statuses(self):
-        self.site.pages["/loop"] = lambda handler: handler.respond(
-            ("text/plain", ""), 302, Location="/loop")
+        self.site.pages["/loop"] = lambda request: response("text/plain", "", 302, Location="/loop")
         self.assertIn("302", self.open(f"{self.site.url}/loop"))
-        self.assertLess(len(self.site.seen), 10)
+        self.assertLess(len(self.site.requests), 10)
         self.assertIn("404", self.open(f"{self.site.url}/missing"))
         self.assertIn("http://", self.open("file:///etc/passwd"))
 
@@ -138,7 +128,7 @@ class Pages(AgentCase):
         with self.assertRaises(openai.RateLimitError):
             client.chat.completions.create(
                 model="gpt-4.1", messages=PROMPT, extra_headers={"Cortex-Mode": "true"})
-        self.assertEqual(len(self.site.seen), 1)
+        self.assertEqual(len(self.site.requests), 1)
         self.assertEqual(len(self.provider.requests), 2)
 
     def test_usage_sums_all_rounds(self):
@@ -166,11 +156,11 @@ class Cache(AgentCase):
         self.site.pages["/"] = "text/plain", "Only once."
         for _ in range(2):
             self.assertIn("Only once.", self.open(self.site.url))
-        self.assertEqual(len(self.site.seen), 1)
+        self.assertEqual(len(self.site.requests), 1)
 
     def test_transient_errors_are_not_cached(self):
         address = f"{self.site.url}/busy"
-        self.site.pages["/busy"] = lambda handler: handler.respond(("text/plain", "Busy."), 503)
+        self.site.pages["/busy"] = lambda request: response("text/plain", "Busy.", 503)
         self.assertIn("Busy.", self.open(address))
         self.site.pages["/busy"] = "text/plain", "At your service."
         self.assertIn("At your service.", self.open(address))
@@ -192,12 +182,12 @@ class BodyBudget(AgentCase):
     def test_body_is_counted_until_the_response_ends(self):
         go = threading.Event()
         self.addCleanup(go.set)
-        self.site.pages["/"] = lambda handler: go.wait() and handler.respond(("text/plain", "x"))
+        self.site.pages["/"] = lambda request: go.wait() and response("text/plain", "x")
         self.call(("open_url", {"url": self.site.url}))
         wire = self.wire().post(
             "/v1/chat/completions", {"model": "gpt-4.1", "messages": PROMPT, "user": "x" * 10_000},
             cortex_mode="true")
-        eventually(lambda: self.site.seen, "the page is requested")
+        eventually(lambda: self.site.requests, "the page is requested")
         held = "cortex_request_body_bytes"
         self.assertGreater(self.gateway.metrics()[held], 10_000)
         go.set()
@@ -217,9 +207,7 @@ class Limits(AgentCase):
         self.assertEqual(self.provider.request(2).json.get("tool_choice"), "none")
 
     def test_a_tool_that_hangs_is_ended_by_the_loop_time(self):
-        release = threading.Event()
-        self.addCleanup(release.set)
-        self.site.pages["/"] = lambda handler: release.wait()
+        self.site.pages["/"] = self.hanging_page()
         self.client = self.client.with_options(base_url=self.start("--loop-time", "1s").url)
         call = shapes.chat(None, tools=[("open_url", json.dumps({"url": self.site.url}))])
         self.provider.script_model("gpt-4.1", lambda request: (
@@ -238,8 +226,7 @@ class Limits(AgentCase):
 class RealBrowsers(AgentCase):
     @classmethod
     def setUpClass(cls):
-        cls.browsers = Browsers("--allow-private-networks")
-        cls.addClassCleanup(cls.browsers.stop)
+        cls.browsers = cls.enterClassContext(Browsers("--allow-private-networks"))
         cls.options = (*AgentCase.options, "--chrome-devtools-protocol-url", cls.browsers.url)
         super().setUpClass()
 
@@ -254,18 +241,10 @@ class RealBrowsers(AgentCase):
         self.assertIn("…]\nPart 50. ", self.open(f"{self.site.url}/#p50"))
 
     def test_sites_that_only_serve_browsers(self):
-        def drop(handler):
-            handler.close_connection = True
-
-        def forbid(handler):
-            handler.respond(("text/html", "Go away."), 403)
-
-        for path, refuse in (("/drop", drop), ("/forbid", forbid)):
-            def page(handler, refuse=refuse):
-                known = "Chrome" in handler.headers["User-Agent"]
-                return handler.respond(("text/html", "<p>Welcome.")) if known else refuse(handler)
-
-            self.site.pages[path] = page
+        # Other clients get a closed connection, or status 403.
+        for path, refusal in (("/drop", None), ("/forbid", response("text/html", "Go away.", 403))):
+            self.site.pages[path] = lambda request, refusal=refusal: (
+                response("text/html", "<p>Welcome.") if "Chrome" in request.headers["User-Agent"] else refusal)
             result = self.open(self.site.url + path)
             self.assertIn("Welcome.", result)
             self.assertNotIn("status 403", result)
@@ -286,22 +265,16 @@ class RealBrowsers(AgentCase):
         self.assertIn("image_url", [part["type"] for part in last["content"]])
 
     def test_client_disconnect_ends_the_browser_session(self):
-        release = threading.Event()
-        self.addCleanup(release.set)
-        eventually(lambda: float(self.sessions()) == 0, "earlier sessions have ended")
-        self.site.pages["/"] = lambda handler: release.wait()
+        eventually(lambda: self.browsers.sessions() == 0, "earlier sessions have ended")
+        self.site.pages["/"] = self.hanging_page()
         self.call(("browse", {"action": "open", "url": self.site.url}))
         wire = self.wire().post(
             "/v1/chat/completions", {"model": "gpt-4.1", "stream": True, "messages": PROMPT},
             cortex_mode="true")
-        eventually(lambda: self.site.seen, "the page is requested")
-        self.assertEqual(float(self.sessions()), 1)
+        eventually(lambda: self.site.requests, "the page is requested")
+        self.assertEqual(self.browsers.sessions(), 1)
         wire.reset()
-        eventually(lambda: float(self.sessions()) == 0, "the browser is gone")
-
-    def sessions(self):
-        lines = get(f"http://127.0.0.1:{self.browsers.monitor}/metrics")[1].splitlines()
-        return next(line for line in lines if line.startswith("chromium_sessions ")).split()[1]
+        eventually(lambda: self.browsers.sessions() == 0, "the browser is gone")
 
     @staticmethod
     def click(name):
@@ -317,8 +290,7 @@ class RealBrowsers(AgentCase):
 class LostBrowsers(AgentCase):
     def setUp(self):
         super().setUp()
-        self.browsers = Browsers("--allow-private-networks")
-        self.addCleanup(self.browsers.stop)
+        self.browsers = self.enterContext(Browsers("--allow-private-networks"))
         self.gateway = self.start("--chrome-devtools-protocol-url", self.browsers.url)
         self.client = self.connect(openai.OpenAI)
         self.addCleanup(self.client.close)
@@ -346,9 +318,8 @@ class RemoteTools(AgentCase):
     @classmethod
     def setUpClass(cls):
         port = free_port()
-        server = Process(*ToolServer.command(port))
-        cls.addClassCleanup(server.stop)
-        eventually(lambda: ToolServer.serves(server, port), "the MCP server is listening")
+        server = cls.enterClassContext(Process(sys.executable, pathlib.Path(__file__).with_name("tool_server.py"), port))
+        server.wait_for_log("Uvicorn running on")
         file = server.directory / "servers.json"
         file.write_text(json.dumps({"mcpServers": {"things": {
             "url": f"http://127.0.0.1:{port}/mcp", "headers": {"X-Key": "${THINGS_KEY}"}}}}))
@@ -390,18 +361,6 @@ class RemoteTools(AgentCase):
         self.assertNotRegex(text, r"data: .*step 2")
 
 
-class ToolServer:
-    @staticmethod
-    def command(port):
-        return sys.executable, pathlib.Path(__file__).parent / "tool_server.py", port
-
-    @staticmethod
-    def serves(server, port):
-        server.check()
-        socket.create_connection(("127.0.0.1", port), TIMEOUT).close()
-        return True
-
-
 class RedisCache(AgentCase):
     """Tool results and unfinished turns in Redis.
 
@@ -410,9 +369,7 @@ class RedisCache(AgentCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.redis, cls.search = Redis(), Site()
-        cls.addClassCleanup(cls.redis.stop)
-        cls.addClassCleanup(cls.search.stop)
+        cls.redis, cls.search = cls.enterClassContext(Redis()), cls.enterClassContext(Site())
         cls.options = ("--agent-networks", "127.0.0.1/32")
         cls.variables = {"redis": cls.redis, "SEARCH_URL": cls.search.url}
         super().setUpClass()
@@ -424,11 +381,11 @@ class RedisCache(AgentCase):
 
         def is_cached():
             self.provider.reset()
-            self.search.seen.clear()
+            self.search.requests.clear()
             self.call(("web_search", {"query": "rye & salt"}))
             self.agent()
             self.assertIn("1. Bread\nhttps://example.org/\nKnead it.", self.results(1)[0])
-            return not self.search.seen
+            return not self.search.requests
 
         self.assertFalse(is_cached())
         eventually(is_cached, "the search is cached")
@@ -449,10 +406,10 @@ class RedisCache(AgentCase):
 
     def test_old_entries_are_evicted(self):
         def is_cached(path):
-            self.site.seen.clear()
+            self.site.requests.clear()
             self.site.pages[path] = "text/plain", "A page."
             self.open(self.site.url + path)
-            return not self.site.seen
+            return not self.site.requests
 
         eventually(lambda: is_cached("/old"), "the old page is cached")
         # As if other replicas had written a gigabyte.
@@ -474,13 +431,13 @@ class SSRFGuard(AgentCase):
     options = ()
 
     def test_internal_addresses_are_blocked(self):
-        port = self.site.server_port
+        port = self.site.port
         self.call(*(("open_url", {"url": f"http://{host}:{port}/"}) for host in INTERNAL))
         self.provider.enqueue(shapes.chat("Done."))
         self.agent()
         for host, result in zip(INTERNAL, self.results(1), strict=True):
             self.assertIn("are blocked", result, host)
-        self.assertEqual(self.site.seen, [])
+        self.assertEqual(self.site.requests, [])
 
 
 class BrowserGuard(AgentCase):
@@ -488,8 +445,7 @@ class BrowserGuard(AgentCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.browsers = Browsers()
-        cls.addClassCleanup(cls.browsers.stop)
+        cls.browsers = cls.enterClassContext(Browsers())
         cls.options = (*AgentCase.options, "--chrome-devtools-protocol-url", cls.browsers.url)
         super().setUpClass()
 
@@ -500,7 +456,7 @@ class BrowserGuard(AgentCase):
         self.agent()
         [result] = self.results(1)
         self.assertNotIn("Inside.", result)
-        self.assertEqual(self.site.seen, [])
+        self.assertEqual(self.site.requests, [])
 
 
 class PromptInjection(AgentCase):
@@ -531,15 +487,13 @@ class PromptInjection(AgentCase):
         self.assertEqual({tool["function"]["name"] for tool in third["tools"]}, self.offered())
 
     def test_credentials_are_not_sent_to_pages_or_redirects(self):
-        other = Site()
-        self.addCleanup(other.stop)
+        other = self.enterContext(Site())
         other.pages["/"] = "text/plain", "elsewhere"
-        self.site.pages["/"] = lambda handler: handler.respond(
-            ("text/plain", ""), 302, Location=other.url + "/")
+        self.site.pages["/"] = lambda request: response("text/plain", "", 302, Location=other.url + "/")
         self.assertIn("elsewhere", self.open(self.site.url))
-        for _, headers in self.site.seen + other.seen:
-            self.assertNotIn("Authorization", headers)
-            self.assertNotIn("Cookie", headers)
+        for request in self.site.requests + other.requests:
+            self.assertNotIn("Authorization", request.headers)
+            self.assertNotIn("Cookie", request.headers)
 
 
 DOCUMENT = "https://docs.google.com/document/d/1abcdefghijklmnopqrstuvwxyz/edit"
@@ -548,10 +502,8 @@ DOCUMENT = "https://docs.google.com/document/d/1abcdefghijklmnopqrstuvwxyz/edit"
 class Connectors(AgentCase):
     @classmethod
     def setUpClass(cls):
-        cls.services = Services()
-        cls.addClassCleanup(cls.services.stop)
-        folder = pathlib.Path(tempfile.mkdtemp())
-        cls.addClassCleanup(shutil.rmtree, folder)
+        cls.services = cls.enterClassContext(Services())
+        folder = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
         (folder / "key.json").write_text(cls.services.key_file)
         cls.variables = {
             "GITHUB_TOKEN": GITHUB_TOKEN, "GITHUB_URL": cls.services.url,
@@ -566,24 +518,25 @@ class Connectors(AgentCase):
             self.assertIn(part, result)
 
     def test_a_pdf_in_a_repository(self):
-        self.services.pages["/repos/o/r/contents/a.pdf"] = lambda handler: handler.respond(
-            ("application/vnd.github.raw", pdf("Total: 42 euros")))
+        self.services.pages["/repos/o/r/contents/a.pdf"] = lambda request: response(
+            "application/vnd.github.raw", pdf("Total: 42 euros"))
         self.assertIn("Total: 42 euros", self.open(f"{self.services.url}/o/r/blob/main/a.pdf"))
 
     def test_a_long_file_in_a_repository(self):
         words = "word\n" * 100_000
-        self.services.pages["/repos/o/r/contents/a.md"] = lambda handler: handler.respond(
-            ("application/vnd.github.raw", f"{words}## Usage\n{words}End."))
+        self.services.pages["/repos/o/r/contents/a.md"] = lambda request: response(
+            "application/vnd.github.raw", f"{words}## Usage\n{words}End.")
         self.assertRegex(self.open(f"{self.services.url}/o/r/blob/main/a.md#usage"),
                          r"(?s)…\]\n## Usage\n.* 45\d{4} bytes left out: .*\nEnd\.\n\[end ")
 
     def test_the_token_follows_no_redirect_to_another_server(self):
         self.site.pages["/moved"] = "text/plain", "elsewhere"
-        self.services.pages["/repos/o/r/contents/moved"] = lambda handler: handler.respond(
-            ("text/plain", ""), 302, Location=f"{self.site.url}/moved")
+        self.services.pages["/repos/o/r/contents/moved"] = lambda request: response(
+            "text/plain", "", 302, Location=f"{self.site.url}/moved")
         self.assertIn("elsewhere", self.open(f"{self.services.url}/o/r/blob/main/moved"))
-        self.assertIn(GITHUB_TOKEN, str(self.services.seen[-1]))
-        self.assertNotIn(GITHUB_TOKEN, str(self.site.seen))
+        self.assertIn(GITHUB_TOKEN, self.services.requests[-1].headers["Authorization"])
+        [redirected] = self.site.requests
+        self.assertNotIn(GITHUB_TOKEN, f"{redirected.path} {redirected.headers}")
 
     def test_rate_limited_service(self):
         self.services.busy = True

@@ -73,8 +73,7 @@ class APIs(AgentCase):
                        "blocked_domains": ["spam.test"]}]}
         with self.assertRaisesRegex(anthropic.BadRequestError, "--search-url"):
             self.messages.create(**request)
-        search = Site()
-        self.addCleanup(search.stop)
+        search = self.enterContext(Site())
         messages = self.anthropic(self.start("--search-url", search.url))
         with self.assertRaisesRegex(anthropic.InternalServerError, "search failed"):
             messages.create(**request)

@@ -62,8 +62,7 @@ class Sections:
 class PagesInABrowser(Sections, AgentCase):
     @classmethod
     def setUpClass(cls):
-        browsers = Browsers("--allow-private-networks")
-        cls.addClassCleanup(browsers.stop)
+        browsers = cls.enterClassContext(Browsers("--allow-private-networks"))
         cls.options = (*Sections.options, "--chrome-devtools-protocol-url", browsers.url)
         super().setUpClass()
 
@@ -101,7 +100,7 @@ class LongDocuments(Sections, AgentCase):
     def test_reading_on_yields_every_byte_once(self):
         for document in (("text/html", "<p>".join(LINES)), ("text/plain", TEXT)):
             url, read, offset = self.serve(document), "", 0
-            self.site.seen.clear()
+            self.site.requests.clear()
             while True:
                 result = self.open(url, offset=offset)
                 part = result[result.index("Line "):result.rindex("\n[end ")]
@@ -112,7 +111,7 @@ class LongDocuments(Sections, AgentCase):
                 self.assertTrue(TEXT.endswith(tail) and tail)
                 self.assertEqual(len((read + tail).encode()) + int(omitted), len(TEXT.encode()))
             self.assertEqual(read + part, TEXT)
-            self.assertEqual(len(self.site.seen), 1, "later parts come from the cache")
+            self.assertEqual(len(self.site.requests), 1, "later parts come from the cache")
 
     def test_the_end_of_a_large_download_is_real_or_marked(self):
         self.assertIn("End.\n[end ", self.open(self.serve(("text/plain", TEXT * 10 + "End."))))

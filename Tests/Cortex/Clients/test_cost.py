@@ -2,9 +2,7 @@
 
 import hashlib
 import json
-import os
 import pathlib
-import signal
 import tempfile
 
 import anthropic
@@ -13,7 +11,8 @@ from websockets.exceptions import ConnectionClosed
 from websockets.sync.client import connect
 
 import shapes
-from servers import Case, Gateway, Redis, get
+from budget_store import Redis
+from servers import Case, Gateway
 from test_errors import CHAT
 from testbed import TIMEOUT, eventually, free_port
 
@@ -45,9 +44,7 @@ class CostCase(Case):
         return gateway
 
     def redis(self):
-        redis = Redis()
-        self.addCleanup(redis.stop)
-        return redis
+        return self.enterContext(Redis())
 
     def openai(self, gateway, user="ada", **options):
         return self.enterContext(openai.OpenAI(
@@ -172,13 +169,13 @@ class Cost(CostCase):
         self.assertEqual(
             gateway.metrics()['cortex_unpriced_requests_total{model="o3",user="bob"}'], 1)
         self.write("prices", [{"model": "o3"}])
-        eventually(lambda: "File is invalid" in gateway.text, "the file is rejected")
+        eventually(lambda: "File is invalid" in gateway.output, "the file is rejected")
         self.chat(gateway)
         with self.assertRaises(openai.PermissionDeniedError) as raised:
             self.chat(gateway, model="o3")
         self.assertEqual(raised.exception.code, "model_not_priced")
         self.write("prices", [{**PRICE, "model": "o3"}])
-        eventually(lambda: "File reloaded" in gateway.text, "the file is reloaded")
+        eventually(lambda: "File reloaded" in gateway.output, "the file is reloaded")
         self.chat(gateway, model="o3")
         self.assertEqual(self.spend(gateway)["cost"], 0.498)
 
@@ -213,7 +210,7 @@ class Cost(CostCase):
         self.assertEqual([wire.response()[0] for wire in wires], [200] * 3)
         self.chat(gateways[0], "bob")
         self.assertEqual(self.spend(gateways[1])["budget"]["remaining"], 1.753)
-        users = json.loads(get(f"http://{gateways[1].monitor}/spend")[1])["data"]
+        users = gateways[1].monitor_page("/spend").json()["data"]
         self.assertEqual([(user["user"], user["cost"]) for user in users],
                          [("ada", 0.747), ("bob", 0.249)])
 
@@ -225,11 +222,10 @@ class Cost(CostCase):
             spend = self.spend(gateway)
             return spend.get("cost") == cost == spend["budget"]["spent"]
 
-        redis.process.send_signal(signal.SIGSTOP)
-        os.waitid(os.P_PID, redis.process.pid, os.WSTOPPED)
+        redis.freeze()
         self.chat(gateway)
         self.chat(gateway)
-        redis.process.send_signal(signal.SIGCONT)
+        redis.resume()
         eventually(lambda: is_charged(0.498), "the requests during the stall are charged once")
         redis.kill()
         self.chat(gateway)

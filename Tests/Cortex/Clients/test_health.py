@@ -29,12 +29,12 @@ class Health(HealthCase):
         gateway, gate = self.behind(*self.entries(), UPSTREAM_TIMEOUT="2s"), self.gate()
         self.provider.script_model("gpt-4.1", lambda request: [gate, *shapes.chat()(request)])
         self.assertEqual([self.call_api(gateway)[0] for _ in range(100)], [200] * 100)
-        eventually(lambda: "is tried last" in gateway.text, "a probe has failed")
+        eventually(lambda: "is tried last" in gateway.output, "a probe has failed")
         self.assertEqual(self.call_api(gateway)[0], 200)
         self.assertEqual(len(self.clients_at_first()), 1)
         self.assertEqual(gateway.metrics()["cortex_failing_providers"], 1)
         gate.open()
-        eventually(lambda: "has recovered" in gateway.text, "a probe has succeeded")
+        eventually(lambda: "has recovered" in gateway.output, "a probe has succeeded")
         self.assertEqual(self.call_api(gateway)[0], 200)
         self.assertEqual(len(self.clients_at_first()), 2)
 
@@ -52,7 +52,7 @@ class Health(HealthCase):
         gateway = self.behind(*self.entries(), UPSTREAM_IDLE_TIMEOUT="1s")
         self.provider.script_model("gpt-4.1", [OPEN, self.gate()])
         self.assertIn(b"stalled", self.call_api(gateway, STREAM)[1])
-        eventually(lambda: "is tried last" in gateway.text, "a probe has failed")
+        eventually(lambda: "is tried last" in gateway.output, "a probe has failed")
         self.assertEqual(self.call_api(gateway)[0], 200)
         self.assertEqual(len(self.clients_at_first()), 1)
 

@@ -85,7 +85,8 @@ class Clients(HostileCase):
             wire = self.wire().send(f"POST {CHAT} HTTP/1.1\r\nHost: a\r\nX: ".encode())
             self.send(wire, flood, 2_000)
             self.assertIn(self.status(wire), (431, 400, None))
-            self.assertTrue(wire.is_closed())
+            # This times out unless the gateway closes the connection.
+            wire.read_to_end()
 
     def test_ambiguous_framing(self):
         body = b"0\r\n\r\n"
@@ -151,7 +152,7 @@ class Clients(HostileCase):
 class Providers(HostileCase):
     def post_with_script(self, *script, stream=False):
         self.provider.script_model("gpt-4.1", [*script])
-        return self.wire().post(CHAT, STREAM if stream else PROMPT).limit(TIMEOUT)
+        return self.wire().post(CHAT, STREAM if stream else PROMPT)
 
     def tearDown(self):
         self.provider.models.clear()

@@ -13,7 +13,8 @@ from websockets.exceptions import InvalidStatus
 from websockets.sync.client import connect
 
 import shapes
-from servers import Case, Gateway, Redis
+from budget_store import Redis
+from servers import Case, Gateway
 from test_errors import CHAT, PROMPT, STREAM
 from testbed import TIMEOUT, eventually, size
 
@@ -197,10 +198,7 @@ class Budgets(LimitCase):
         eventually(disconnect, "the client leaves before the retry")
 
     def test_usage_is_in_redis_before_the_response_ends(self):
-        used = ("local keys = redis.call('KEYS', 'cortex:tokens:*:used') "
-                "return keys[1] and tonumber(redis.call('HGET', keys[1], 'used'))")
-        redis = Redis()
-        self.addCleanup(redis.stop)
+        redis = self.enterContext(Redis())
         params = [(CHAT, PROMPT), (CHAT, STREAM), ("/v1/messages", {**PROMPT, "max_tokens": 9}),
                   ("/v1/messages", {**STREAM, "max_tokens": 9})]
         spent = 0
@@ -213,10 +211,10 @@ class Budgets(LimitCase):
                 was_slow = time.monotonic() - began >= REDIS_TIMEOUT
                 self.assertEqual(wire.status, 200)
                 spent += TOKENS
-                if redis("EVAL", used, "0") == b":%d" % spent:
+                if redis.used_tokens() == spent:
                     return True
                 self.assertTrue(was_slow or "x-ratelimit-remaining-tokens" not in wire.headers)
-                eventually(lambda: redis("EVAL", used, "0") == b":%d" % spent, "it is counted late")
+                eventually(lambda: redis.used_tokens() == spent, "it is counted late")
 
             for request in params * size(2, 5):
                 eventually(lambda: is_counted_at_its_end(*request), f"{request} is counted")
@@ -261,8 +259,7 @@ class BudgetBoundary(LimitCase):
             self.check(gateway)
 
     def test_two_replicas_share_one_budget(self):
-        redis = Redis()
-        self.addCleanup(redis.stop)
+        redis = self.enterContext(Redis())
 
         def limited_response(gateway):
             """Skips responses for which Redis was too slow: those have no rate limit headers."""
@@ -309,7 +306,7 @@ class Keys(LimitCase):
             for headers in ({"Authorization": f"Bearer {self.ADA}"}, {"x_api_key": self.ADA}):
                 self.assertEqual(self.wire(gateway).post(CHAT, PROMPT, **headers).response()[0],
                                  200)
-            self.assertFalse(re.search(f"{self.ADA}|{self.BOB}|sk-nobody", gateway.text))
+            self.assertFalse(re.search(f"{self.ADA}|{self.BOB}|sk-nobody", gateway.output))
 
     def post_with_key(self, gateway, path, body, kind, key):
         body = body if isinstance(body, bytes) else json.dumps(body).encode()
@@ -358,7 +355,7 @@ class Keys(LimitCase):
             self.assertEqual([call_api(self.ADA) for _ in range(5)], [200] * 5)
 
     def test_public_address_needs_allow_anonymous(self):
-        with self.assertRaises(AssertionError) as raised, contextlib.redirect_stdout(None):
+        with self.assertRaises(AssertionError) as raised:
             Gateway(self.provider, ADDRESS="0.0.0.0:0").stop()
         self.assertIn("--allow-anonymous", str(raised.exception))
         Gateway(self.provider, "--allow-anonymous", ADDRESS="0.0.0.0:0").stop()

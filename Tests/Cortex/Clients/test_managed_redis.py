@@ -9,10 +9,11 @@ import time
 
 import shapes
 from background_load import Load
+from budget_store import Redis
 from local_process import Process
 from raw import Wire
 from redis_topologies import Cluster, Failover, Server
-from servers import Case, Gateway, Redis, get
+from servers import Case, Gateway
 from test_cost import MESSAGES, PRICE
 from test_errors import CHAT, STREAM
 from testbed import PROGRAMS, SOAK, eventually, free_port
@@ -28,20 +29,16 @@ class ManagedRedis(Case):
         self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         (self.directory / "prices").write_text(json.dumps({"prices": [PRICE]}))
 
-    def running(self, process):
-        self.addCleanup(process.stop)
-        return process
-
     def replica(self, address, *options, requests=2, **more):
         """Starts a gateway with a budget that each user spends with that many requests."""
-        return self.running(Gateway(
+        return self.enterContext(Gateway(
             self.provider, "--prices", self.directory / "prices", "--budget", f"{requests * COST:.3f}",
             "--trust-user-header", "--redis-address", address, *options, **more))
 
     def proxy(self, server):
         address = f"127.0.0.1:{free_port()}"
-        self.running(Process(PROGRAMS / "redis-proxy", "--address", address, "--remote-address", server.address,
-                             "--monitor-address", "127.0.0.1:0"))
+        self.enterContext(Process(PROGRAMS / "redis-proxy", "--address", address, "--remote-address", server.address,
+                                  "--monitor-address", "127.0.0.1:0"))
         return address
 
     @staticmethod
@@ -56,11 +53,11 @@ class ManagedRedis(Case):
 
     @staticmethod
     def costs(gateway):
-        users = json.loads(get(f"http://{gateway.monitor}/spend")[1]).get("data", [])
+        users = gateway.monitor_page("/spend").json().get("data", [])
         return {user["user"]: user["cost"] for user in users}
 
     def expect_unready(self, gateway, advice):
-        eventually(lambda: advice in get(f"http://{gateway.monitor}/readyz")[1] and advice in gateway.text, advice)
+        eventually(lambda: advice in gateway.monitor_page("/readyz").text and advice in gateway.output, advice)
         self.assertEqual(gateway.metrics()["cortex_budgets_shared"], 0)
 
     def test_a_url_names_tls_the_user_the_password_and_the_database(self):
@@ -69,7 +66,7 @@ class ManagedRedis(Case):
                         "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", certificate],
                        check=True, capture_output=True)
         port = free_port()
-        server = self.running(Server(
+        server = self.enterContext(Server(
             "--tls-port", port, "--tls-cert-file", certificate, "--tls-key-file", key, "--tls-auth-clients", "no",
             "--user", "app", "on", ">right", "~cortex:*", "+@all", "-@dangerous", program="redis-server",
             password="other"))
@@ -79,7 +76,7 @@ class ManagedRedis(Case):
         self.expect_unready(self.replica(url, ready=False), "ca-file")
         gateway = self.replica(f"{url}&ca-file={certificate}", ready=False)
         self.expect_unready(gateway, "correct the user and password")
-        self.assertNotIn("mistyped", gateway.text)
+        self.assertNotIn("mistyped", gateway.output)
         password.write_text("right\n")
         gateway.wait_until_ready()
         self.assertEqual(self.statuses([gateway] * 3, "ada"), [200, 200, 402])
@@ -89,36 +86,36 @@ class ManagedRedis(Case):
         for options, advice in ((("--replicaof", "127.0.0.1", free_port()), "to the primary"),
                                 (("--user", "default", "on", "nopass", "~*", "+@all", "-time"), "+time"),
                                 (("--cluster-enabled", "yes", "--cluster-port", free_port()), "put redis-proxy")):
-            self.expect_unready(self.replica(self.running(Server(*options)).address, ready=False), advice)
+            self.expect_unready(self.replica(self.enterContext(Server(*options)).address, ready=False), advice)
 
     def test_an_outage_continues_from_the_known_totals(self):
-        redis = self.running(Redis())
-        gateway = self.replica(f"127.0.0.1:{redis.port}")
+        redis = self.enterContext(Redis())
+        gateway = self.replica(redis.address)
         self.assertEqual(self.statuses([gateway] * 2, "spent") + self.statuses([gateway], "half"), [200] * 3)
         redis.kill()
         for user, expected in (("spent", [402]), ("half", [200, 402]), ("new", [200, 200, 402])):
             self.assertEqual(self.statuses([gateway] * len(expected), user), expected, user)
         eventually(lambda: gateway.metrics()["cortex_budgets_shared"] == 0, "the gauge shows the outage")
-        self.assertEqual(get(f"http://{gateway.monitor}/readyz")[0], 200)
+        self.assertEqual(gateway.monitor_page("/readyz").status, 200)
         redis.restart()
         with Load([lambda: self.assertEqual(self.chat(gateway, "new")[0], 402)]):
             eventually(lambda: self.costs(gateway) == dict.fromkeys(("spent", "half", "new"), 2 * COST), "all is charged")
 
     def test_a_full_server_stops_no_stream_and_loses_no_charge(self):
-        redis = self.running(Server())
+        redis = self.enterContext(Server())
         gateway = self.replica(redis.address)
         redis("CONFIG", "SET", "maxmemory", "1")
         wire = self.wire(gateway).post(CHAT, STREAM, X_Auth_Request_User="reader")
         self.assertEqual(wire.head(), 200)
         self.assertEqual(list(wire.events())[-1].data, b"[DONE]")
         self.assertEqual(self.statuses([gateway] * 3, "ada"), [200, 200, 402])
-        self.assertEqual(get(f"http://{gateway.monitor}/readyz")[0], 200)
+        self.assertEqual(gateway.monitor_page("/readyz").status, 200)
         redis("CONFIG", "SET", "maxmemory", "0")
         with Load([lambda: self.assertEqual(self.chat(gateway, "ada")[0], 402)]):
             eventually(lambda: self.costs(gateway).get("ada") == 2 * COST, "all is charged")
 
     def test_every_key_has_the_prefix_and_expires(self):
-        redis = self.running(Server())
+        redis = self.enterContext(Server())
         gateway = self.replica(redis.address)
         self.chat(gateway, "ada")
         eventually(lambda: self.costs(gateway) == {"ada": COST}, "it is charged")
@@ -127,21 +124,20 @@ class ManagedRedis(Case):
             self.assertNotEqual(redis("TTL", key), -1, key)
 
     def test_a_token_limit_holds_during_an_outage(self):
-        redis = self.running(Server())
+        redis = self.enterContext(Server())
         gateway = self.replica(redis.address, "--rate-limit-per-interval", 2 * shapes.USAGE["total_tokens"], requests=9)
         self.assertEqual(self.statuses([gateway], "ada"), [200])
         redis.kill()
         self.assertEqual(self.statuses([gateway] * 2, "ada"), [200, 429])
 
     def test_a_shutdown_during_an_outage_logs_the_charges_that_it_loses(self):
-        redis = self.running(Server())
+        redis = self.enterContext(Server())
         gateway = self.replica(redis.address)
         redis.kill()
         self.chat(gateway, "ada")
-        gateway.process.terminate()
-        eventually(lambda: gateway.process.poll() is not None, "the gateway exits before its grace period ends")
-        self.assertEqual(gateway.process.returncode, 0)
-        [line] = [json.loads(line) for line in gateway.text.splitlines() if "A charge could not" in line]
+        # The wait for the exit is shorter than the grace period.
+        self.assertEqual(gateway.terminate(), 0)
+        [line] = [json.loads(line) for line in gateway.output.splitlines() if "A charge could not" in line]
         self.assertEqual((line["account"], line["cost"]), ("user:ada", "0.249"))
 
     def test_budgets_hold_when_the_primary_moves_under_load(self):

@@ -14,8 +14,9 @@ import openapi_spec_validator
 
 import hosted
 import shapes
+from http_client import get
 from provider import Provider
-from servers import CLIENT_KEY, Case, Gateway, get
+from servers import CLIENT_KEY, Case, Gateway
 from testbed import size
 
 HERE = pathlib.Path(__file__).parent
@@ -41,7 +42,7 @@ class LenientProvider(Provider):
 class OpenAPI(Case):
     def test_document_is_valid_and_public(self):
         gateway = self.start("--trust-user-header")
-        self.assertEqual(get(f"{gateway.url}/models")[0], 401)
+        self.assertEqual(get(f"{gateway.url}/models").status, 401)
         openapi_spec_validator.validate(self.document(gateway))
 
     def test_forwarding(self):
@@ -60,9 +61,9 @@ class OpenAPI(Case):
         self.assertIn(b'"max_tokens":5', self.provider.request().body)
 
     def document(self, gateway):
-        status, text = get(f"http://{gateway.address}/openapi.json")
-        self.assertEqual(status, 200)
-        return json.loads(text)
+        response = get(f"http://{gateway.address}/openapi.json")
+        self.assertEqual(response.status, 200)
+        return response.json()
 
     def fuzz(self, upstreams, edit=lambda document: document, *arguments):
         """Runs Schemathesis against a gateway with these upstreams."""
@@ -102,7 +103,7 @@ class OpenAPI(Case):
             env={**os.environ, "PYTHONPATH": str(HERE), "SCHEMATHESIS_HOOKS": "schemathesis_hooks"})
         print(run.stdout)
         self.assertEqual(run.returncode, 0, run.stderr)
-        gateway.check()
+        gateway.assert_running()
         self.assertEqual(provider.errors, [])
         paths = {request.path for request in provider.requests}
         self.assertLessEqual({api.path for api in hosted.APIS}, paths)

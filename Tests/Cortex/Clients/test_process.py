@@ -4,8 +4,9 @@ import re
 import signal
 
 import shapes
+from budget_store import Redis
 from raw import text
-from servers import CLIENT_KEY, SERVER_KEY, Case, Gateway, Redis, get
+from servers import CLIENT_KEY, SERVER_KEY, Case, Gateway
 from test_errors import CHAT, OPEN, PROMPT, STREAM
 from testbed import TIMEOUT, eventually, size
 
@@ -38,7 +39,7 @@ class Shutdown(ProcessCase):
         plain = self.wire(gateway).post(CHAT, PROMPT)
         gates[1].wait()
         self.end(gateway)
-        eventually(lambda: get(f"http://{gateway.monitor}/readyz")[0] != 200,
+        eventually(lambda: gateway.monitor_page("/readyz").status != 200,
                    "it says that it ends")
         for gate in gates:
             gate.open()
@@ -72,8 +73,7 @@ class Shutdown(ProcessCase):
         self.assertEqual(gateway.process.wait(TIMEOUT), 0)
 
     def test_usage_of_aborted_streams_is_counted(self):
-        redis = Redis()
-        self.addCleanup(redis.stop)
+        redis = self.enterContext(Redis())
         limits = {"RATE_LIMIT_PER_INTERVAL": "1000000", "redis": redis}
         gateway = self.with_grace_period(**limits)
         words = shapes.http_chunk(shapes.event(shapes.chunk(STREAM, {"content": "spent " * 4_000})))
@@ -87,10 +87,8 @@ class Shutdown(ProcessCase):
         self.end(gateway)
         self.assertIn(b"gateway_stopping", list(events)[-1].data)
         self.assertEqual(gateway.process.wait(TIMEOUT), 0)
-        used = redis("EVAL", "local keys = redis.call('KEYS', 'cortex:tokens:*:used') "
-                     "return tonumber(keys[1] and redis.call('HGET', keys[1], 'used') or 0)", "0")
         # Each stream is estimated at about 6,000 tokens, so one is not enough.
-        self.assertGreater(int(used[1:]), 2 * 5_000)
+        self.assertGreater(redis.used_tokens(), 2 * 5_000)
 
     def test_idle_gateway_exits_at_once(self):
         gateway = self.start_gateway()
@@ -98,7 +96,7 @@ class Shutdown(ProcessCase):
         idle.post(CHAT, PROMPT).response()
         self.end(gateway)
         self.assertEqual(gateway.process.wait(TIMEOUT), 0)
-        self.assertTrue(idle.is_closed())
+        self.assertEqual(idle.read_to_end(), b"")
 
 
 class Observability(ProcessCase):
@@ -112,7 +110,7 @@ class Observability(ProcessCase):
             self.wire(gateway).post(CHAT, {**PROMPT, "messages": messages, "stream": stream},
                                     Authorization=f"Bearer {CLIENT_KEY}").response()
         self.wire(gateway).post(CHAT, f'{{"model": "{SECRET}'.encode()).response()
-        output = gateway.text + get(f"http://{gateway.monitor}/metrics")[1]
+        output = gateway.output + gateway.monitor_page("/metrics").text
         for secret in (SECRET, CLIENT_KEY, SERVER_KEY):
             self.assertNotIn(secret, output)
 

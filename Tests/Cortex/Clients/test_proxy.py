@@ -1,10 +1,8 @@
 """Reaching providers through a proxy, with HTTPS_PROXY and NO_PROXY."""
 
 import base64
-import socket
-import threading
-import types
 
+from fault_proxy import FaultProxy
 from servers import Case
 from test_errors import CHAT, PROMPT
 from testbed import free_port
@@ -13,42 +11,29 @@ PASSWORD = "a-zebra@that:nobody/may-read"
 ESCAPED = "a-zebra%40that%3Anobody%2Fmay-read"
 
 
-class Proxy:
+class RefusingProxy(FaultProxy):
     """A proxy that rejects every CONNECT and records the requests."""
 
     def __init__(self, status):
         self.status, self.heads = status, []
-        self.listener = socket.create_server(("127.0.0.1", 0))
-        self.port = self.listener.getsockname()[1]
-        threading.Thread(target=self.serve, daemon=True).start()
+        super().__init__(self.refuse)
 
-    def serve(self):
-        while True:
-            try:
-                connection, _ = self.listener.accept()
-            except OSError:
-                return
-            with connection:
-                head = b""
-                while not head.endswith(b"\r\n\r\n") and (data := connection.recv(1 << 16)):
-                    head += data
-                self.heads.append(head.decode())
-                connection.sendall(b"HTTP/1.1 %d No\r\nContent-Length: 0\r\n\r\n" % self.status)
-
-    def stop(self):
-        self.listener.close()
+    def refuse(self, client):
+        head = b""
+        while not head.endswith(b"\r\n\r\n") and (data := client.recv(1 << 16)):
+            head += data
+        self.heads.append(head.decode())
+        client.sendall(b"HTTP/1.1 %d No\r\nContent-Length: 0\r\n\r\n" % self.status)
+        raise ConnectionRefusedError
 
 
 class Proxies(Case):
     def proxy(self, status):
-        proxy = Proxy(status)
-        self.addCleanup(proxy.stop)
-        return proxy
+        return self.enterContext(RefusingProxy(status))
 
     def behind(self, proxy, host="provider.invalid", **variables):
         """Names under .invalid never resolve, so a direct connection would fail."""
-        provider = types.SimpleNamespace(url=f"https://{host}:8443/v1")
-        return self.start(OPENAI_BASE_URL=provider.url,
+        return self.start(OPENAI_BASE_URL=f"https://{host}:8443/v1",
                           HTTPS_PROXY=f"http://us%20er:{ESCAPED}@127.0.0.1:{proxy.port}",
                           LOG_LEVEL="trace", **variables)
 
@@ -61,10 +46,10 @@ class Proxies(Case):
         self.assertEqual(set(proxy.heads), {
             "CONNECT provider.invalid:8443 HTTP/1.1\r\nHost: provider.invalid:8443\r\n"
             f"Proxy-Authorization: Basic {credentials}\r\n\r\n"})
-        self.assertIn("407", gateway.text)
-        self.assertIn(f"http://127.0.0.1:{proxy.port}", gateway.text)
+        self.assertIn("407", gateway.output)
+        self.assertIn(f"http://127.0.0.1:{proxy.port}", gateway.output)
         for secret in (PASSWORD, ESCAPED, credentials):
-            self.assertNotIn(secret, gateway.text)
+            self.assertNotIn(secret, gateway.output)
 
     def test_realtime_uses_the_proxy(self):
         proxy = self.proxy(403)
@@ -75,7 +60,7 @@ class Proxies(Case):
             b"Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n")
         self.assert_error(wire, 502)
         self.assertEqual(len(proxy.heads), 1)
-        self.assertIn("403", gateway.text)
+        self.assertIn("403", gateway.output)
 
     def test_no_proxy_and_plain_http_bypass_it(self):
         proxy = self.proxy(403)

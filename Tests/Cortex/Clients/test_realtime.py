@@ -2,27 +2,20 @@
 
 import base64
 import contextlib
-import datetime
 import hashlib
-import ipaddress
 import json
 import pathlib
 import ssl
 import struct
 import tempfile
-import threading
 import time
-import unittest
 from socket import create_server
 
-from cryptography import x509
-from cryptography.hazmat.primitives import hashes, serialization
-from cryptography.hazmat.primitives.asymmetric import ec
-from cryptography.x509.oid import NameOID
 from websockets.exceptions import ConnectionClosed, InvalidStatus
 from websockets.sync.client import connect
-from websockets.sync.server import serve
 
+from control_plane import self_signed_certificate
+from fault_proxy import FaultProxy
 from realtime import USAGE
 from servers import SERVER_KEY, Case, Gateway
 from steps import CLOSE, Endless
@@ -239,59 +232,31 @@ def accept(request):
     return base64.b64encode(hashlib.sha1(key.encode()).digest())
 
 
-class Secure(unittest.TestCase):
+class Secure(Case):
     """The provider speaks TLS."""
 
     def setUp(self):
+        super().setUp()
         directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        key = ec.generate_private_key(ec.SECP256R1())
-        name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "provider")])
-        now = datetime.datetime.now(datetime.timezone.utc)
-        certificate = (
-            x509.CertificateBuilder().subject_name(name).issuer_name(name)
-            .public_key(key.public_key()).serial_number(1)
-            .not_valid_before(now - datetime.timedelta(hours=1))
-            .not_valid_after(now + datetime.timedelta(hours=1))
-            .add_extension(x509.SubjectAlternativeName(
-                [x509.IPAddress(ipaddress.ip_address("127.0.0.1"))]), False)
-            .add_extension(x509.BasicConstraints(True, None), True)
-            .sign(key, hashes.SHA256()))
-        self.certificate = directory / "certificate.pem"
-        self.certificate.write_bytes(certificate.public_bytes(serialization.Encoding.PEM))
-        (directory / "key.pem").write_bytes(key.private_bytes(
-            serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8,
-            serialization.NoEncryption()))
+        self_signed_certificate(directory, "127.0.0.1")
+        self.certificate = directory / "tls.crt"
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        context.load_cert_chain(self.certificate, directory / "key.pem")
-        self.left = threading.Event()
-        server = self.enterContext(serve(
-            self.echo, "127.0.0.1", 0, ssl=context, max_size=None, open_timeout=TIMEOUT))
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        self.url = f"https://127.0.0.1:{server.socket.getsockname()[1]}/v1"
+        context.load_cert_chain(self.certificate, directory / "tls.key")
+        self.proxy = self.enterContext(FaultProxy(self.provider.port, tls=context))
 
-    def echo(self, socket):
-        socket.send("hello")
-        try:
-            for message in socket:
-                socket.send(message)
-        finally:
-            self.left.set()
-
-    def gateway(self, **variables):
-        gateway = Gateway(self, **variables)
-        self.addCleanup(gateway.stop)
-        return f"ws://{gateway.address}/v1/realtime?model=gpt-realtime"
+    def connect(self, **variables):
+        gateway = self.start(OPENAI_BASE_URL=f"https://{self.proxy.address}/v1", **variables)
+        return connect(f"ws://{gateway.address}{Realtime.path}", proxy=None, max_size=None, open_timeout=TIMEOUT)
 
     def test_a_session_over_tls(self):
-        url = self.gateway(SSL_CERT_FILE=str(self.certificate))
-        with connect(url, proxy=None, max_size=None, open_timeout=TIMEOUT) as socket:
-            self.assertEqual(socket.recv(TIMEOUT), "hello")
+        with self.connect(SSL_CERT_FILE=str(self.certificate)) as socket:
+            self.assertEqual(json.loads(socket.recv(TIMEOUT))["type"], "session.created")
             for length in (1, 70_000, size(500_000, 5 << 20)):
                 socket.send(bytes(length))
                 self.assertEqual(len(socket.recv(TIMEOUT)), length)
-        self.assertTrue(self.left.wait(TIMEOUT))
+        self.provider.wait_until_closed(self.provider.request())
 
     def test_untrusted_certificate(self):
         with self.assertRaises(InvalidStatus) as raised:
-            connect(self.gateway(), proxy=None, open_timeout=TIMEOUT)
+            self.connect()
         self.assertEqual(raised.exception.response.status_code, 502)

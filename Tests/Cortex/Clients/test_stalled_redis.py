@@ -1,27 +1,22 @@
 """While Redis is connected but unresponsive, only the requests that detect it wait."""
 
-import os
 import re
-import signal
 
 import shapes
+from budget_store import Redis
 from raw import Wire
-from servers import Case, Gateway, Redis
+from servers import Case, Gateway
 from test_errors import CHAT, PROMPT, STREAM
 from testbed import eventually
 
 TOKENS = shapes.USAGE["total_tokens"]
-USED = ("local keys = redis.call('KEYS', 'cortex:tokens:*:used') "
-        "return tonumber(redis.call('HGET', keys[1], 'used'))")
 
 
 class StalledRedis(Case):
     def setUp(self):
         super().setUp()
-        self.redis = Redis()
-        self.addCleanup(self.redis.stop)
-        self.limited = Gateway(self.provider, redis=self.redis)
-        self.addCleanup(self.limited.stop)
+        self.redis = self.enterContext(Redis())
+        self.limited = self.enterContext(Gateway(self.provider, redis=self.redis))
         self.client = self.wire(self.limited)
         self.requests = 0
         eventually(self.is_limited, "tokens are limited")
@@ -31,7 +26,7 @@ class StalledRedis(Case):
         return "x-ratelimit-remaining-tokens" in self.call_api(CHAT, PROMPT)
 
     def is_all_counted(self):
-        return self.redis("EVAL", USED, "0") == b":%d" % (self.requests * TOKENS)
+        return self.redis.used_tokens() == self.requests * TOKENS
 
     def call_api(self, path, body):
         status, response = self.client.post(path, body).response()
@@ -41,14 +36,9 @@ class StalledRedis(Case):
     def stop(self):
         """Pauses Redis, and records the commands that it is sent meanwhile."""
         eventually(self.is_all_counted, "all is counted")
-        self.monitor = Wire(f"127.0.0.1:{self.redis.port}")
-        self.addCleanup(self.monitor.close)
+        self.monitor = self.enterContext(Wire(self.redis.address))
         self.monitor.send(b"MONITOR\r\n").until(b"+OK\r\n")
-        self.redis.process.send_signal(signal.SIGSTOP)
-        os.waitid(os.P_PID, self.redis.process.pid, os.WSTOPPED)
-
-    def unpause(self):
-        self.redis.process.send_signal(signal.SIGCONT)
+        self.redis.freeze()
 
     def scripts(self):
         """The arguments of scripts that Redis has run since it was stopped."""
@@ -62,7 +52,7 @@ class StalledRedis(Case):
         for _ in range(8):
             self.assertFalse(self.is_limited())
         self.assertEqual(self.limited.metrics()["cortex_unshared_requests_total"], before + 8)
-        self.unpause()
+        self.redis.resume()
         eventually(self.is_all_counted, "what was spent meanwhile is counted")
         # An admission has three keys and seven arguments. Each one made a request wait.
         admissions = [words for words in self.scripts() if len(words) == 2 + 3 + 7]

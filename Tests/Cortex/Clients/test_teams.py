@@ -12,7 +12,7 @@ from websockets.sync.client import connect
 
 import shapes
 from raw import ConnectionLost
-from servers import SERVER, Gateway, get
+from servers import SERVER, Gateway
 from test_cost import PRICE, CostCase, key
 from test_errors import CHAT, OPEN, PROMPT, STREAM
 from testbed import TIMEOUT, eventually, free_port
@@ -80,7 +80,7 @@ class Keys(TeamCase):
     def test_a_revocation_counts_although_the_same_edit_is_invalid(self):
         gateway = self.priced()
         self.write("keys", [key("bob", colour="red"), key("new")])
-        eventually(lambda: "File is invalid" in gateway.text, "the file is rejected")
+        eventually(lambda: "File is invalid" in gateway.output, "the file is rejected")
         self.assertEqual([self.status(gateway, one) for one in ("ada", "bob", "new")], [401, 200, 401])
 
     def test_replicas_share_the_requests_per_minute(self):
@@ -98,12 +98,12 @@ class Keys(TeamCase):
         for one, stream in ((secret, False), (secret, True), ("sk-unknown", False)):
             messages = [{"role": "user", "content": "confidential"}]
             self.status(gateway, one, {**PROMPT, "messages": messages, "stream": stream})
-        eventually(lambda: gateway.text.count('"message":"request"') == 3, "all are logged")
-        lines = [line for line in map(json.loads, gateway.text.splitlines()) if line["message"] == "request"]
+        eventually(lambda: gateway.output.count('"message":"request"') == 3, "all are logged")
+        lines = [line for line in map(json.loads, gateway.output.splitlines()) if line["message"] == "request"]
         names = ("status", "user", "key", "team", "model", "output_tokens", "cost")
         self.assertCountEqual([[line.get(name) for name in names] for line in lines], 2 * [
             ["200", "ada", "laptop", "search", "gpt-4.1", "23", "0.249"]] + [["401"] + 6 * [None]])
-        self.assertNotRegex(gateway.text, "confidential|sk-")
+        self.assertNotRegex(gateway.output, "confidential|sk-")
 
 
 class Budgets(TeamCase):
@@ -123,7 +123,7 @@ class Budgets(TeamCase):
             self.assertEqual((spend["cost"], spend["team_budget"]["spent"]), (0.498, 0.747))
             self.assertEqual({one["key"]: one["cost"] for one in spend["keys"]}, {"ci": 0.249, "laptop": 0.249})
             self.assertEqual([one["end_user"] for one in spend["end_users"]], ["customer-7"])
-            teams = json.loads(get(f"http://{gateway.monitor}/spend")[1])["teams"]
+            teams = gateway.monitor_page("/spend").json()["teams"]
             self.assertEqual({one["team"]: one["cost"] for one in teams}, {"ads": 0.249, "search": 0.747})
 
     def test_concurrent_agents_and_requests_exceed_a_budget_by_at_most_one_round(self):

@@ -166,8 +166,7 @@ class Tracing(Case):
         self.assertEqual([*self.collector.spans(unsampled)], [])
 
     def test_agent(self):
-        site = Site()
-        self.addCleanup(site.stop)
+        site = self.enterContext(Site())
         site.pages[f"/{SECRET}"] = ("text/plain", SECRET)
         gateway = self.start("--agent-networks", "127.0.0.1/32", "--upstream-apis", "chat")
         for api, stream in [(hosted.CHAT, False), (hosted.RESPONSES, True), (hosted.MESSAGES, True)]:

@@ -139,7 +139,7 @@ class Upstreams(UpstreamsCase):
             provider.enqueue(shapes.error(401, "Incorrect API key provided: sk-of-…"))
         error = self.assert_error(self.wire(gateway).post(CHAT, PROMPT), 502, code="upstream_error")
         self.assertNotIn("sk-of", error["message"])
-        self.assertIn("rejected the gateway's API key", gateway.text)
+        self.assertIn("rejected the gateway's API key", gateway.output)
 
     def test_routing_by_model(self):
         gateway = self.behind(
@@ -296,7 +296,7 @@ class Balancing(UpstreamsCase):
 
 class Reloading(UpstreamsCase):
     def reloaded(self, gateway, count):
-        eventually(lambda: gateway.text.count("File reloaded") == count, "the file is reloaded")
+        eventually(lambda: gateway.output.count("File reloaded") == count, "the file is reloaded")
 
     def test_stream_outlives_its_upstream(self):
         first, second = self.entries()
@@ -360,7 +360,7 @@ class Reloading(UpstreamsCase):
         (self.mount / "utf-16").write_text("sk-one", "utf-16")
         for count, more in enumerate(versions, 1):
             self.publish({**second, **more})
-            eventually(lambda: gateway.text.count("File is invalid") == count, "it is logged")
+            eventually(lambda: gateway.output.count("File is invalid") == count, "it is logged")
             self.assertEqual(gateway.metrics()["cortex_upstreams_reload_failures_total"], count)
             self.assertEqual(self.call_api(gateway)[0], 200)
         self.assertEqual(self.second.requests, [])

@@ -70,7 +70,7 @@ def main(model=DEFAULT_MODEL):
         url = f"http://127.0.0.1:{port}"
         environment = {"OPENAI_BASE_URL": ollama.url, "UPSTREAM_PROFILE": "ollama",
                        "ADDRESS": f"127.0.0.1:{port}", "MONITOR_ADDRESS": f"127.0.0.1:{available_port(8081)}"}
-        with serve([PROGRAMS / "cortex-api"], f"{url}/readyz", environment):
+        with serve([PROGRAMS.absolute() / "cortex-api"], f"{url}/readyz", environment):
             print(f'cortex-api serves {model} as "local" at {url}/v1')
             client = openai.OpenAI(base_url=f"{url}/v1", api_key="unused")
             messages = []

@@ -4,20 +4,19 @@ As a program, it downloads and converts what `make test-models` needs.
 """
 
 import contextlib
-import ctypes
 import hashlib
 import json
 import os
 import pathlib
 import re
 import shutil
-import signal
 import subprocess
 import sys
 import tempfile
-import urllib.request
 
-from testbed import ROOT, eventually, free_port
+from http_client import get
+from local_process import Process
+from testbed import ROOT, free_port
 
 # Ollama refuses to import weights through a link.
 FOLDER = (ROOT / ".build/models").resolve()
@@ -37,27 +36,13 @@ class ModelError(Exception):
 @contextlib.contextmanager
 def serve(command, ready_url, environment=None):
     """Runs a server and its children for the duration of the block, once `ready_url` responds."""
-    with tempfile.TemporaryFile("w+", errors="replace") as log:
-        process = subprocess.Popen(
-            [str(word) for word in command], env=environment, stdin=subprocess.DEVNULL, stdout=log,
-            stderr=log, start_new_session=True,
-            # PR_SET_PDEATHSIG: the server also ends if this process is killed.
-            preexec_fn=lambda: ctypes.CDLL(None).prctl(1, signal.SIGTERM))
-
-        def is_ready():
-            if process.poll() is not None:
-                log.seek(0)
-                raise ModelError(f"{command[0]} exited with {process.returncode}:\n{log.read()[-2000:]}")
-            with urllib.request.urlopen(ready_url, timeout=10):
-                return True
-
+    # If this process is killed, SIGTERM lets Ollama end the process that holds the model.
+    with Process("setpriv", "--pdeathsig", "TERM", *command, environment=environment) as server:
         try:
-            eventually(is_ready, f"{command[0]} is ready")
-            yield
-        finally:
-            with contextlib.suppress(ProcessLookupError):
-                os.killpg(process.pid, signal.SIGKILL)
-            process.wait()
+            server.wait_until(lambda: get(ready_url).status == 200, f"{command[0]} is ready")
+        except AssertionError as error:
+            raise ModelError(error) from None
+        yield
 
 
 def python_program(name):
