@@ -1,7 +1,7 @@
 """The provider's side of a realtime session: events as JSON over a WebSocket."""
 
+import itertools
 import json
-import uuid
 
 from websockets.frames import Opcode
 from websockets.server import ServerProtocol
@@ -52,10 +52,11 @@ class Session:
 
     def __init__(self, protocol):
         self.protocol = protocol
+        self.numbers = itertools.count()
         self.message, self.opcode = b"", None
 
     def send_event(self, kind, **more):
-        event = {"type": kind, "event_id": f"event_{uuid.uuid4().hex[:16]}", **more}
+        event = {"type": kind, "event_id": f"event_{next(self.numbers)}", **more}
         self.protocol.send_text(json.dumps(event).encode())
 
     def take(self, frame):

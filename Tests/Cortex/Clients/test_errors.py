@@ -118,8 +118,7 @@ class ProviderFailures(ErrorCase):
                         self.assertEqual(wire.response()[0], 502)
                     except (ConnectionLost, ConnectionError):
                         pass
-                    most = 3 if path == CHAT and not begun else 1
-                    self.assertLessEqual(len(self.provider.requests), most)
+                    self.assertEqual(len(self.provider.requests), 1)
 
     def test_malformed_response(self):
         for garbage in (b"\x16\x03\x01\x00\x00", b"HTTP/2.0 nonsense\r\n\r\n", b"220 smtp\r\n\r\n",

@@ -1,5 +1,7 @@
 """A hostile client or provider gets at most an error, uses bounded memory, and affects no other."""
 
+import contextlib
+
 import shapes
 from raw import ConnectionLost, Wire, text
 from servers import Case
@@ -26,12 +28,10 @@ class HostileCase(Case):
                         "KiB more than before")
 
     def send(self, wire, data, times=1):
-        """Sends until the server closes the connection or stops reading."""
-        try:
+        """Sends until the server closes the connection."""
+        with contextlib.suppress(ConnectionError):
             for _ in range(times):
                 wire.send(data)
-        except (ConnectionError, TimeoutError):
-            pass
 
     def status(self, wire):
         """Returns the response status, or None if there is no response."""
@@ -102,7 +102,10 @@ class Clients(HostileCase):
     def test_lines_in_header_values_do_not_become_headers_upstream(self):
         wire = self.wire().send(b"GET /v1/models HTTP/1.1\r\nHost: a\r\nX-A: b\rX-Evil: 1\r\n\r\n")
         self.status(wire)
+        self.wire().request("GET", "/v1/models/a%0d%0aX-Evil:%201").response()
         self.wire().request("GET", "/v1/models%0d%0aX-Evil:%201").response()
+        self.wire().request("GET", "/v1/models?a=%0d%0aX-Evil:%201").response()
+        self.assertTrue(self.provider.requests)
         for request in self.provider.requests:
             self.assertIsNone(request.value("x-evil"))
 

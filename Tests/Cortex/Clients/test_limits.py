@@ -484,13 +484,12 @@ class Isolation(LimitCase):
             name = self.provider.request().json["tools"][0]["function"]["name"]
             self.assertLessEqual(len(name.encode()), 64)
 
-    def test_one_user_cannot_fill_the_body_budget(self):
+    def test_one_user_gets_only_half_of_the_body_budget(self):
         with self.limited(10_000_000, "--max-body-bytes-in-flight", str(64 << 20)) as gateway:
-            head = ("POST /v1/chat/completions HTTP/1.1\r\nHost: here\r\n"
-                    "X-Auth-Request-User: {}\r\nContent-Length: {}\r\n\r\n")
-            held = []
-            for _ in range(3):
-                wire = self.wire(gateway).send(head.format("eve", 30 << 20).encode())
-                wire.send(b" " * (15 << 20))
-                held.append(wire)
-            self.assertEqual(self.call_api(gateway, "ada").status, 200)
+            gate = self.gate()
+            self.provider.enqueue([gate])
+            self.wire(gateway).post(CHAT, {**PROMPT, "user": "x" * (1 << 20)}, X_Auth_Request_User="eve")
+            gate.wait()
+            # With the body that she holds, this one would exceed her half.
+            self.assertFalse(self.wire(gateway).would_accept(CHAT, 31 << 20, "X-Auth-Request-User: eve"))
+            self.assertTrue(self.wire(gateway).would_accept(CHAT, 31 << 20, "X-Auth-Request-User: ada"))

@@ -1,7 +1,7 @@
 """Budgets on the Redis that people run: with TLS and users, failing over, sharded, or down."""
 
+import itertools
 import json
-import os
 import pathlib
 import subprocess
 import tempfile
@@ -141,6 +141,7 @@ class ManagedRedis(Case):
         self.assertEqual((line["account"], line["cost"]), ("user:ada", "0.249"))
 
     def test_budgets_hold_when_the_primary_moves_under_load(self):
+        new_users = map("user{}".format, itertools.count())
         for kind in Failover.KINDS:
             with self.subTest(kind), Failover() as service:
                 gateways = [self.replica(address, requests=4) for address in (service.address, self.proxy(service))]
@@ -150,7 +151,7 @@ class ManagedRedis(Case):
 
                 def step(gateway):
                     self.assertEqual(self.chat(gateway, "spent")[0], 402)
-                    status, is_shared = self.chat(gateway, os.urandom(8).hex())
+                    status, is_shared = self.chat(gateway, next(new_users))
                     self.assertEqual(status, 200)
                     return is_shared
 
@@ -163,7 +164,7 @@ class ManagedRedis(Case):
                     if SOAK:
                         self.assertLess(time.monotonic() - start, 5)
                 self.assertEqual(statuses.count(200), 2, statuses)
-                eventually(lambda: self.statuses(gateways * 3, os.urandom(8).hex()) == [200] * 4 + [402] * 2,
+                eventually(lambda: self.statuses(gateways * 3, next(new_users)) == [200] * 4 + [402] * 2,
                            "the replicas share budgets again")
                 for gateway in gateways:
                     gateway.kill()

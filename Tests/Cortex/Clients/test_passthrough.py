@@ -198,7 +198,7 @@ class Responses(Case):
         wire = self.stream(shapes.event(shapes.chunk(PROMPT, {"content": "a"})))
         self.assertTrue(wire.headers["content-type"].startswith("text/event-stream"))
         self.assertEqual(wire.headers["x-accel-buffering"], "no")
-        self.assertIn("no-cache", wire.headers.get("cache-control", "no-cache"))
+        self.assertEqual(wire.headers["cache-control"], "no-cache")
         self.assertEqual(list(wire.events())[-1].data, b"[DONE]")
 
     def test_client_connection_is_reused(self):

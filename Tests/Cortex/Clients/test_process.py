@@ -160,9 +160,10 @@ class Observability(ProcessCase):
     def test_metric_cardinality_is_bounded(self):
         for number in range(size(520, 1_000)):
             self.provider.script_model(f"m{number}", shapes.chat())
-            self.wire().post(CHAT, {**PROMPT, "model": f"m{number}"}).response()
+            self.assertEqual(self.wire().post(CHAT, {**PROMPT, "model": f"m{number}"}).response()[0], 200)
         models = {labels for name in self.gateway.metrics()
                   for labels in re.findall(r'model="([^"]*)"', name)}
+        self.assertIn("m0", models)
         self.assertLess(len(models), 500)
 
 

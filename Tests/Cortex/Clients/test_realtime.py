@@ -176,17 +176,15 @@ class Realtime(Case):
         endless.wait_for_backpressure(lambda: self.assertLess(gateway.memory() - before, 32 << 10))
 
     def test_usage_of_all_responses_is_counted(self):
-        with contextlib.closing(self.connect()) as socket:
+        gateway = self.start()
+        with self.connect(gateway) as socket:
             socket.recv(TIMEOUT)
             for _ in range(3):
                 socket.send(json.dumps({"type": "response.create"}))
                 while json.loads(socket.recv(TIMEOUT))["type"] != "response.done":
                     pass
-        name = 'processed_tokens_total{usage="input",model="gpt-realtime",user="anonymous"}'
-        wanted = 3 * USAGE["input_tokens"]
-        eventually(lambda: any(value >= wanted for key, value in self.gateway.metrics().items()
-                          if "processed_tokens_total" in key and "gpt-realtime" in key
-                          and '"input"' in key), f"{name} is {wanted}")
+        name = 'processed_tokens_total{model="gpt-realtime",usage="input",user="anonymous"}'
+        eventually(lambda: gateway.metrics().get(name) == 3 * USAGE["input_tokens"], "each response is counted once")
 
     def test_unfinished_response_is_estimated(self):
         gateway = self.start()

@@ -40,11 +40,12 @@ class StalledRedis(Case):
         self.monitor.send(b"MONITOR\r\n").until(b"+OK\r\n")
         self.redis.freeze()
 
-    def scripts(self):
-        """The arguments of scripts that Redis has run since it was stopped."""
+    def admissions(self):
+        """Returns how many admissions Redis has run since it was stopped, or since the last call."""
         self.redis("ECHO", "so far")
-        found = re.findall(rb' \[0 127[^\]]*\] "EVALSHA" (.*)\r\n', self.monitor.until(b'"so far"'))
-        return [line.decode().split(" ") for line in found]
+        scripts = re.findall(rb' \[0 127[^\]]*\] "EVALSHA" (.*)\r\n', self.monitor.until(b'"so far"'))
+        # An admission has three keys and seven arguments.
+        return sum(len(line.split(b" ")) == 2 + 3 + 7 for line in scripts)
 
     def test_few_requests_wait_for_redis(self):
         self.stop()
@@ -54,10 +55,9 @@ class StalledRedis(Case):
         self.assertEqual(self.limited.metrics()["cortex_unshared_requests_total"], before + 8)
         self.redis.resume()
         eventually(self.is_all_counted, "what was spent meanwhile is counted")
-        # An admission has three keys and seven arguments. Each one made a request wait.
-        admissions = [words for words in self.scripts() if len(words) == 2 + 3 + 7]
-        self.assertLessEqual(len(admissions), 2)
+        self.assertLessEqual(self.admissions(), 2, "each one made a request wait")
         eventually(self.is_limited, "tokens are limited again")
+        self.assertGreater(self.admissions(), 0, "the test recognises an admission")
 
     def test_streams_are_served(self):
         self.stop()

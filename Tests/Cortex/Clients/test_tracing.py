@@ -1,8 +1,8 @@
 """The exported spans, decoded with OpenTelemetry's own message definitions."""
 
 import base64
+import itertools
 import json
-import secrets
 import types
 
 from google.protobuf import json_format
@@ -25,6 +25,7 @@ BODIES = {
     "messages": {"messages": PROMPT, "max_tokens": 50},
 }
 CHAT = {"model": "gpt-4.1", **BODIES["chat"]}
+TRACES = itertools.count(1)
 
 
 class Collector(Provider):
@@ -69,7 +70,7 @@ class Tracing(Case):
 
     def send(self, body, path="/v1/chat/completions", gateway=None, flags="01", **headers):
         """Sends a request in a new trace, and returns the connection and the trace's ID."""
-        trace = secrets.token_hex(16)
+        trace = f"{next(TRACES):032x}"
         wire = self.wire(gateway).request(
             "POST", path, json.dumps(body).encode(), traceparent=f"00-{trace}-{'1' * 16}-{flags}",
             **headers)
