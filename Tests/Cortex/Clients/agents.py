@@ -114,12 +114,18 @@ class AgentCase(SDK):
 
     def open(self, address, **arguments):
         """Returns the result of `open_url` that the model receives."""
-        self.call(("open_url", {"url": address, **arguments}))
+        [result] = self.open_each([address], **arguments)
+        return result
+
+    def open_each(self, addresses, **arguments):
+        """Like `open`, with one round for each address. They share a browser, whose start takes seconds."""
+        for address in addresses:
+            self.call(("open_url", {"url": address, **arguments}))
         self.provider.enqueue(shapes.chat("Done."))
         self.assertEqual(self.agent().choices[0].message.content, "Done.")
-        [result] = self.results(1)
+        results = self.results(len(addresses))
         self.provider.reset()
-        return result
+        return results
 
     def offered(self, index=0):
         """Returns the names of the tools offered in a request to the model."""

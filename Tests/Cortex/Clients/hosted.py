@@ -16,10 +16,6 @@ import dataclasses
 import json
 import re
 
-from anthropic.types import message_create_params
-from openai.types.chat import completion_create_params
-from openai.types.responses import response_create_params
-
 import shapes
 from sdk_types import Invalid, check, require
 from servers import SERVER_KEY
@@ -76,7 +72,10 @@ def check_tool_results(parts):
 
 
 class API:
-    """One API. `read` returns a request's parts and options, and `write` a body and its events."""
+    """One API. `read` returns a request's parts and options, and `write` a body and its events.
+
+    `read` imports its SDK, which takes seconds and which tests that only write do not need.
+    """
 
     def script(self, reply, edit=lambda events: events):
         """A script for provider.py that stores the result of `read` in `request.seen`.
@@ -126,6 +125,8 @@ class Chat(API):
         require(all(len(one) <= 40 for one in ids), "Invalid 'tool_calls[0].id': string too long.")
 
     def read(self, params):
+        from openai.types.chat import completion_create_params
+
         # Most of these are response fields, which OpenAI accepts in the history.
         check({**params, "stream": True}, completion_create_params.CompletionCreateParamsStreaming,
               {"ChatCompletionAssistantMessageParam.reasoning_content",
@@ -211,6 +212,8 @@ class Responses(API):
         require(all(len(one) <= 64 for one in ids), "Invalid 'call_id': string too long.")
 
     def read(self, params):
+        from openai.types.responses import response_create_params
+
         # The API accepts output items without their IDs, as Codex CLI sends them.
         check({**params, "stream": True}, response_create_params.ResponseCreateParamsStreaming,
               optional={"ResponseReasoningItemParam.id", "ResponseOutputMessageParam.id",
@@ -369,6 +372,8 @@ class Messages(API):
         return [("result", block["tool_use_id"], text), *(one for one in inner if one[0] != role)]
 
     def read(self, params):
+        from anthropic.types import message_create_params
+
         check({**params, "stream": True}, message_create_params.MessageCreateParamsStreaming,
               {f"MessageCreateParamsStreaming.{name}" for name in SAMPLING})
         parts = [part for one in listed(params.get("system")) for part in self.block("system", one)]

@@ -16,6 +16,10 @@ from testbed import PROGRAMS
 SERVER = (PROGRAMS / "cortex-api").absolute()
 SERVER_KEY, CLIENT_KEY = "sk-of-the-server", "sk-of-the-client"
 
+# Each client of an SDK would parse all certificate authorities, which takes 50 ms. A folder is read on demand.
+os.environ.pop("SSL_CERT_FILE", None)
+os.environ.setdefault("SSL_CERT_DIR", "/etc/ssl/certs")
+
 
 class Gateway(Process):
     """A gateway process on ephemeral ports, in front of a provider."""

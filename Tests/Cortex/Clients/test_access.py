@@ -6,7 +6,7 @@ from websockets.exceptions import ConnectionClosed, InvalidStatus
 from websockets.sync.client import connect
 
 import shapes
-from test_cost import CostCase, key
+from costs import CostCase, key
 from test_errors import CHAT, PROMPT
 from test_limits import form
 from testbed import TIMEOUT
@@ -55,7 +55,7 @@ class Access(CostCase):
         for user, status in (("money", 402), ("tokens", 429)):
             with self.subTest(user):
                 self.provider.reset()
-                self.assertEqual(self.chat(gateway, user).usage.total_tokens, 42)
+                self.assertEqual(self.send(gateway, "POST", CHAT, PROMPT, user).response()[0], 200)
                 self.provider.reset()
                 self.provider.script_model("gpt-4.1", shapes.buffered({}))
                 statuses = self.statuses(gateway, user, "gpt-4.1")

@@ -237,15 +237,16 @@ class RealBrowsers(AgentCase):
     def test_a_long_page_has_its_real_end_and_its_sections(self):
         self.site.pages["/"] = "text/html", "".join(
             f"<p id=p{number}>Part {number}. {'word ' * 400}" for number in range(100)) + "<p>End."
-        self.assertIn("End.\n[end ", self.open(self.site.url))
-        self.assertIn("…]\nPart 50. ", self.open(f"{self.site.url}/#p50"))
+        whole, section = self.open_each([self.site.url, f"{self.site.url}/#p50"])
+        self.assertIn("End.\n[end ", whole)
+        self.assertIn("…]\nPart 50. ", section)
 
     def test_sites_that_only_serve_browsers(self):
         # Other clients get a closed connection, or status 403.
         for path, refusal in (("/drop", None), ("/forbid", response("text/html", "Go away.", 403))):
             self.site.pages[path] = lambda request, refusal=refusal: (
                 response("text/html", "<p>Welcome.") if "Chrome" in request.headers["User-Agent"] else refusal)
-            result = self.open(self.site.url + path)
+        for result in self.open_each([self.site.url + path for path in self.site.pages]):
             self.assertIn("Welcome.", result)
             self.assertNotIn("status 403", result)
 

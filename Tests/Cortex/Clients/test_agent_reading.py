@@ -3,6 +3,7 @@
 import re
 
 from agents import AgentCase, Browsers, pdf
+from testbed import size
 
 LINES = [f"Line {number}: ünïcödé and some more words to fill it." for number in range(6000)]
 TEXT = "\n".join(LINES)
@@ -10,9 +11,12 @@ GAP = re.compile(r"\n\[… (\d+) bytes left out: .* offset (\d+) …\]\n")
 
 
 def page(marked):
-    """A page in the style of Sphinx, with `marked` in place of line 3000."""
-    paragraphs = [f"<p>{line}</p>" for line in LINES]
-    paragraphs[3000] = marked
+    """A page in the style of Sphinx. More than one result's 48 KiB of text follow `marked`."""
+    lines = LINES[:size(1200, 6000)]
+    # A browser's time depends on the number of elements.
+    step = size(20, 1)
+    paragraphs = [f"<p>{' '.join(lines[at:at + step])}</p>" for at in range(0, len(lines), step)]
+    paragraphs[len(paragraphs) // 10] = marked
     return "text/html", ("<meta charset=utf-8><title>Types</title>"
                          "<nav><a href=#name>Index</a></nav><main>"
                          f"{''.join(paragraphs)}</main><footer id=legal>Imprint.</footer>")
@@ -26,7 +30,9 @@ def first_line(result):
 class Sections:
     """What holds both with a browser and without one."""
 
-    options = ("--agent-networks", "127.0.0.1/32", "--rate-limit-per-interval", "100000000")
+    options = ("--agent-networks", "127.0.0.1/32", "--rate-limit-per-interval", "100000000",
+               # Room for the results of `open_each`, which would otherwise be summarized.
+               "--context-tokens", "1000000")
 
     def serve(self, document):
         """Returns a new URL for a document, because results are cached."""
@@ -35,25 +41,25 @@ class Sections:
         return self.site.url + path
 
     def test_a_fragment_names_an_element(self):
-        for marked, fragment, expected in [
-                ('<dl><dt id="str.strip">str.strip()<dd>Strips.</dl>', "str.strip", "str.strip()"),
-                ('<section id="b"><h2>Bytes</h2></section>', "b", "## Bytes"),
-                ('<span id="index-4"></span><h2>Bytes</h2>', "index-4", "## Bytes"),
-                ('<p>See <a name="old"></a>this.</p>', "old", "See this."),
-                ('<h2 id="größe">Size</h2>', "gr%C3%B6%C3%9Fe", "## Size"),
-                ('<a id="user-content-use" aria-hidden="true"></a><p>Use.', "use", "Use."),
-                ("<p>Some rare words.", ":~:text=rare%20words", "Some rare words."),
-                ("", "legal", "Imprint.")]:
-            with self.subTest(fragment):
-                # An offset of 0 is what a model sends if it fills in every argument.
-                result = self.open(f"{self.serve(page(marked))}#{fragment}", offset=0)
-                self.assertEqual(first_line(result), expected)
+        cases = [
+            ('<dl><dt id="str.strip">str.strip()<dd>Strips.</dl>', "str.strip", "str.strip()"),
+            ('<section id="b"><h2>Bytes</h2></section>', "b", "## Bytes"),
+            ('<span id="index-4"></span><h2>Bytes</h2>', "index-4", "## Bytes"),
+            ('<p>See <a name="old"></a>this.</p>', "old", "See this."),
+            ('<h2 id="größe">Size</h2>', "gr%C3%B6%C3%9Fe", "## Size"),
+            ('<a id="user-content-use" aria-hidden="true"></a><p>Use.', "use", "Use."),
+            ("<p>Some rare words.", ":~:text=rare%20words", "Some rare words."),
+            ("", "legal", "Imprint.")]
+        # An offset of 0 is what a model sends if it fills in every argument.
+        results = self.open_each([f"{self.serve(page(marked))}#{fragment}" for marked, fragment, _ in cases], offset=0)
+        self.assertEqual([first_line(result) for result in results], [expected for *_, expected in cases])
 
     def test_an_unknown_fragment_is_reported_and_a_short_page_stays_whole(self):
-        result = self.open(self.serve(page("")) + "#missing")
-        self.assertIn("was not found", result)
-        self.assertIn(LINES[0], result)
-        self.assertIn("One.\nTwo.", self.open(self.serve(("text/html", "<p>One.<p id=b>Two.")) + "#b"))
+        long, short = self.open_each([
+            self.serve(page("")) + "#missing", self.serve(("text/html", "<p>One.<p id=b>Two.")) + "#b"])
+        self.assertIn("was not found", long)
+        self.assertIn(LINES[0], long)
+        self.assertIn("One.\nTwo.", short)
 
     def test_invisible_characters_are_removed(self):
         self.assertIn("A cat.", self.open(self.serve(("text/html", "<p>A c&#xE0049;a&#x202E;t."))))
@@ -71,10 +77,10 @@ class PagesInABrowser(Sections, AgentCase):
         self.assertEqual(first_line(self.open(self.serve(page(script)) + "#late")), "Added.")
 
     def test_a_fragment_names_an_element_whose_case_is_transformed(self):
-        for transform in ("uppercase", "capitalize", "lowercase"):
-            with self.subTest(transform):
-                heading = f"<h2 id=b style='text-transform: {transform}'>Bytes</h2>"
-                self.assertEqual(first_line(self.open(self.serve(page(heading)) + "#b")).lower(), "## bytes")
+        results = self.open_each([
+            self.serve(page(f"<h2 id=b style='text-transform: {transform}'>Bytes</h2>")) + "#b"
+            for transform in ("uppercase", "capitalize", "lowercase")])
+        self.assertEqual([first_line(result).lower() for result in results], ["## bytes"] * 3)
 
     def test_hidden_elements_are_omitted_and_every_named_reference_is_decoded(self):
         result = self.open(self.serve(("text/html", (

@@ -7,8 +7,8 @@ import time
 
 import hosted
 import shapes
+from costs import PRICE, CostCase
 from servers import Case
-from test_cost import PRICE, CostCase
 from test_errors import CHAT, OPEN, PROMPT, STREAM
 from testbed import SOAK, TIMEOUT, eventually, size
 

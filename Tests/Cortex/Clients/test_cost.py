@@ -1,9 +1,6 @@
 """Prices, spend and budgets in money."""
 
-import hashlib
 import json
-import pathlib
-import tempfile
 
 import anthropic
 import openai
@@ -11,57 +8,9 @@ from websockets.exceptions import ConnectionClosed
 from websockets.sync.client import connect
 
 import shapes
-from budget_store import Redis
-from servers import Case, Gateway
+from costs import MESSAGES, PRICE, CostCase, key
 from test_errors import CHAT
 from testbed import TIMEOUT, eventually, free_port
-
-MESSAGES = [{"role": "user", "content": "Hello."}]
-# The scripted provider reports 19 input and 23 output tokens, which cost 0.249.
-PRICE = {"model": "gpt-*", "input": 1000, "output": 10_000}
-
-
-def key(secret, owner=None, **fields):
-    return {"sha256": hashlib.sha256(secret.encode()).hexdigest(), "owner": owner or secret, **fields}
-
-
-KEYS = (key("ada"), key("bob"))
-
-
-class CostCase(Case):
-    def setUp(self):
-        super().setUp()
-        self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-
-    def write(self, name, entries):
-        (self.directory / "new").write_text(json.dumps({name: entries}))
-        return (self.directory / "new").replace(self.directory / f"{name}.json")
-
-    def priced(self, *options, prices=(PRICE,), keys=KEYS, **more):
-        gateway = Gateway(self.provider, "--prices", self.write("prices", prices),
-                          "--api-keys-file", self.write("keys", keys), *options, **more)
-        self.addCleanup(gateway.stop)
-        return gateway
-
-    def redis(self):
-        return self.enterContext(Redis())
-
-    def openai(self, gateway, user="ada", **options):
-        return self.enterContext(openai.OpenAI(
-            base_url=gateway.url, api_key=user, timeout=TIMEOUT, **{"max_retries": 0, **options}))
-
-    def anthropic(self, gateway, **options):
-        return self.enterContext(anthropic.Anthropic(
-            base_url=f"http://{gateway.address}", api_key="ada", timeout=TIMEOUT, **options))
-
-    def chat(self, gateway, user="ada", model="gpt-4.1", **more):
-        return self.openai(gateway, user).chat.completions.create(
-            model=model, messages=MESSAGES, **more)
-
-    def spend(self, gateway, user="ada", query=""):
-        status, body = self.wire(gateway).request(
-            "GET", f"/v1/spend{query}", Authorization=f"Bearer {user}").response()
-        return json.loads(body) if status == 200 else {"status": status}
 
 
 class Cost(CostCase):

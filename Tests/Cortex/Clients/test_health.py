@@ -8,8 +8,8 @@ import shapes
 from raw import text
 from steps import RESET, Slowly
 from test_errors import CHAT, OPEN, PROMPT, STREAM
-from test_upstreams import BOTH_KEYS, UpstreamsCase
 from testbed import eventually
+from upstreams import BOTH_KEYS, UpstreamsCase
 
 ROLE = shapes.event(shapes.chunk(PROMPT, {"role": "assistant", "content": ""}))
 OVERLOADED = {"type": "error", "error": {"type": "overloaded_error", "message": "Overloaded"}}

@@ -10,11 +10,11 @@ import time
 import shapes
 from background_load import Load
 from budget_store import Redis
+from costs import MESSAGES, PRICE
 from local_process import Process
 from raw import Wire
 from redis_topologies import Cluster, Failover, Server
 from servers import Case, Gateway
-from test_cost import MESSAGES, PRICE
 from test_errors import CHAT, STREAM
 from testbed import PROGRAMS, SOAK, eventually, free_port
 

@@ -11,9 +11,9 @@ from websockets.exceptions import ConnectionClosed
 from websockets.sync.client import connect
 
 import shapes
+from costs import PRICE, CostCase, key
 from raw import ConnectionLost
 from servers import SERVER, Gateway
-from test_cost import PRICE, CostCase, key
 from test_errors import CHAT, OPEN, PROMPT, STREAM
 from testbed import TIMEOUT, eventually, free_port
 
