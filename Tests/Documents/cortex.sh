@@ -3,7 +3,7 @@
 
 # Starts the scripted provider on Ollama's port.
 provider() {
-  python Tests/Documents/model.py &
+  python Tests/Documents/demo_model.py &
   await curl -f http://127.0.0.1:11434/v1/models
 }
 
@@ -18,7 +18,7 @@ demo() {
     await grep 'you>' "$SCRATCH/demo.log"
   else
     provider
-    OPENAI_BASE_URL=http://127.0.0.1:11434/v1 serve cortex-api
+    OPENAI_BASE_URL=http://127.0.0.1:11434/v1 serve .build/unoptimised/cortex-api
   fi
 }
 

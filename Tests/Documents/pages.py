@@ -6,6 +6,7 @@ import functools
 import os
 import pathlib
 import re
+import shutil
 import signal
 import subprocess
 import tempfile
@@ -21,6 +22,9 @@ BLOCK = re.compile(r"^ *```(sh|console|python|js)\n(.*?)^ *```$", re.MULTILINE |
 PROMPT = re.compile(r"^\$ (.*(?:\n> .*)*)\n((?:(?!\$ ).*\n)*)", re.MULTILINE)
 # Output that differs between runs.
 VOLATILE_OUTPUT = {r"\d{4}-\d\d-\d\dT\d\d:\d\d:[\d.]+Z": "<time>", r"\b([0-9a-f]{32,}|[0-9A-F]{32})\b": "<hash>"}
+
+# The substitution for pages that start a program in the foreground and continue in another terminal.
+SERVE = {".build/unoptimised/": "serve .build/unoptimised/"}
 
 
 @dataclass
@@ -83,6 +87,8 @@ def fixed_ports():
 def run_pages(test, pages, before="", after="", substitutions=None, placeholders=None):
     """Runs all commands of a page in one shell with its own network, and compares what they print.
 
+    The shell starts in a copy of the repository in which nothing is built, so a page must make what it runs.
+
     - pages: a path, or a dictionary from several paths to the commands to run before each of them.
       "PATH#Heading" selects one `##` section.
     - before, after: commands to run first and last. They can use the functions of shell_helpers.sh.
@@ -92,7 +98,7 @@ def run_pages(test, pages, before="", after="", substitutions=None, placeholders
     preparations = {pages: ""} if isinstance(pages, str) else dict(pages)
     names = ", ".join(preparations)
     found = [command for page in preparations for command in commands(page)]
-    script = ["set -eu", ". Tests/Documents/shell_helpers.sh", before]
+    script = ["set -eu", 'cd "$SCRATCH/checkout"', ". Tests/Documents/shell_helpers.sh", before]
     for number, command in enumerate(found):
         script += [preparations.pop(command.page, ""), shell_step(number, command, substitutions)]
     script += [_marker(len(found)), after]
@@ -139,13 +145,25 @@ def run_shell(script, prefix, variables, timeout=TIMEOUT):
         return shell.wait(), *re.split(r"\n@@@ \d+\n", output.read())
 
 
+def _create_checkout(folder):
+    """Fills a folder with links to the repository's files and to the installed tools, but not to the programs."""
+    (folder / ".build").mkdir(parents=True)
+    # Scripts find the repository from their own path, and must not build into the real one.
+    shutil.copytree(ROOT / "scripts", folder / "scripts")
+    for pattern in ("[!.]*", ".build/tools", ".build/venv*", ".build/models"):
+        for path in ROOT.glob(pattern):
+            if not (link := folder / path.relative_to(ROOT)).exists():
+                link.symlink_to(path)
+
+
 def _run_isolated(script):
     with fixed_ports(), tempfile.TemporaryDirectory(prefix="documents-") as folder:
         # Hide curl's progress meter, as on a terminal.
         pathlib.Path(folder, ".curlrc").write_text("silent\n")
+        _create_checkout(pathlib.Path(folder, "checkout"))
         return run_shell(script, isolation_prefix(), {
             "SCRATCH": folder, "CURL_HOME": folder, "HOME": folder,
-            "PROGRAMS": str(PROGRAMS), "PYTHONPATH": str(ROOT / "Tests/Support/python")})
+            "PROGRAMS": str(PROGRAMS.absolute()), "PYTHONPATH": str(ROOT / "Tests/Support/python")})
 
 
 def compare(expected, printed, placeholders=None):

@@ -18,16 +18,17 @@ finish() {
 } 2>/dev/null
 trap finish EXIT
 
-# Replaces the running instance of one of our programs, and waits until it is ready.
+# Replaces the running instance of one of our programs, given its path or name, and waits until it is ready.
 serve() {
+  local log=$SCRATCH/${1##*/}.log
   if [ -e "$SCRATCH/served" ]; then
     kill "$(cat "$SCRATCH/served")"
     while kill -0 "$(cat "$SCRATCH/served")" 2>/dev/null; do sleep 0.1; done
   fi
-  "$PROGRAMS/$1" "${@:2}" >"$SCRATCH/$1.log" 2>&1 &
+  "$@" >"$log" 2>&1 &
   echo $! >"$SCRATCH/served"
   until curl -fo "$SCRATCH/ready" "$READY" 2>/dev/null; do
-    kill -0 $! 2>/dev/null || { cat "$SCRATCH/$1.log"; return 1; }
+    kill -0 $! 2>/dev/null || { cat "$log"; return 1; }
     sleep 0.1
   done
 }
@@ -43,10 +44,23 @@ await() {
   return 1
 }
 
-# Everything is built already: `make TARGET` only checks that the target exists.
+# Checks the arguments with a dry run of the real Makefile. Then it really makes the programs among the
+# targets and their prerequisites, with toolchain/ instead of the compilers. It runs no other recipe.
 make() {
-  command make --print-data-base --question Makefile >"$SCRATCH/targets"
-  grep -q "^$1:" "$SCRATCH/targets" || { echo "the Makefile has no target $1"; return 1; }
+  local plan word program
+  plan=$(env -u PROGRAMS LC_ALL=C make --dry-run --debug=basic "$@") || exit
+  for word in "$@"; do
+    case $word in
+      *=*) grep -qw "${word%%=*}" Makefile || { echo "the Makefile has no variable ${word%%=*}"; exit 1; } ;;
+      # make itself would also accept the name of any file or folder.
+      *) [[ $plan == *"Must remake target '$word'"* ]] || { echo "the Makefile has no target $word"; exit 1; } ;;
+    esac
+  done
+  for program in $(command make products); do
+    if [[ $plan == *"Must remake target '$program'"* ]]; then
+      env -u PROGRAMS BUILT_PROGRAMS="$PROGRAMS" PATH="$PWD/Tests/Documents/toolchain:$PATH" CC=true make "$program" || exit
+    fi
+  done
 }
 
 # There are no nodes, so `-n NAMESPACE exec deployment/NAME …` runs locally. The Deployment must

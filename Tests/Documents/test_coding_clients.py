@@ -19,6 +19,6 @@ class CodingClients(unittest.TestCase):
     def test_tutorial(self):
         run_pages(self, "docs/tutorials/coding-client.md", CLIENTS, substitutions={
             "make demo-cortex": "demo",
-            # A source archive is not a Git repository.
+            # The tests' copy of the repository has no .git.
             "codex exec ": "codex exec --skip-git-repo-check -c analytics.enabled=false -c features.plugins=false ",
         })

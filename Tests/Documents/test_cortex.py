@@ -3,19 +3,19 @@
 import os
 import unittest
 
-from pages import run_pages
+from pages import SERVE, run_pages
 
 HELPERS = ". Tests/Documents/cortex.sh\n"
-SERVE = {".build/unoptimised/cortex-api": "serve cortex-api"}
-PROVIDER = HELPERS + "provider\nexport OPENAI_BASE_URL=http://127.0.0.1:11434/v1\n"
-# 12 input tokens at 2 USD per million, and 10 output tokens at 8.
+# The guides ask for the gateway and a provider in their text.
+PROVIDER = HELPERS + "make cortex-api\nprovider\nexport OPENAI_BASE_URL=http://127.0.0.1:11434/v1\n"
+# 19 input tokens at 2 USD per million, and 23 output tokens at 8.
 CHARGED = """
 OPENAI_API_KEY=$key python <<'END'
 import openai
 client = openai.OpenAI(base_url="http://127.0.0.1:8080/v1")
 client.chat.completions.create(model="gpt-4.1", messages=[{"role": "user", "content": "Hello"}])
 END
-curl -f http://127.0.0.1:8081/spend | grep '"user":"ada","cost":0.000104,'
+curl -f http://127.0.0.1:8081/spend | grep '"user":"ada","cost":0.000222,'
 """
 
 
@@ -25,11 +25,10 @@ class Cortex(unittest.TestCase):
             "make demo-cortex": "demo", "make cortex-api": "stop_demo; make cortex-api"})
 
     def test_local_budget(self):
-        model = {".build/tools/ollama serve": "python Tests/Documents/model.py"}
+        model = {".build/tools/ollama serve": "python Tests/Documents/demo_model.py"}
         if os.environ.get("MODELS") == "real":
             model = {"</dev/null": "&& python -B Tests/Support/python/demo_cortex.py </dev/null"}
-        run_pages(self, "docs/tutorials/local-budget.md", 'export TMPDIR="$SCRATCH"',
-                  substitutions=model | {".build/unoptimised/": "$PROGRAMS/"})
+        run_pages(self, "docs/tutorials/local-budget.md", 'export TMPDIR="$SCRATCH"', substitutions=model)
 
     def test_providers(self):
         # The proxy does not exist, so the hosted upstreams are never called and the standby responds.
@@ -40,9 +39,8 @@ class Cortex(unittest.TestCase):
 
     def test_budgets(self):
         run_pages(self, "docs/how-to/llm-budgets.md", PROVIDER, after=CHARGED, substitutions={
-            ".build/unoptimised/cortex-api --budget": "serve cortex-api --budget",
-            ".build/unoptimised/cortex-api keys": "cortex-api keys",
-            "keys.json": '"$SCRATCH/keys.json"', "prices.json &": "prices.json"})
+            ".build/unoptimised/cortex-api --budget": "serve .build/unoptimised/cortex-api --budget",
+            "prices.json &": "prices.json"})
 
     def test_agents(self):
         run_pages(self, "docs/how-to/llm-agents.md", PROVIDER + "serve cortex-api",

@@ -1,6 +1,8 @@
 """Tests the top-level README, and that every page has a test."""
 
+import pathlib
 import re
+import tempfile
 import unittest
 
 from pages import commands, run_pages
@@ -21,6 +23,15 @@ class Readme(unittest.TestCase):
         run_pages(self, "docs/concepts/simulation.md", after="""
             scripts/simulate echo 600 --only lock | grep -E '^--seed [0-9]+ --seconds 600 --only lock$'
             if scripts/simulate false 600; then exit 1; fi""")
+
+    def test_a_page_fails_if_its_make_command_is_wrong(self):
+        page = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "page.md")
+        for arguments, error in (("http-kv", "No rule to make target"), ("lint cluster", "no target cluster"),
+                                 ("install REGISTY=a", "no variable REGISTY"), ("uninstall ONLY=a", "does not take ONLY"),
+                                 ("redis-proxy", "http-kvs: No such file")):
+            page.write_text(f"```sh\nmake {arguments}\n.build/unoptimised/http-kvs --version\n```\n")
+            with self.subTest(arguments), self.assertRaisesRegex(AssertionError, error):
+                run_pages(self, str(page))
 
     def test_every_page_with_commands_is_tested(self):
         """A test or a scenario of `make e2e` must name the page, or each `##` section that has commands."""

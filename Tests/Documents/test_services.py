@@ -2,9 +2,8 @@
 
 import unittest
 
-from pages import run_pages
+from pages import SERVE, run_pages
 
-SERVE = {".build/unoptimised/": "serve "}
 # Serves with the page's tokens file, and checks that it covers only the prefix that it names.
 TOKENS = """
 grep '^{"tokens"' cluster/applications/http-kvs/README.md >"$SCRATCH/tokens.json"

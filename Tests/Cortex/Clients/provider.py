@@ -215,16 +215,16 @@ class Connection(asyncio.Protocol):
 
 
 class Provider:
-    """The provider, on a free port and its own thread. Tests may read its records at any time."""
+    """The provider, on its own thread and by default on a free port. Tests may read its records at any time."""
 
-    def __init__(self):
+    def __init__(self, port=0):
         self.changed = threading.Condition()
         self.connections, self.open = 0, set()
         self.reset()
         self.loop = asyncio.new_event_loop()
         self.thread = threading.Thread(target=self.loop.run_forever, daemon=True)
         self.thread.start()
-        listening = self.loop.create_server(lambda: Connection(self), "127.0.0.1", 0, backlog=4096)
+        listening = self.loop.create_server(lambda: Connection(self), "127.0.0.1", port, backlog=4096)
         self.server = asyncio.run_coroutine_threadsafe(listening, self.loop).result(TIMEOUT)
         self.port = self.server.sockets[0].getsockname()[1]
         self.url = f"http://127.0.0.1:{self.port}/v1"
