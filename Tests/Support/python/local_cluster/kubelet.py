@@ -8,7 +8,6 @@ import threading
 from testbed import eventually
 
 from .pod import Pod
-from .runtime import Runtime
 
 
 class Kubelet:
@@ -18,8 +17,8 @@ class Kubelet:
     `variables` are added to every container, as the kubelet adds the API server's address.
     """
 
-    def __init__(self, api, network, folder):
-        self.api, self.network, self.folder, self.runtime = api, network, folder, Runtime(folder)
+    def __init__(self, api, network, folder, runtime):
+        self.api, self.network, self.folder, self.runtime = api, network, folder, runtime
         self.variables = {
             "KUBERNETES_SERVICE_HOST": "127.0.0.1", "KUBERNETES_SERVICE_PORT": str(network.expose(api.port).port)}
         self._pods, self._stored, self._scheduled, self._nodes = {}, {}, set(), itertools.count(1)
