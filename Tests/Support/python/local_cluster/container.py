@@ -49,7 +49,7 @@ class Container:
         self.is_init = is_init and not self.is_sidecar
         self.root, self.termination_log = pod.folder / "roots" / self.name, pod.folder / f"{self.name}.message"
         self.process, self.starts, self.exits = None, 0, []
-        self.is_started = self.is_ready = self.is_done = False
+        self.is_started = self.is_ready = self.is_done = self.has_failed_pre_stop = False
         self._waiting, self._earlier_output = {"reason": "PodInitializing"}, ""
         self._lock = threading.Lock()
         self.thread = threading.Thread(target=self._run, daemon=True)
@@ -195,7 +195,7 @@ class Container:
     def _terminate(self):
         """Runs the preStop hook at once, but signals a sidecar only after the containers behind it have ended."""
         if (hook := self.spec.get("lifecycle", {}).get("preStop")) and self.pod.has_time_left:
-            self.passes(hook)
+            self.has_failed_pre_stop = not self.passes(hook)
         later = self.pod.containers[self.pod.containers.index(self) + 1:] if self.is_sidecar else []
         while self.pod.has_time_left and any(container.thread.is_alive() for container in later):
             time.sleep(TICK)

@@ -43,9 +43,11 @@ def write(pod, volume):
     """Creates or updates a volume's folder. Each file changes atomically."""
     folder = pod.folder / "volumes" / volume["name"]
     folder.mkdir(parents=True, exist_ok=True)
+    (settings,) = (value for key, value in volume.items() if key != "name")
     for source in volume.get("projected", {}).get("sources") or [volume]:
         for path, content in files(pod, source):
             (folder / ".new").write_bytes(content)
+            (folder / ".new").chmod(settings["defaultMode"])
             (folder / ".new").rename(folder / path)
 
 
