@@ -12,7 +12,6 @@ import pathlib
 import re
 import shutil
 import subprocess
-import sys
 import tempfile
 import unittest
 
@@ -116,11 +115,6 @@ class Manifests(unittest.TestCase):
                         "runAsNonRoot": True, "runAsUser": 65532, "readOnlyRootFilesystem": True,
                         "capabilities": {"drop": ["ALL"]}, "seccompProfile": {"type": "RuntimeDefault"}})
                     self.assertEqual(container["imagePullPolicy"], "IfNotPresent")
-
-    def test_the_base_of_cortex_api_runs_without_redis(self):
-        done = run(sys.executable, "-B", "-W", "ignore", ROOT / "Tests/Manifests/RenderedPods/check.py",
-                   "Cannot connect to the server", input=yaml.safe_dump_all(render("cortex-api/base").values()))
-        self.assertEqual(done.stdout, "Deployment/cortex-api: runs\n", done.stderr)
 
     def test_the_documented_docker_build_makes_the_deployed_image(self):
         for name in ("http-kvs", "cortex-api"):

@@ -1,8 +1,7 @@
-"""Runs a program in a new container: container.py PROGRAM VOLUMES ARGUMENT...
+"""Runs a command on a read-only view of this machine's files: read_only_root.py MOUNTS COMMAND...
 
-The root file system is a read-only view of this machine's, with the program at its path in our
-images. VOLUMES is a JSON list of [source, path, writable]; a source is a directory or a file. The
-program runs as the unprivileged user 65532, which maps to the caller. The caller need not be root.
+MOUNTS is a JSON list of [source, path, writable]; a source is a directory or a file. The command
+runs as the unprivileged user 65532, which maps to the caller. The caller need not be root.
 """
 
 import ctypes
@@ -13,7 +12,7 @@ import signal
 import sys
 import tempfile
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "ChromiumServer/Clients"))
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "ChromiumServer/Clients"))
 from namespaces import NEWNS, NEWUSER, call
 
 USER = 65532
@@ -31,9 +30,7 @@ def mount(source, target, flags=0, kind=None):
 
 
 def lay_out(root, folder, places):
-    """Creates the directories in `places`, and symlinks every other entry of their parents to the
-    host.
-    """
+    """Creates the directories in `places`, and symlinks every other entry of their parents to the host."""
     (root / folder).mkdir()
     if folder in places:
         return
@@ -46,25 +43,21 @@ def lay_out(root, folder, places):
         lay_out(root, folder / name, places)
 
 
-def enter(program, volumes):
+def enter(mounts):
     user, group = os.geteuid(), os.getegid()
     call("unshare", NEWNS | NEWUSER)
     for name, text in (("setgroups", "deny"), ("uid_map", f"{USER} {user} 1"), ("gid_map", f"{USER} {group} 1")):
         pathlib.Path("/proc/self", name).write_text(text)
     mount("none", "/", RECURSIVE | PRIVATE)
     # The mount below hides the temporary directory, so open the sources first.
-    executable = f"/proc/self/fd/{os.open(program, os.O_PATH)}"
-    volumes = [(f"/proc/self/fd/{os.open(source, os.O_PATH)}", pathlib.Path(path.lstrip("/")), writable)
-               for source, path, writable in volumes]
+    mounts = [(f"/proc/self/fd/{os.open(source, os.O_PATH)}", pathlib.Path(path.lstrip("/")), writable)
+               for source, path, writable in mounts]
     base = pathlib.Path(tempfile.gettempdir())
     mount("none", base, kind=b"tmpfs")
     root = base / "root"
-    lay_out(root, pathlib.Path(), [MACHINE, pathlib.Path("proc"), *EMPTY, *(path for _, path, _ in volumes)])
-    (root / program.name).touch()
-    (root / "entrypoint").symlink_to(program.name)
+    lay_out(root, pathlib.Path(), [MACHINE, pathlib.Path("proc"), *EMPTY, *(path for _, path, _ in mounts)])
     mount("/", root / MACHINE, BIND | RECURSIVE)
-    mount(executable, root / program.name, BIND)
-    for source, path, writable in volumes:
+    for source, path, writable in mounts:
         if os.path.isfile(source):
             (root / path).rmdir()
             (root / path).touch()
@@ -74,7 +67,7 @@ def enter(program, volumes):
     call("syscall", MOUNT_SETATTR, THIS_FOLDER, os.fsencode(base), AT_RECURSIVE, attributes,
          ctypes.sizeof(attributes))
     mount("/proc", root / "proc", BIND | RECURSIVE)
-    for source, path, writable in volumes:
+    for source, path, writable in mounts:
         if writable:
             mount(source, root / path, BIND)
     os.chroot(root)
@@ -82,9 +75,9 @@ def enter(program, volumes):
 
 
 if __name__ == "__main__":
-    enter(pathlib.Path(sys.argv[1]), json.loads(sys.argv[2]))
+    enter(json.loads(sys.argv[1]))
     # Changing credentials cleared this setting. It stops the program if the test is killed.
-    call("prctl", PARENT_DEATH_SIGNAL, signal.SIGTERM, 0, 0, 0)
+    call("prctl", PARENT_DEATH_SIGNAL, signal.SIGKILL, 0, 0, 0)
     call("prctl", NO_NEW_PRIVILEGES, 1, 0, 0, 0)
     # exec drops the namespace's capabilities, because the user is not root there.
-    os.execv(sys.argv[3], sys.argv[3:])
+    os.execvp(sys.argv[2], sys.argv[2:])
