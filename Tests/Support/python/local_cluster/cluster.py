@@ -1,13 +1,16 @@
 """The cluster as a whole, and the installation of the chart in it."""
 
 import contextlib
+import json
 import os
 import pathlib
+import ssl
 import subprocess
 import tempfile
 import time
 
-from control_plane import ControlPlane, ca_bundle, write_kubeconfig
+import http_client
+from control_plane import MERGE_PATCH, ControlPlane, ca_bundle, write_kubeconfig
 from testbed import ROOT, eventually
 
 from .kubelet import Kubelet
@@ -39,6 +42,7 @@ class LocalCluster(contextlib.ExitStack):
             self.api = stack.enter_context(ControlPlane(
                 ["root-ca-cert-publisher", *controllers], [*self.network.api_server_arguments, *arguments]))
             self.kubelet = Kubelet(self.api, self.network, self.folder, runtime(self.folder))
+            self._tls = ssl.create_default_context(cadata=self.api.certificate)
             stack.callback(self.kubelet.stop)
             self.push(stack.pop_all())
 
@@ -49,11 +53,23 @@ class LocalCluster(contextlib.ExitStack):
         return subprocess.run(command, cwd=ROOT, env=environment | variables, input=stdin, text=True,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
 
+    def send(self, method, path, body=None, token=None, content_type=None):
+        """Like `api.request`, but with any token, and returns the whole `Response`. A list is a JSON patch."""
+        patch = "application/json-patch+json" if isinstance(body, list) else MERGE_PATCH
+        return http_client.request(
+            method, f"https://127.0.0.1:{self.api.port}{path}", None if body is None else json.dumps(body), {
+                "Authorization": f"Bearer {token or self.api.token}",
+                "Content-Type": content_type or (patch if method == "PATCH" else "application/json")}, self._tls)
+
+    def token(self, namespace, account, **spec):
+        """Returns a service account's token. `spec` is that of the TokenRequest."""
+        path = f"/api/v1/namespaces/{namespace}/serviceaccounts/{account}/token"
+        return self.api.create(path, {"spec": spec})["status"]["token"]
+
     def kubeconfig(self, namespace, account):
         """Returns the path of a kubeconfig with a service account's token."""
-        token = self.api.create(f"/api/v1/namespaces/{namespace}/serviceaccounts/{account}/token", {"spec": {}})
         path = self.folder / f"{namespace}.{account}"
-        write_kubeconfig(path, account, token["status"]["token"], {
+        write_kubeconfig(path, account, self.token(namespace, account), {
             "server": f"https://127.0.0.1:{self.api.port}",
             "certificate-authority-data": ca_bundle(self.api.certificate)})
         return str(path)
