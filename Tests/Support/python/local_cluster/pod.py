@@ -174,6 +174,9 @@ class Pod:
                               ("ContainersReady", self.is_ready), ("Ready", self.is_ready)):
             if self._conditions.get(kind, {}).get("status") != str(is_true):
                 self._conditions[kind] = {"type": kind, "status": str(is_true), "lastTransitionTime": timestamp()}
+        if phase in FINAL_PHASES:
+            self._conditions["ContainersReady"] = self._conditions["ContainersReady"] | {
+                "reason": "PodCompleted" if phase == "Succeeded" else "PodFailed"}
         statuses = [container.status for container in self.containers]
         return {"phase": phase, "podIP": self.ip, "startTime": self._start_time, "conditions": [*self._conditions.values()],
                 "initContainerStatuses": statuses[:count], "containerStatuses": statuses[count:]}
