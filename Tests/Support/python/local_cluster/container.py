@@ -184,10 +184,12 @@ class Container:
             process.kill()
         startup, readiness = self.spec.get("startupProbe"), self.spec.get("readinessProbe")
         due = started = time.monotonic()
+        failures = 0
         while process.process.returncode is None:
             if time.monotonic() >= due:
                 self.is_started = self.is_started or not startup or self.passes(startup)
-                self.is_ready = self.is_started and (not readiness or self.passes(readiness))
+                failures = failures + 1 if self.is_started and readiness and not self.passes(readiness) else 0
+                self.is_ready = self.is_started and (not failures or (self.is_ready and failures < readiness["failureThreshold"]))
                 # A new container is probed more often than the kubelet would, to keep tests short.
                 due = time.monotonic() + (1 if self.is_ready else min((time.monotonic() - started) / 4, 1))
             time.sleep(TICK)
