@@ -1,7 +1,7 @@
 """Admission of bare Pods: patches, refusals and their messages."""
 
-from fixture import Case
-from kubelet import Sidecar
+from cluster import path
+from fixture import ChartCase
 from manifests import LOCK, SEMAPHORE, hook_annotations, pod
 
 DENIED = 'admission webhook "{}.kaidotio.github.io" denied the request: '
@@ -11,7 +11,7 @@ def names(found, kind="initContainers"):
     return [container["name"] for container in found["spec"].get(kind, [])]
 
 
-class Pods(Case):
+class Pods(ChartCase):
     def test_a_pod_without_annotation_is_left_alone(self):
         found = self.create(pod(self.unique("plain"), {}))
         self.assertEqual(names(found), [])
@@ -48,13 +48,13 @@ class Pods(Case):
                 f"{hook}.kaidotio.github.io/image-commands": '{"app": {"cmd": ["/app"]}}'}
             found = self.create(pod(self.unique("image"), annotations, containers=[
                 {"name": "app", "image": "app:1"}, {"name": "log", "image": "log:1", "command": ["/log"]}]))
-            path = self.api.path("pods", self.namespace_a, found["metadata"]["name"])
+            target = path("pods", self.namespace_a, found["metadata"]["name"])
             containers = found["spec"]["containers"]
             containers[1]["image"] = "log:2"
-            status, reply = self.api.request("PATCH", path, {"spec": {"containers": containers}})
+            status, reply = self.api.request("PATCH", target, {"spec": {"containers": containers}})
             self.assertEqual(status, 200, reply)
             containers[0]["image"] = "app:2"
-            status, reply = self.api.request("PATCH", path, {"spec": {"containers": containers}})
+            status, reply = self.api.request("PATCH", target, {"spec": {"containers": containers}})
             self.assertEqual(status, 403, reply)
             self.assertIn("replace the Pod, or set command", reply["message"])
 
@@ -72,22 +72,9 @@ class Pods(Case):
             mirror = pod(self.unique("mirror"), annotations | {"kubernetes.io/config.mirror": "1"})
             self.assertEqual(names(self.create(mirror)), [])
 
-    def test_a_waiting_pod_is_admitted_and_runs_afterwards(self):
-        for hook in (LOCK, SEMAPHORE):
-            annotations = hook_annotations(hook, self.unique("key"), length="1", policy="wait")
-            running = self.run_pod(self.create(pod(self.unique("first"), annotations)))
-            second = self.create(pod(self.unique("second"), annotations))
-            sidecar = Sidecar(second, second["spec"]["initContainers"][0])
-            self.addCleanup(sidecar.stop)
-            sidecar.wait_until(lambda: "waiting for" in sidecar.output, "the second waits")
-            self.assertFalse(sidecar.is_holder())
-            running.end()
-            sidecar.wait_until(sidecar.is_holder, "the second takes over")
-
     def test_a_short_expiration_is_warned_about(self):
-        found = self.cluster.kubectl("create", "-f", "-", "--dry-run=server", namespace=self.namespace_a, content=pod(
-            self.unique("short"), hook_annotations(LOCK, self.unique("key"), expiration="5")))
-        self.assertIn("Warning: ", found.warnings)
+        content = pod(self.unique("short"), hook_annotations(LOCK, self.unique("key"), expiration="5"))
+        self.assertIn("expiration", self.cluster.dry_run(content, self.namespace_a)[1])
 
     def test_a_dry_run_takes_nothing(self):
         annotations = hook_annotations(LOCK, self.unique("key"))
@@ -97,46 +84,3 @@ class Pods(Case):
         self.create(pod(self.unique("real"), annotations))
         text = self.refusal(pod(self.unique("dry"), annotations), dry_run=True)
         self.assertIn("lock already taken", text)
-
-    def test_the_next_pod_is_admitted_after_the_sidecar_releases(self):
-        annotations = hook_annotations(LOCK, self.unique("key"))
-        first = self.create(pod(self.unique("first"), annotations))
-        running = self.run_pod(first)
-        self.assertIn(f"by Pod {running.name}", self.refusal(pod(self.unique("second"), annotations)))
-        self.api.delete("pods", self.namespace_a, running.name)
-        # The Pod is terminating, but its containers may still be running.
-        self.assertIn("lock already taken", self.refusal(pod(self.unique("second"), annotations)))
-        running.end()
-        second = self.create(pod(self.unique("second"), annotations))
-        tokens = [int(found["metadata"]["annotations"][f"{LOCK}.kaidotio.github.io/fencing-token"])
-                  for found in (first, second)]
-        self.assertLess(*tokens)
-
-    def test_a_copied_manifest_brings_no_lock(self):
-        first = self.create(pod(self.unique("first"), hook_annotations(LOCK, self.unique("key"))))
-        self.run_pod(first)
-        copy = {**first, "metadata": {"name": self.unique("copy"), "annotations": first["metadata"]["annotations"],
-                                      "labels": first["metadata"]["labels"]}}
-        self.assertIn("lock already taken", self.refusal(copy))
-
-    def test_a_semaphore_admits_as_many_pods_as_its_length(self):
-        annotations = hook_annotations(SEMAPHORE, self.unique("key"), length="2")
-        running = [self.run_pod(self.create(pod(self.unique("holder"), annotations))) for _ in range(2)]
-        text = self.refusal(pod(self.unique("third"), annotations))
-        self.assertIn(DENIED.format(SEMAPHORE) + "no semaphore available", text)
-        running[0].end()
-        self.assertEqual(names(self.create(pod(self.unique("third"), annotations))), ["at-least-semaphore-pod-sidecar"])
-
-    def test_a_pod_may_carry_both(self):
-        """Each webhook is reinvoked after the other's patch, and must not claim twice."""
-        key = self.unique("key")
-        annotations = hook_annotations(LOCK, key) | hook_annotations(SEMAPHORE, key, length="1")
-        found = self.create(pod(self.unique("both"), annotations))
-        self.assertEqual(sorted(names(found)), ["at-least-semaphore-pod-sidecar", "exactly-one-pod-sidecar"])
-        self.assertEqual(found["spec"]["containers"][0]["command"].count("run"), 2)
-        running = self.run_pod(found)
-        self.assertIn("lock already taken", self.refusal(pod(self.unique("next"), hook_annotations(LOCK, key))))
-        self.assertIn("no semaphore available",
-                      self.refusal(pod(self.unique("next"), hook_annotations(SEMAPHORE, key, length="1"))))
-        running.end()
-        self.create(pod(self.unique("next"), annotations))

@@ -8,13 +8,10 @@ import base64
 import collections
 import contextlib
 import hashlib
-import http.client
-import http.server
 import json
 import pathlib
 import ssl
 import tempfile
-import threading
 import time
 from urllib.parse import parse_qsl, urlsplit
 
@@ -24,9 +21,12 @@ from botocore.credentials import Credentials
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, utils
 
+import http_client
 from control_plane import self_signed_certificate
+from fault_proxy import FaultProxy, read_connect
 from local_process import Process
-from testbed import TIMEOUT, free_port
+from scripted_server import ScriptedServer
+from testbed import free_port
 
 ECR, GOOGLE, AZURE = "123456789012.dkr.ecr.eu-west-1.amazonaws.com", "europe-docker.pkg.dev", "ours.azurecr.io"
 STS, ECR_API, ENTRA = "sts.eu-central-1.amazonaws.com", "api.ecr.eu-west-1.amazonaws.com", "login.microsoftonline.com"
@@ -50,40 +50,8 @@ def encoded(text):
 
 
 def fetch(port, method, target, headers, body=None):
-    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=TIMEOUT)) as connection:
-        connection.request(method, target, body, headers)
-        response = connection.getresponse()
-        return response.status, dict(response.headers), response.read()
-
-
-class Handler(http.server.BaseHTTPRequestHandler):
-    """Serves plain HTTP, and HTTPS inside CONNECT tunnels."""
-
-    protocol_version = "HTTP/1.1"
-
-    def do_CONNECT(self):
-        self.send_response(200)
-        self.end_headers()
-        self.close_connection = True
-        with contextlib.suppress(OSError), self.server.tls.wrap_socket(self.connection, server_side=True) as tunnel:
-            Handler(tunnel, self.client_address, self.server)
-
-    def do_GET(self):
-        body = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()
-        status, headers, content = self.server.respond(
-            Request(self.command, self.headers["Host"], self.path, self.headers, body))
-        content = content if isinstance(content, bytes) else json.dumps(content).encode()
-        self.send_response_only(status)
-        for name, value in (headers | {"Content-Length": len(content)}).items():
-            self.send_header(name, value)
-        self.end_headers()
-        if self.command != "HEAD":
-            self.wfile.write(content)
-
-    do_HEAD = do_POST = do_PUT = do_GET
-
-    def log_message(self, *_):
-        pass
+    response = http_client.request(method, f"http://127.0.0.1:{port}{target}", body, headers)
+    return response.status, dict(response.headers), response.body
 
 
 class Clouds(contextlib.ExitStack):
@@ -109,22 +77,19 @@ class Clouds(contextlib.ExitStack):
             "autoredirect": True, "realm": "unused", "service": "registry", "issuer": "test",
             "rootcertbundle": f"{self.folder}/tls.crt"}})
 
-        server = self.enter_context(http.server.ThreadingHTTPServer(("127.0.0.1", free_port()), Handler))
-        server.respond = self._respond
-        server.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        server.tls.load_cert_chain(self.folder / "tls.crt", self.folder / "tls.key")
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        self.callback(server.shutdown)
-        self.address = f"127.0.0.1:{server.server_port}"
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        tls.load_cert_chain(self.folder / "tls.crt", self.folder / "tls.key")
+        hosts = self.enter_context(ScriptedServer(self._respond, tls=tls))
+        # The proxy leads to all HTTPS hosts. The metadata server uses plain HTTP.
+        self.proxy = self.enter_context(FaultProxy(lambda client: read_connect(client) and hosts.port)).address
+        self.metadata = f"127.0.0.1:{self.enter_context(ScriptedServer(self._respond)).port}"
 
     def _start_registry(self, **settings):
         port = free_port()
         path = self.folder / f"{port}.json"
         path.write_text(json.dumps({"version": "0.1", "http": {"addr": f"127.0.0.1:{port}"}, **settings,
                                     "storage": {"filesystem": {"rootdirectory": str(self.folder)}}}))
-        process = Process("docker-registry", "serve", path)
-        self.callback(process.stop)
-        process.wait_until(lambda: "listening on" in process.output, "the registry listens")
+        self.enter_context(Process("docker-registry", "serve", path)).wait_for_log("listening on")
         return port
 
     def push(self, repository, entrypoint):
@@ -139,7 +104,8 @@ class Clouds(contextlib.ExitStack):
 
         manifests = []
         for platform in ({"os": "linux", "architecture": name} for name in ("amd64", "arm64")):
-            upload = fetch(self._open, "POST", f"/v2/{repository}/blobs/uploads/", {})[1]["Location"]
+            location = fetch(self._open, "POST", f"/v2/{repository}/blobs/uploads/", {})[1]["Location"]
+            upload = location.removeprefix(f"http://127.0.0.1:{self._open}")
             config = put(f"{upload}&digest=", f"{OCI}.config.v1+json", {
                 **platform, "config": {"Entrypoint": entrypoint}, "rootfs": {"type": "layers", "diff_ids": []}})
             manifests.append({"platform": platform, **put(f"/v2/{repository}/manifests/", f"{OCI}.manifest.v1+json", {
@@ -147,11 +113,12 @@ class Clouds(contextlib.ExitStack):
         return put(f"/v2/{repository}/manifests/1", f"{OCI}.index.v1+json",
                    {"schemaVersion": 2, "manifests": manifests})["digest"]
 
-    def _respond(self, request):
+    def _respond(self, call):
+        request = Request(call.command, call.headers["Host"], call.path, call.headers, call.body.decode())
         self.requests.append(request)
         url = urlsplit(request.target)
         fields = dict(parse_qsl(request.body or url.query))
-        if request.host == self.address:
+        if request.host == self.metadata:
             return self._metadata(request, url.path, fields)
         if request.host in (STS, ECR_API, ENTRA):
             return {STS: self._sts, ECR_API: self._ecr, ENTRA: self._entra}[request.host](request, fields)

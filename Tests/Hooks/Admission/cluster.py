@@ -1,94 +1,117 @@
-"""The local control plane that the tests use."""
+"""The local cluster, with shorthands for the requests that the tests make."""
 
 import json
-import os
-import pathlib
 import subprocess
-import tempfile
+import time
+from urllib.parse import quote, urlencode
 
-from api import Api
-from cluster_with_webhooks import ClusterWithWebhooks
-from control_plane import write_kubeconfig
+from local_cluster import LocalCluster
 from testbed import TIMEOUT, eventually
 
-CONTROLLERS = ("cronjob", "deployment", "garbagecollector", "job", "namespace", "replicaset", "statefulset")
+CONTROLLERS = ("cronjob", "deployment", "garbagecollector", "job", "replicaset", "statefulset")
+GROUPS = {
+    "/api/v1": "configmaps events limitranges pods resourcequotas secrets serviceaccounts services",
+    "/apis/apps/v1": "daemonsets deployments replicasets statefulsets",
+    "/apis/batch/v1": "cronjobs jobs",
+    "/apis/coordination.k8s.io/v1": "leases",
+}
+PATHS = {plural: path for path, plurals in GROUPS.items() for plural in plurals.split()}
+KEY = "hippocampus.kaidotio.github.io/key"
+
+
+def poll(condition, description):
+    """Like `eventually`, but slower, because each attempt costs the API server CPU time."""
+    return eventually(lambda: condition() or time.sleep(0.1), description)
+
+
+def path(plural, namespace, *more):
+    return "/".join([PATHS[plural], "namespaces", namespace, plural, *map(quote, more)])
+
+
+def warnings_of(response):
+    """Returns the texts of the Warning headers, one on each line."""
+    return "".join(f"{json.loads(header.split(' ', 2)[2])}\n" for header in response.headers.get_all("Warning", []))
 
 
 class Refused(Exception):
     """The API server or kubectl reported this error."""
 
 
-class KubectlOutput(str):
-    warnings = ""
-
-
-class Cluster:
-    """A control plane without nodes, and two namespaces for the tests."""
-
+class Cluster(LocalCluster):
     def __init__(self):
-        self.chart = ClusterWithWebhooks(CONTROLLERS)
-        self.control_plane = self.chart.api
-        self.kubeconfig = self.control_plane.kubeconfig
-        self.api = Api(self.kubeconfig)
-        self.cache = tempfile.TemporaryDirectory(prefix="end-to-end-")
-        self.namespaces = ["hippocampus-one", "hippocampus-two"]
+        super().__init__(CONTROLLERS)
+        # No claim expires during a test, a webhook exits at once, and it does not read every key in the background.
+        self.kubelet.variables |= {"CLAIM_SECONDS": "3600", "LAMEDUCK": "0s", "OPERATOR_VIEW": "off"}
 
-    def kubectl(self, *words, content=None, namespace=None):
-        """Runs kubectl and returns its output and warnings. Raises Refused if it fails."""
-        namespace_flags = ("--namespace", namespace) if namespace else ()
-        done = subprocess.run(
-            ["kubectl", "--cache-dir", self.cache.name, *namespace_flags, *map(str, words)], capture_output=True, text=True,
-            env={**os.environ, "KUBECONFIG": str(self.kubeconfig)}, timeout=TIMEOUT, check=False,
-            input=json.dumps(content) if content is not None else None)
+    def kubectl(self, *words, content=None):
+        """Runs kubectl and returns its warnings. Raises Refused if it fails."""
+        done = subprocess.run(["kubectl", "--kubeconfig", self.api.kubeconfig, "--cache-dir", self.folder, *words],
+                              input=json.dumps(content), capture_output=True, text=True, timeout=TIMEOUT, check=False)
         if done.returncode != 0:
-            raise Refused(done.stderr.strip())
-        found = KubectlOutput(done.stdout)
-        found.warnings = done.stderr
-        return found
+            raise Refused(done.stdout + done.stderr)
+        return done.stderr
+
+    def add_namespace(self, name, labels=None):
+        """Creates a namespace that can have Pods."""
+        self.api.create("/api/v1/namespaces", {"metadata": {"name": name, "labels": labels}})
+        eventually(lambda: self.read("serviceaccounts", name, "default"), "the default service account exists")
+        return name
 
     def create(self, content, namespace, dry_run=False):
         """Creates an object and returns it as stored. Raises Refused if the API server rejects it."""
-        path = self.api.path(f"{content['kind'].lower()}s", namespace)
-        status, found = self.api.request(
-            "POST", f"{path}?fieldValidation=Strict{'&dryRun=All' if dry_run else ''}", content)
-        if status != 201:
-            raise Refused(f"{found.get('reason')}: {found['message']}")
-        return found
+        response = self._post(content, namespace, dry_run)
+        if response.status != 201:
+            raise Refused(f"{response.json().get('reason')}: {response.json()['message']}")
+        return response.json()
 
     def dry_run(self, content, namespace):
         """Returns the object as it would be stored, or the Status of its refusal, and the warnings."""
-        path = self.api.path(f"{content['kind'].lower()}s", namespace)
-        return self.api.exchange("POST", f"{path}?fieldValidation=Strict&dryRun=All", content)[1:]
+        response = self._post(content, namespace, dry_run=True)
+        return response.json(), warnings_of(response)
+
+    def _post(self, content, namespace, dry_run):
+        query = f"fieldValidation=Strict{'&dryRun=All' if dry_run else ''}"
+        return self.send("POST", f"{path(content['kind'].lower() + 's', namespace)}?{query}", content)
+
+    def items(self, plural, namespace, **query):
+        """Lists the objects that match `labelSelector` or `fieldSelector`."""
+        status, found = self.api.request("GET", f"{path(plural, namespace)}?{urlencode(query)}")
+        assert status == 200, found
+        return found["items"]
+
+    def read(self, plural, namespace, name):
+        """Returns an object, or None if it does not exist."""
+        status, found = self.api.request("GET", path(plural, namespace, name))
+        assert status in (200, 404), found
+        return found if status == 200 else None
+
+    def patch(self, plural, namespace, name, patch, *subresource):
+        """Applies a merge patch or a JSON patch, and returns the warnings."""
+        response = self.send("PATCH", path(plural, namespace, name, *subresource), patch)
+        assert response.status == 200, response.text
+        return warnings_of(response)
+
+    def delete(self, plural, namespace, name, force=False):
+        """Starts the deletion of an object, if it exists, and of its dependents."""
+        status, found = self.api.request("DELETE", path(plural, namespace, name), {
+            "propagationPolicy": "Background", **({"gracePeriodSeconds": 0} if force else {})})
+        assert status in (200, 202, 404), found
+
+    def leases(self, hook, namespace, key=None):
+        """Returns the Leases in which a hook keeps a namespace's keys, or one of them."""
+        def matches(stored):
+            return stored == f"{namespace}/{key}" if key else stored.startswith(f"{namespace}/")
+
+        return [lease for lease in self.items("leases", hook) if matches(lease["metadata"].get("annotations", {}).get(KEY, ""))]
 
     def set_quota(self, namespace, hard, used=None, **spec):
         """Creates or changes the ResourceQuota `compute`, and writes its status as the controller would."""
-        if not self.api.read("resourcequotas", namespace, "compute"):
+        if not self.read("resourcequotas", namespace, "compute"):
             self.create({"apiVersion": "v1", "kind": "ResourceQuota", "metadata": {"name": "compute"},
                          "spec": {"hard": hard, **spec}}, namespace)
-        self.api.patch("resourcequotas", namespace, "compute", {
+        self.patch("resourcequotas", namespace, "compute", {
             "status": {"hard": hard, "used": dict.fromkeys(hard, "0") | (used or {})}}, "status")
 
     def report(self, pod, namespace, status):
-        """Updates a Pod's status, as a kubelet would."""
-        self.api.patch("pods", namespace, pod, {"status": status}, "status")
-
-    def prepare(self):
-        """Creates the namespaces."""
-        for name in self.namespaces:
-            self.kubectl("create", "namespace", name)
-        eventually(lambda: all(self.api.read("serviceaccounts", name, "default") for name in self.namespaces),
-                   "the default service accounts exist")
-
-    def service_account(self, name):
-        """Creates a service account in the first namespace and returns a kubeconfig for it."""
-        self.kubectl("create", "serviceaccount", name, namespace=self.namespaces[0])
-        token = self.kubectl("create", "token", name, namespace=self.namespaces[0]).strip()
-        found = json.loads(self.kubectl("config", "view", "--minify", "--flatten", "--output=json"))
-        path = pathlib.Path(self.cache.name, name)
-        write_kubeconfig(path, name, token, found["clusters"][0]["cluster"])
-        return path
-
-    def stop(self):
-        self.api.stop()
-        self.cache.cleanup()
-        self.chart.close()
+        """Writes the status of a Pod that the kubelet does not run."""
+        self.patch("pods", namespace, pod, {"status": status}, "status")

@@ -1,101 +1,111 @@
-"""The shared test fixture: a cluster with both hooks installed, set up once and removed at exit.
+"""The one cluster that all tests share, and their base classes.
 
-The hooks come from the dev overlays, until the first `ChartCase` replaces them by the chart.
+At first the cluster has no hooks. The first `ChartCase` installs the chart, and the first `OverlayCase`
+replaces that by the dev overlays.
 """
 
 import atexit
 import functools
-import random
+import itertools
 import signal
-import tempfile
-import time
 import unittest
 
-from api import poll
-from cluster import Cluster, Refused
-from installation import KINDS, Installation
-from kubelet import RunningPod, store_access
-from manifests import LOCK, SEMAPHORE, hook_annotations, pod
-from testbed import ROOT, eventually, free_port
+from cluster import Cluster, Refused, poll
+from installation import install_chart, install_overlays, remove_chart
+from local_cluster import HOOKS
+
+NAMESPACES = ("hippocampus-one", "hippocampus-two")
+_numbers = itertools.count(1000)
 
 
-class ClusterFixture:
-    def __init__(self):
-        self.hooks = {name: Installation(name, free_port()) for name in (LOCK, SEMAPHORE)}
-        self.cluster = Cluster()
-        # Clean up on SIGTERM, as on Ctrl-C. SIGINT is set too, because background processes ignore
-        # it.
-        for number in (signal.SIGTERM, signal.SIGINT):
-            signal.signal(number, signal.default_int_handler)
-        atexit.register(self.stop)
-        self.cluster.prepare()
-        for hook in self.hooks.values():
-            hook.start(self.cluster)
-        for hook in self.hooks.values():
-            self.wait_for(hook)
+def once(function):
+    """Caches the result. A failure ends the run, because every test class would otherwise try again."""
+    @functools.cache
+    def cached():
+        try:
+            return function()
+        except (AssertionError, Refused) as error:
+            raise SystemExit(str(error)) from error
 
-    def wait_for(self, hook):
-        """Waits until the API server calls the webhook successfully. A dry run claims nothing."""
-        content = pod("first", hook_annotations(hook.name, "first", length="1"))
-        eventually(lambda: time.sleep(0.05) or hook.sidecar in str(
-            self.cluster.create(content, self.cluster.namespaces[0], dry_run=True)),
-            f"the API server calls {hook.name}", ignoring=Refused)
-
-    @functools.cache  # noqa: B019 (the fixture lives as long as the process)
-    def install_chart(self):
-        for hook in self.hooks.values():
-            hook.remove(*KINDS, "ClusterRoleBinding", "ClusterRole")
-            hook.stop()
-        poll(lambda: not any(self.cluster.kubectl("get", "namespace", name, "--ignore-not-found") for name in self.hooks),
-             "the hooks' namespaces from earlier tests are gone")
-        done = self.cluster.chart.run("helm", "install", "hooks", ROOT / "cluster/charts/hippocampus", "--set=replicas=1")
-        assert done.returncode == 0, done.stdout
-        for hook in self.hooks.values():
-            self.wait_for(hook)
-
-    def stop(self):
-        for each in [*self.hooks.values(), self.cluster]:
-            each.stop()
+    return cached
 
 
-@functools.cache
-def shared():
-    try:
-        return ClusterFixture()
-    except AssertionError as error:
-        # Ends the run; otherwise every test class would start another cluster.
-        raise SystemExit(str(error)) from error
+@once
+def shared_cluster():
+    # Clean up on SIGTERM, as on Ctrl-C. SIGINT is set too, because background processes ignore it.
+    for number in (signal.SIGTERM, signal.SIGINT):
+        signal.signal(number, signal.default_int_handler)
+    cluster = Cluster()
+    atexit.register(cluster.close)
+    for name in (*NAMESPACES, *HOOKS):
+        cluster.add_namespace(name)
+    return cluster
+
+
+@once
+def chart():
+    return install_chart(shared_cluster())
+
+
+@once
+def overlays():
+    if chart.cache_info().currsize:
+        remove_chart(shared_cluster(), chart())
+    return install_overlays(shared_cluster())
+
+
+def sidecar_of(running):
+    """Returns the first sidecar container of a Pod that the kubelet runs."""
+    return next(container for container in running.containers if container.is_sidecar)
+
+
+def wait_for_log(running, text):
+    running.wait_until(lambda: text in sidecar_of(running).output, f"the sidecar logs: {text}")
+
+
+def finish(running):
+    """Lets the application of a Pod that never restarts exit, and waits until the Pod has ended."""
+    running.container("app").process.process.terminate()
+    running.wait_until_ended()
 
 
 class Case(unittest.TestCase):
-    """The base class of the tests. Each test uses unique names and keys, so that all can share one
-    cluster.
-    """
+    """Each test uses unique names and keys, so that all can share the cluster."""
+
+    namespace_a, namespace_b = NAMESPACES
 
     @classmethod
     def setUpClass(cls):
-        cls.fixture = shared()
-        cls.cluster, cls.api = cls.fixture.cluster, cls.fixture.cluster.api
-        cls.namespace_a, cls.namespace_b = cls.cluster.namespaces
+        cls.cluster = shared_cluster()
+        cls.api = cls.cluster.api
 
     def unique(self, name):
-        return f"{name}-{''.join(random.choices('bcdfghjklmnpqrstvwxz', k=5))}"
+        return f"{name}-{next(_numbers)}"
 
     def new_namespace(self, labels=None):
         """Creates a namespace that can have Pods. It stays, because deleting one is slow."""
-        name = self.unique("namespace")
-        status, found = self.api.request("POST", "/api/v1/namespaces", {"metadata": {"name": name, "labels": labels}})
-        self.assertEqual(status, 201, found)
-        eventually(lambda: self.api.read("serviceaccounts", name, "default"), "the default service account exists")
-        return name
+        return self.cluster.add_namespace(self.unique("namespace"), labels)
 
     def create(self, content, namespace=None, dry_run=False):
         """Creates an object for the duration of the test, and returns it as stored."""
         namespace, plural = namespace or self.namespace_a, f"{content['kind'].lower()}s"
         found = self.cluster.create(content, namespace, dry_run)
         if not dry_run:
-            self.addCleanup(self.api.delete, plural, namespace, found["metadata"]["name"], force=plural == "pods")
+            self.addCleanup(self.cluster.delete, plural, namespace, found["metadata"]["name"], force=plural == "pods")
         return found
+
+    def create_global(self, collection, name, **fields):
+        """Creates an object without a namespace for the duration of the test."""
+        self.api.create(collection, {"metadata": {"name": name}, **fields})
+        self.addCleanup(self.api.request, "DELETE", f"{collection}/{name}")
+
+    def remove_global(self, path):
+        """Deletes an object without a namespace, and returns a function that restores it."""
+        found = self.api.request("GET", path)[1]
+        self.api.request("DELETE", path)
+        collection, _, name = path.rpartition("/")
+        return functools.partial(self.api.create, collection, found | {"metadata": {
+            "name": name, **{field: found["metadata"].get(field) for field in ("labels", "annotations")}}})
 
     def refusal(self, content, dry_run=False):
         """Asserts that the API server rejects an object, and returns "REASON: MESSAGE"."""
@@ -103,20 +113,22 @@ class Case(unittest.TestCase):
             self.create(content, dry_run=dry_run)
         return str(caught.exception)
 
-    def sidecar_overrides(self, found, hook):
-        return ()
+    def start_pod(self, found):
+        """Has the kubelet run a stored Pod for the duration of the test, and returns the kubelet's `Pod`."""
+        running = self.cluster.kubelet.run(found)
+        self.addCleanup(running.fail_node)
+        return running
 
     def run_pod(self, found):
-        """Runs a Pod's sidecars and waits until they hold their locks and permits."""
-        running = RunningPod(self.cluster, found, functools.partial(self.sidecar_overrides, found))
-        self.addCleanup(running.stop)
+        """Starts a stored Pod, and waits until it holds its locks and permits and its application runs."""
+        running = self.start_pod(found)
+        running.wait_until(lambda: running.is_ready and running.container("app").runs_application, "the application runs")
         return running
 
     def pods(self, selector, count=1, namespace=None):
-        """Waits for `count` matching Pods, none of them terminating, and returns them oldest first.
-        """
+        """Waits for `count` matching Pods, none of them terminating, and returns them oldest first."""
         def found():
-            items = self.api.items("pods", namespace or self.namespace_a, labelSelector=selector)
+            items = self.cluster.items("pods", namespace or self.namespace_a, labelSelector=selector)
             if len(items) != count or any("deletionTimestamp" in item["metadata"] for item in items):
                 return None
             return sorted(items, key=lambda item: item["metadata"]["creationTimestamp"])
@@ -124,27 +136,27 @@ class Case(unittest.TestCase):
         return poll(found, f"{count} Pods with {selector}")
 
     def event(self, about, text):
-        """Waits for an Event that contains `text` on an object with the prefix `about`; returns its
-        message.
-        """
+        """Waits for an Event that contains `text` on the object with the name `about`, and returns its message."""
         def found():
-            return next((item["message"] for item in self.api.items("events", self.namespace_a)
-                         if item["involvedObject"]["name"].startswith(about) and text in item["message"]), None)
+            events = self.cluster.items("events", self.namespace_a, fieldSelector=f"involvedObject.name={about}")
+            return next((item["message"] for item in events if text in item["message"]), None)
 
         return poll(found, f"an event of {about} says: {text}")
 
 
 class ChartCase(Case):
-    """The base class of the tests with the unchanged chart, and so with Leases. They run last."""
+    """Tests of the default installation: the chart, with Leases. `hooks` has each `Webhook` by name."""
 
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        cls.fixture.install_chart()
+        cls.hooks = chart()
 
-    def sidecar_overrides(self, found, hook):
-        """Nothing routes the ClusterIP or mounts the token here."""
-        port, token = store_access(self.cluster, hook, found)
-        file = self.enterContext(tempfile.NamedTemporaryFile("w"))
-        print(token, end="", file=file, flush=True)
-        return "--store-address", f"127.0.0.1:{port}", "--store-token-file", file.name
+
+class OverlayCase(Case):
+    """Tests of the dev overlays, and of what differs with Redis and etcd. They run last."""
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.hooks = overlays()

@@ -6,17 +6,15 @@ and acts only then.
 """
 
 import base64
-import copy
-import http.server
 import json
 import pathlib
 import ssl
 import tempfile
-import threading
 
 import yaml
 
 from control_plane import ca_bundle, self_signed_certificate
+from scripted_server import ScriptedServer
 
 ISTIO_INBOUND = "traffic.sidecar.istio.io/excludeInboundPorts"
 ISTIO_OUTBOUND = "traffic.sidecar.istio.io/excludeOutboundPorts"
@@ -136,54 +134,36 @@ INJECTORS = {
 }
 
 
-class _Handler(http.server.BaseHTTPRequestHandler):
-    protocol_version = "HTTP/1.1"
-    disable_nagle_algorithm = True
-
-    def do_POST(self):
-        review = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
-        request = review.pop("request")
-        pod = copy.deepcopy(request["object"])
-        annotations = pod["metadata"]["annotations"]
-        if self.path.startswith("/mark"):
-            annotations["marked"] = "true"
-        elif not self.path.startswith("/last"):
-            INJECTORS[annotations["inject"]](pod)
-        elif "marked" in annotations:
-            INJECTORS[annotations.pop("inject")](pod)
-        patch = [{"op": "replace", "path": f"/{part}", "value": pod[part]} for part in ("metadata", "spec")]
-        body = json.dumps(review | {"response": {
-            "uid": request["uid"], "allowed": True, "patchType": "JSONPatch",
-            "patch": base64.b64encode(json.dumps(patch).encode()).decode()}}).encode()
-        self.send_response(200)
-        self.send_header("Content-Type", "application/json")
-        self.send_header("Content-Length", str(len(body)))
-        self.end_headers()
-        self.wfile.write(body)
-
-    def log_message(self, *_):
-        pass
+def _respond(call):
+    review = json.loads(call.body)
+    request = review.pop("request")
+    pod = request["object"]
+    annotations = pod["metadata"]["annotations"]
+    if call.path.startswith("/mark"):
+        annotations["marked"] = "true"
+    elif not call.path.startswith("/last"):
+        INJECTORS[annotations["inject"]](pod)
+    elif "marked" in annotations:
+        INJECTORS[annotations.pop("inject")](pod)
+    patch = [{"op": "replace", "path": f"/{part}", "value": pod[part]} for part in ("metadata", "spec")]
+    return 200, {}, review | {"response": {"uid": request["uid"], "allowed": True, "patchType": "JSONPatch",
+                                           "patch": base64.b64encode(json.dumps(patch).encode()).decode()}}
 
 
-class Injector(http.server.ThreadingHTTPServer):
+class Injector(ScriptedServer):
     def __init__(self):
-        super().__init__(("127.0.0.1", 0), _Handler)
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         with tempfile.TemporaryDirectory() as folder:
             self._certificate = self_signed_certificate(pathlib.Path(folder), "127.0.0.1")
             context.load_cert_chain(f"{folder}/tls.crt", f"{folder}/tls.key")
-        self.socket = context.wrap_socket(self.socket, server_side=True)
-        threading.Thread(target=self.serve_forever, daemon=True).start()
+        super().__init__(_respond, tls=context)
 
-    def configurations(self):
+    def configuration(self, order):
         # The change by `mark` makes the API server call `last` again.
-        return {"apiVersion": "v1", "kind": "List", "items": [{
-            "apiVersion": "admissionregistration.k8s.io/v1", "kind": "MutatingWebhookConfiguration",
-            "metadata": {"name": name}, "webhooks": [{
-                "name": f"{path}.example.test", "admissionReviewVersions": ["v1"], "sideEffects": "None",
-                "reinvocationPolicy": "IfNeeded" if path == "last" else "Never", "timeoutSeconds": 30,
-                "objectSelector": {"matchLabels": {"injector": order}},
-                "clientConfig": {"url": f"https://127.0.0.1:{self.server_port}/{path}",
-                                 "caBundle": ca_bundle(self._certificate)},
-                "rules": [{"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["pods"]}],
-            } for path in (("last", "mark") if order == "last" else (order,))]} for order, name in CONFIGURATIONS.items()]}
+        return {"metadata": {"name": CONFIGURATIONS[order]}, "webhooks": [{
+            "name": f"{path}.example.test", "admissionReviewVersions": ["v1"], "sideEffects": "None",
+            "reinvocationPolicy": "IfNeeded" if path == "last" else "Never", "timeoutSeconds": 30,
+            "objectSelector": {"matchLabels": {"injector": order}},
+            "clientConfig": {"url": f"{self.url}/{path}", "caBundle": ca_bundle(self._certificate)},
+            "rules": [{"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["pods"]}],
+        } for path in (("last", "mark") if order == "last" else (order,))]}

@@ -1,8 +1,7 @@
 """Objects with guarded Pods."""
 
-import secrets
+from local_cluster import LOCK, SEMAPHORE
 
-LOCK, SEMAPHORE = "exactly-one-pod-hook", "at-least-semaphore-pod-hook"
 HOOK_SETS = ((LOCK,), (SEMAPHORE,), (LOCK, SEMAPHORE))
 
 
@@ -19,13 +18,9 @@ def guards(hooks, key, **more):
 
 
 def template(annotations, **spec):
-    """A Pod template on a nonexistent node; the tests act as its kubelet.
-
-    Kubernetes deletes the Pods of a node that is missing for 40 s, so each template uses a new
-    name.
-    """
+    """A Pod template that names its node, so that the kubelet runs only the Pods that a test starts."""
     return {"metadata": {"annotations": annotations}, "spec": {
-        "nodeName": f"played-by-tests-{secrets.token_hex(3)}", "terminationGracePeriodSeconds": 60,
+        "nodeName": "manual", "terminationGracePeriodSeconds": 60,
         "containers": [{"name": "app", "image": "example.test/app:1", "command": ["/app"]}], **spec}}
 
 

@@ -2,8 +2,7 @@
 
 import copy
 
-from api import poll
-from cluster import Refused
+from cluster import Refused, poll
 from control_plane import ADMISSION
 from fixture import ChartCase
 from manifests import HOOK_SETS, LOCK, guards, pod, workload
@@ -91,7 +90,7 @@ class NamespacePolicies(ChartCase):
              == "50m", "the webhook knows the quota")
         for _ in range(4):
             self.create(replica(), namespace)
-        self.assertEqual(self.api.read("resourcequotas", namespace, "compute")["status"]["used"], {"limits.cpu": "1"})
+        self.assertEqual(self.cluster.read("resourcequotas", namespace, "compute")["status"]["used"], {"limits.cpu": "1"})
 
     def test_limit_ranges(self):
         least, whole = {"min": {"cpu": "100m", "memory": "64Mi"}}, {"type": "Pod"}
@@ -150,7 +149,7 @@ class NamespacePolicies(ChartCase):
               application(context=RESTRICTED, securityContext=assigned | user)]),
             ("anyuid", "!has(c.securityContext.seccompProfile)", [application(context={"capabilities": {"drop": ["MKNOD"]}})]),
         ):
-            namespace, metadata = self.new_namespace({"constraint": constraint}), {"name": constraint}
+            namespace = self.new_namespace({"constraint": constraint})
             for plural, spec in (
                 ("validatingadmissionpolicies", {"matchConstraints": {
                     "namespaceSelector": {"matchLabels": {"constraint": constraint}}, "resourceRules": [
@@ -159,8 +158,7 @@ class NamespacePolicies(ChartCase):
                         {"expression": f"!has(object.spec.initContainers) || object.spec.initContainers.all(c, {rule})"}]}),
                 ("validatingadmissionpolicybindings", {"policyName": constraint, "validationActions": ["Deny"]}),
             ):
-                self.cluster.control_plane.create(f"{ADMISSION}/{plural}", {"metadata": metadata, "spec": spec})
-                self.addCleanup(self.cluster.control_plane.request, "DELETE", f"{ADMISSION}/{plural}/{constraint}")
+                self.create_global(f"{ADMISSION}/{plural}", constraint, spec=spec)
             for content in contents:
                 with self.subTest(constraint):
                     content["metadata"]["annotations"] = {"openshift.io/scc": constraint}

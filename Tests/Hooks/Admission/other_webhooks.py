@@ -7,8 +7,9 @@ import re
 
 import yaml
 
-from api import poll
-from fixture import Case, ChartCase
+from cluster import poll
+from control_plane import ADMISSION
+from fixture import Case, ChartCase, OverlayCase
 from injectors import (
     CONFIGURATIONS,
     CONSUL_SETTINGS,
@@ -34,15 +35,14 @@ def option(container, name):
     return set(words[words.index(name) + 1].split(","))
 
 
-class IstioWithOverlays(Case):
+class InjectorCase(Case):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
         injector = cls.enterClassContext(Injector())
-        cls.addClassCleanup(injector.shutdown)
-        cls.cluster.kubectl("create", "--validate=false", "-f", "-", content=injector.configurations())
-        cls.addClassCleanup(cls.cluster.kubectl, "delete", "mutatingwebhookconfigurations", *CONFIGURATIONS.values())
-        for order in CONFIGURATIONS:
+        for order, name in CONFIGURATIONS.items():
+            cls.api.create(f"{ADMISSION}/mutatingwebhookconfigurations", injector.configuration(order))
+            cls.addClassCleanup(cls.api.request, "DELETE", f"{ADMISSION}/mutatingwebhookconfigurations/{name}")
             content = cls.manifest("first", "agents", order, {})
             poll(lambda: "vault-agent" in str(cls.cluster.dry_run(content, cls.namespace_a)[0]),
                  "the API server calls the injector")
@@ -65,10 +65,10 @@ class IstioWithOverlays(Case):
         return pods
 
     def sidecars(self, found):
-        return [named(found, hook.sidecar) for hook in self.fixture.hooks.values()]
+        return [named(found, hook.sidecar) for hook in self.hooks.values()]
 
     def store_ports(self):
-        return {str(redis.port) for hook in self.fixture.hooks.values() for redis in hook.redis.values()}
+        return {"9444"}
 
     def assert_bypass(self, found, inbound, outbound):
         """The mesh leaves the probes and the stores alone, and the supervisors know the application's own port."""
@@ -87,28 +87,38 @@ class IstioWithOverlays(Case):
                 self.assertEqual({f":{request['port']}"}, option(sidecar, "--probe-address"))
                 self.assertRegex(request["path"], "^/startupz/")
 
+    def check_istio(self, injector, order, labels=None):
+        holder, waiter = self.pair(injector, order, labels)
+        for found in (holder, waiter):
+            if setup := named(found, "istio-init"):
+                inbound, outbound = option(setup, "-d"), option(setup, "-o")
+            else:
+                inbound, outbound = (found["metadata"]["annotations"][name].split(",")
+                                     for name in (ISTIO_INBOUND, ISTIO_OUTBOUND))
+            self.assert_bypass(found, inbound, outbound)
+            self.assertIn("15020", inbound)
+            self.assertIn("5432", outbound)
+            for sidecar in self.sidecars(found):
+                self.assertEqual(sidecar["readinessProbe"]["httpGet"]["port"] == 15020, order == "after")
+        self.assert_startup_probes_can_pass(waiter, "istio-proxy")
+
+
+class IstioWithRedis(InjectorCase, OverlayCase):
+    def store_ports(self):
+        return {str(redis.port) for hook in self.hooks.values() for redis in hook.redis}
+
+    def test_istio_leaves_the_redis_servers_alone(self):
+        for injector, order in itertools.product(("istio", "istio-cni"), ORDERS):
+            with self.subTest(injector=injector, order=order):
+                self.check_istio(injector, order)
+
+
+class OtherWebhooks(InjectorCase, ChartCase):
     def test_istio(self):
         for injector, order, labels in itertools.product(("istio", "istio-cni", "istio-native", "istio-native-cni"),
                                                          ORDERS, ({}, {"sidecar.istio.io/inject": "true"})):
             with self.subTest(injector=injector, order=order, labels=labels):
-                holder, waiter = self.pair(injector, order, labels)
-                for found in (holder, waiter):
-                    if setup := named(found, "istio-init"):
-                        inbound, outbound = option(setup, "-d"), option(setup, "-o")
-                    else:
-                        inbound, outbound = (found["metadata"]["annotations"][name].split(",")
-                                             for name in (ISTIO_INBOUND, ISTIO_OUTBOUND))
-                    self.assert_bypass(found, inbound, outbound)
-                    self.assertIn("15020", inbound)
-                    self.assertIn("5432", outbound)
-                    for sidecar in self.sidecars(found):
-                        self.assertEqual(sidecar["readinessProbe"]["httpGet"]["port"] == 15020, order == "after")
-                self.assert_startup_probes_can_pass(waiter, "istio-proxy")
-
-
-class OtherWebhooks(IstioWithOverlays, ChartCase):
-    def store_ports(self):
-        return {"9444"}
+                self.check_istio(injector, order, labels)
 
     def test_linkerd_and_kuma(self):
         meshes = (("linkerd", "linkerd-proxy", "--{}-ports-to-ignore"), ("kuma", "kuma-sidecar", "--exclude-{}-ports"))
@@ -181,7 +191,7 @@ class OtherWebhooks(IstioWithOverlays, ChartCase):
                 {"name": "sidecar-db", "image": "db:1"}]))
             containers = found["spec"]["containers"]
             containers[1]["image"] = "nop:1"
-            self.api.patch("pods", self.namespace_a, found["metadata"]["name"], {"spec": {"containers": containers}})
+            self.cluster.patch("pods", self.namespace_a, found["metadata"]["name"], {"spec": {"containers": containers}})
 
     def test_a_container_that_the_hooks_have_not_seen_is_refused(self):
         """The injector acts in its own reinvocation, which leaves the Pod as a failed reinvocation of a hook does."""

@@ -16,17 +16,15 @@ class PrivateImages(ChartCase):
         super().setUpClass()
         cls.clouds = cls.enterClassContext(Clouds())
         cls.digests = {name: cls.clouds.push(name, [f"/{name}"]) for name in ("app", "public", "forbidden")}
-        cls.hook = cls.fixture.hooks[LOCK]
-        cls.addClassCleanup(cls.fixture.wait_for, cls.hook)
-        cls.addClassCleanup(cls.cluster.chart.restart_webhook, LOCK, {})
+        cls.hook = cls.hooks[LOCK]
+        cls.addClassCleanup(cls.hook.restart)
 
     def serve(self, **variables):
         """Restarts the webhook with the variables that a cloud would add to its Pod."""
-        self.cluster.chart.restart_webhook(LOCK, dict(
-            HTTPS_PROXY=f"http://{self.clouds.address}", NO_PROXY="127.0.0.1", AWS_REGION="eu-central-1",
-            REGISTRY_CA_FILE=f"{self.clouds.folder}/tls.crt", GCE_METADATA_HOST=self.clouds.address,
+        self.hook.restart(**dict(
+            HTTPS_PROXY=f"http://{self.clouds.proxy}", NO_PROXY="127.0.0.1", AWS_REGION="eu-central-1",
+            REGISTRY_CA_FILE=f"{self.clouds.folder}/tls.crt", GCE_METADATA_HOST=self.clouds.metadata,
             PRIVATE_REGISTRIES=AZURE) | variables)
-        self.fixture.wait_for(self.hook)
         self.clouds.requests.clear()
 
     def serve_with_workload_identities(self, role=ROLE):
@@ -57,7 +55,7 @@ class PrivateImages(ChartCase):
         self.serve_with_workload_identities()
         for host in (GOOGLE, AZURE):
             self.assert_admitted(host, "public")
-        services = (STS, ECR_API, self.clouds.address, ENTRA)
+        services = (STS, ECR_API, self.clouds.metadata, ENTRA)
         self.assertEqual(self.requests(*services), [])
         for host in (ECR, GOOGLE, AZURE) * 2:
             self.assert_admitted(host)
@@ -67,12 +65,12 @@ class PrivateImages(ChartCase):
         self.assert_contacted_without_credentials(STORAGE)
 
     def test_eks_pod_identity(self):
-        self.serve(AWS_CONTAINER_CREDENTIALS_FULL_URI=f"http://{self.clouds.address}/v1/credentials",
+        self.serve(AWS_CONTAINER_CREDENTIALS_FULL_URI=f"http://{self.clouds.metadata}/v1/credentials",
                    AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE=f"{self.clouds.folder}/token")
         self.assert_admitted(ECR)
 
     def test_the_identities_of_nodes(self):
-        metadata = f"http://{self.clouds.address}"
+        metadata = f"http://{self.clouds.metadata}"
         self.serve(AWS_EC2_METADATA_SERVICE_ENDPOINT=metadata, AWS_METADATA_SERVICE_TIMEOUT="60",
                    AZURE_POD_IDENTITY_AUTHORITY_HOST=metadata, AZURE_CLIENT_ID="client")
         for host in (ECR, AZURE):
@@ -95,6 +93,9 @@ class PrivateImages(ChartCase):
     def test_a_namespace_whose_registry_hangs_leaves_lookups_for_others(self):
         silent = self.enterContext(socket.create_server(("127.0.0.1", 0)))
         host = f"127.0.0.1:{silent.getsockname()[1]}"
+        # The chart's timeout ends the wait for the registry.
+        self.hook.configure("timeoutSeconds", 5)
+        self.addCleanup(self.hook.configure, "timeoutSeconds", 30)
         self.serve(PRIVATE_REGISTRIES=f"http://{host}")
         # More than the 32 slots of all namespaces. A lookup continues after its Pod has been refused.
         content = pod(self.unique("private"), hook_annotations(LOCK, self.unique("key")), containers=[
@@ -114,7 +115,7 @@ class PrivateImages(ChartCase):
         problem, *lines = self.refusal(content).splitlines()
         self.assertIn("got none from its cloud identity", problem)
         self.assertNotIn(role, problem)
-        eventually(lambda: "wrong: AccessDenied" in self.cluster.chart.webhook(LOCK).output, "the log has the reason")
+        eventually(lambda: "wrong: AccessDenied" in self.hook.output, "the log has the reason")
         self.assertTrue(lines[2].endswith(f" {ECR}/app:1"), lines)
 
         annotations = content["metadata"]["annotations"]
@@ -122,10 +123,9 @@ class PrivateImages(ChartCase):
                       job("private", annotations), cron_job("private", annotations)):
             spec = owner["spec"].get("jobTemplate", owner)["spec"]
             spec["template"]["spec"]["containers"] = content["spec"]["containers"]
-            warnings = self.cluster.kubectl("create", "-f", "-", "--dry-run=server", "--validate=false",
-                                            namespace=self.namespace_a, content=owner).warnings
+            warnings = self.cluster.dry_run(owner, self.namespace_a)[1]
             self.assertIn("will refuse the Pods: the command of container app is unknown", warnings)
-            self.assertIn("".join(f"Warning: {line}\n" for line in lines), warnings)
+            self.assertIn("\n".join(lines), warnings)
 
         line = lines[1].partition(":  ")[2].replace("<Entrypoint>", '["/start"]').replace("<Cmd>", "null")
         annotations.update(yaml.safe_load(line))

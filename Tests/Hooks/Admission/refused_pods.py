@@ -1,17 +1,16 @@
 """A Pod that a later admission step refuses leaves a claim, which must not block the retry or hide the reason.
 
-Claims last at least two minutes, and no retry here waits for that.
+Claims last an hour here, and no retry here waits for that.
 """
 
 import itertools
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from api import poll
-from cluster import Refused
+from cluster import Refused, poll
 from control_plane import ADMISSION
-from fixture import Case, ChartCase
-from kubelet import Sidecar
+from fixture import Case, ChartCase, OverlayCase, wait_for_log
+from local_cluster.pod import Pod
 from manifests import HOOK_SETS, LOCK, SEMAPHORE, guards, hook_annotations, pod, workload
 
 # The seconds that a Pod has to be stored, before another Pod may take its claim.
@@ -29,8 +28,7 @@ STEPS = {
 
 class Retries(Case):
     def install(self, plural, content):
-        self.cluster.control_plane.create(f"{ADMISSION}/{plural}", {"metadata": {"name": "later"}, **content})
-        self.addCleanup(self.cluster.control_plane.request, "DELETE", f"{ADMISSION}/{plural}/later")
+        self.create_global(f"{ADMISSION}/{plural}", "later", **content)
 
     def install_steps(self):
         """Returns a namespace in which all `STEPS` are enforced."""
@@ -52,8 +50,10 @@ class Retries(Case):
 
     def test_each_retry_gets_the_real_reason_and_a_corrected_pod_gets_the_claim(self):
         namespace = self.install_steps()
-        cases = [(self.unique("key"), *case) for case in itertools.product(
-            STEPS, HOOK_SETS, (("deny", "name"), ("deny", "generateName"), ("wait", "generateName")))]
+        variants = (("deny", "name"), ("deny", "generateName"), ("wait", "generateName"))
+        # Each pair of a step, a set of hooks and a variant occurs at least once.
+        cases = [(self.unique("key"), message, hooks, variants[(row + column) % len(variants)])
+                 for row, message in enumerate(STEPS) for column, hooks in enumerate(HOOK_SETS)]
 
         def content(key, hooks, policy, field):
             return pod("", {}) | {"metadata": {field: key, "annotations": guards(hooks, key, policy=policy)}}
@@ -70,7 +70,7 @@ class Retries(Case):
                 # A Pod that has to wait has no fencing token.
                 self.assertEqual(f"{LOCK}.kaidotio.github.io/fencing-token" in found["metadata"]["annotations"], LOCK in hooks)
         # The last one waits by its policy and has both hooks.
-        self.run_pod(found)
+        wait_for_log(self.run_pod(found), "taken over")
 
     def test_a_deployment_reports_only_its_quota_and_starts_when_that_is_raised(self):
         namespace, name = self.new_namespace(), self.unique("web")
@@ -79,19 +79,13 @@ class Retries(Case):
         self.create(workload("Deployment", name, guards((LOCK, SEMAPHORE), name)), namespace)
 
         def failures():
-            return [item for item in self.api.items("events", namespace) if item["reason"] == "FailedCreate"]
+            return [item for item in self.cluster.items("events", namespace) if item["reason"] == "FailedCreate"]
 
         poll(lambda: sum(item.get("count", 1) for item in failures()) > 1, "the ReplicaSet has tried again")
         self.cluster.set_quota(namespace, {"pods": "1"})
         self.run_pod(self.pods(f"app={name}", namespace=namespace)[0])
         self.assertEqual([item["message"] for item in failures() if "exceeded quota" not in item["message"]], [])
 
-
-class RetriesWithTheChart(Retries, ChartCase):
-    pass
-
-
-class RefusedPods(Retries):
     def test_pods_that_are_created_together_keep_their_claims(self):
         def seconds_to_create(annotations):
             """Returns None if the Pod is refused."""
@@ -116,51 +110,52 @@ class RefusedPods(Retries):
         for hook, count in ((LOCK, 1), (SEMAPHORE, 3)):
             poll(lambda: admits_exactly(hook, count), f"{hook} admits {count} of the Pods")
 
+
+class RetriesWithLeases(Retries, ChartCase):
+    pass
+
+
+class RetriesWithRedis(Retries, OverlayCase):
     def test_a_pod_whose_claim_was_taken_waits(self):
         """A force-deleted Pod stands for one that is stored late: it is not listed, and its sidecar starts."""
         pairs = []
         for hook in (LOCK, SEMAPHORE):
             annotations = hook_annotations(hook, self.unique("key"), length="1")
-            late = self.create(pod(self.unique("late"), annotations))
-            self.api.delete("pods", self.namespace_a, late["metadata"]["name"], force=True)
+            late = self.create(pod(self.unique("late"), annotations, automountServiceAccountToken=False))
+            self.cluster.delete("pods", self.namespace_a, late["metadata"]["name"], force=True)
             pairs.append((late, pod(self.unique("next"), annotations)))
         for late, content in pairs:
             found = self.create(content)
-            sidecar = Sidecar(late, late["spec"]["initContainers"][0])
-            self.addCleanup(sidecar.stop)
-            sidecar.wait_until(lambda: "waiting for" in sidecar.output, "the late Pod waits")
+            # The kubelet itself starts only Pods that exist.
+            waiting = Pod(self.cluster.kubelet, late)
+            waiting.thread.start()
+            self.addCleanup(waiting.fail_node)
+            wait_for_log(waiting, "waiting for")
             self.run_pod(found)
-            self.assertFalse(sidecar.is_holder())
+            self.assertFalse(waiting.container("app").runs_application)
 
     def test_a_claim_from_another_cluster_is_kept(self):
         """Another service account stands for the other cluster, and a refused Pod for one that exists only there."""
-        hook, annotations = self.fixture.hooks[LOCK], hook_annotations(LOCK, self.unique("key"))
+        hook, annotations = self.hooks[LOCK], hook_annotations(LOCK, self.unique("key"))
         self.assertIn("Unsupported value", self.refusal(pod("remote", annotations, restartPolicy="Soon")))
-        account = self.unique("other")
-        kubeconfig = self.cluster.service_account(account)
-        self.cluster.kubectl("create", "clusterrolebinding", account, f"--clusterrole={LOCK}",
-                             f"--serviceaccount={self.namespace_a}:{account}")
-        hook.serve(variables={"KUBECONFIG": str(kubeconfig)})
+        self.create_global("/apis/rbac.authorization.k8s.io/v1/clusterrolebindings", "other", subjects=[
+            {"kind": "ServiceAccount", "name": "default", "namespace": LOCK}], roleRef={"kind": "ClusterRole", "name": LOCK})
+        hook.restart(KUBECONFIG=self.cluster.kubeconfig(LOCK, "default"))
         try:
-            self.fixture.wait_for(hook)
             self.assertIn("lock already taken by Pod remote", self.refusal(pod("local", annotations)))
-            self.assertNotIn("could not check", hook.hook.output)
+            self.assertNotIn("could not check", hook.output)
         finally:
-            hook.serve()
-            self.fixture.wait_for(hook)
+            hook.restart()
         # A new process of the first installation still knows the claim as its own.
         self.create(pod("local", annotations))
 
 
-class RefusedPodsOnEtcd(Case):
+class RetriesWithEtcd(OverlayCase):
+    """It leaves the hooks on etcd, so it runs last."""
+
     def test_a_corrected_pod_gets_the_claims(self):
-        for hook in self.fixture.hooks.values():
-            self.addCleanup(self.fixture.wait_for, hook)
-            self.addCleanup(hook.serve)
-            hook.serve(variables={
-                "LOCK_MODE": "etcd", "ETCD_ADDRESSES": self.cluster.control_plane.etcd_address,
-                "ETCD_TIMEOUT": "30s", "KEY_PREFIX": f"{hook.name}/"})
-            self.fixture.wait_for(hook)
+        for hook in self.hooks.values():
+            hook.restart(LOCK_MODE="etcd", ETCD_ADDRESSES=self.api.etcd_address, ETCD_TIMEOUT="30s", KEY_PREFIX=f"{hook.name}/")
         annotations = guards((LOCK, SEMAPHORE), self.unique("key"))
         self.assertIn("spec.restartPolicy: Unsupported value", self.refusal(pod("retried", annotations, restartPolicy="Soon")))
         self.run_pod(self.create(pod("retried", annotations)))

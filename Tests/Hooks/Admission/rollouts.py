@@ -5,9 +5,8 @@ import pathlib
 import subprocess
 import tempfile
 
-from api import poll
-from cluster import Refused
-from fixture import Case, ChartCase
+from cluster import path, poll
+from fixture import ChartCase
 from manifests import LOCK, SEMAPHORE, cron_job, hook_annotations, job, workload
 from testbed import ROOT, TIMEOUT
 
@@ -16,26 +15,31 @@ RECREATE = {"type": "Recreate"}
 CHANGED = "changed spec.strategy to type: Recreate"
 
 
-class WorkloadCase(Case):
+class WorkloadCase(ChartCase):
     def guarded(self, kind="Deployment", hook=LOCK, replicas=1, annotations=None, **spec):
         annotations = hook_annotations(hook, self.unique("key"), **annotations or {})
         return workload(kind, self.unique("web"), annotations, replicas, **spec)
 
     def kubectl(self, *words, content=None):
-        return self.cluster.kubectl(*words, content=content, namespace=self.namespace_a)
+        return self.cluster.kubectl("--namespace", self.namespace_a, *words, content=content)
 
     def apply(self, content, *flags):
         """Applies a Deployment for the duration of the test, and returns kubectl's warnings."""
-        self.addCleanup(self.api.delete, "deployments", self.namespace_a, content["metadata"]["name"])
-        return self.kubectl("apply", *flags, "-f", "-", content=content).warnings
+        self.addCleanup(self.cluster.delete, "deployments", self.namespace_a, content["metadata"]["name"])
+        return self.kubectl("apply", "--validate=false", *flags, "-f", "-", content=content)
 
     def dry_run(self, content):
-        """Returns the object as it would be stored, and kubectl's warnings."""
-        output = self.kubectl("create", "--dry-run=server", "--output=json", "-f", "-", content=content)
-        return json.loads(output), output.warnings
+        """Returns the object as it would be stored, and the warnings."""
+        found, warnings = self.cluster.dry_run(content, self.namespace_a)
+        self.assertEqual(found["kind"], content["kind"], found)
+        return found, warnings
+
+    def patch(self, content, patch, *subresource):
+        """Changes a Deployment, and returns the warnings."""
+        return self.cluster.patch("deployments", self.namespace_a, content["metadata"]["name"], patch, *subresource)
 
     def stored(self, content):
-        return self.api.read("deployments", self.namespace_a, content["metadata"]["name"])
+        return self.cluster.read("deployments", self.namespace_a, content["metadata"]["name"])
 
 
 class Rollouts(WorkloadCase):
@@ -47,14 +51,12 @@ class Rollouts(WorkloadCase):
         for command, image in ((("set", "image", f"deployment/{name}", "app=example.test/app:2"), "example.test/app:2"),
                                (("rollout", "undo", f"deployment/{name}"), "example.test/app:1"),
                                (("rollout", "restart", f"deployment/{name}"), "example.test/app:1")):
-            self.assertNotIn(CHANGED, self.kubectl(*command).warnings)
-            poll(lambda: "deletionTimestamp" in self.api.read("pods", self.namespace_a, running.name)["metadata"],
-                 "the old Pod is deleted")
-            running.end()
+            self.assertNotIn(CHANGED, self.kubectl(*command))
+            running.wait_until_ended()
             found = self.pods(f"app={name}")[0]
             self.assertEqual(found["spec"]["containers"][0]["image"], image)
             running = self.run_pod(found)
-            self.kubectl("rollout", "status", f"deployment/{name}")
+            poll(lambda: self.stored(content)["status"].get("availableReplicas"), "the rollout is complete")
 
     def test_applying_again_changes_nothing(self):
         explicit = {"strategy": {"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}}
@@ -68,17 +70,18 @@ class Rollouts(WorkloadCase):
                     self.assertEqual(first["spec"]["strategy"], RECREATE)
                     self.assertEqual(CHANGED in self.apply(content, *flags), spec is explicit)
                     self.assertEqual(self.stored(content)["metadata"]["generation"], first["metadata"]["generation"])
-                    self.assertEqual(self.kubectl("diff", *flags, "-f", "-", content=content), "")
+                    # It fails if there is a difference.
+                    self.kubectl("diff", *flags, "-f", "-", content=content)
 
     def test_a_deployment_that_was_scaled_up_is_changed_when_its_rollout_begins(self):
         content = self.guarded(replicas=0)
-        deployment = f"deployment/{content['metadata']['name']}"
-        self.assertEqual(self.apply(content), "")
-        self.kubectl("scale", deployment, "--replicas=1")
+        self.assertEqual(self.dry_run(content)[1], "")
+        self.create(content)
+        self.patch(content, {"spec": {"replicas": 1}}, "scale")
         # An update of the metadata starts no rollout.
-        self.assertEqual(self.kubectl("label", deployment, "team=a").warnings, "")
+        self.assertEqual(self.patch(content, {"metadata": {"labels": {"team": "a"}}}), "")
         self.assertEqual(self.stored(content)["spec"]["strategy"]["rollingUpdate"]["maxSurge"], "25%")
-        self.assertIn(CHANGED, self.kubectl("rollout", "restart", deployment).warnings)
+        self.assertIn(CHANGED, self.kubectl("rollout", "restart", "deployment", content["metadata"]["name"]))
         self.assertEqual(self.stored(content)["spec"]["strategy"], RECREATE)
 
     def test_a_semaphore_needs_the_change_only_if_all_permits_are_in_use(self):
@@ -120,28 +123,33 @@ class Rollouts(WorkloadCase):
         content = workload("Deployment", guarded["metadata"]["name"], {})
         self.assertEqual(self.apply(content), "")
         poll(lambda: self.stored(content)["status"].get("replicas"), "the Deployment has a Pod")
-        warnings = self.kubectl("apply", "--dry-run=server", "-f", "-", content=guarded).warnings
+        warnings = self.kubectl("apply", "--dry-run=server", "-f", "-", content=guarded)
         self.assertIn("existing Pods are not guarded by this key", warnings)
-        misplaced = [f"{name}={value}" for name, value in hook_annotations(LOCK, "key").items()]
-        self.assertIn("move the annotations",
-                      self.kubectl("annotate", "deployment", content["metadata"]["name"], *misplaced).warnings)
+        self.assertIn("move the annotations", self.patch(content, {"metadata": {"annotations": hook_annotations(LOCK, "key")}}))
 
     def test_an_invalid_strategy_is_still_rejected(self):
-        with self.assertRaisesRegex(Refused, "maxUnavailable"):
-            self.dry_run(self.guarded(strategy={"rollingUpdate": {"maxSurge": 0, "maxUnavailable": 0}}))
+        content = self.guarded(strategy={"rollingUpdate": {"maxSurge": 0, "maxUnavailable": 0}})
+        self.assertIn("maxUnavailable", self.refusal(content, dry_run=True))
 
 
-class Releases(WorkloadCase, ChartCase):
+class Releases(WorkloadCase):
+    def apply_on_the_server(self, content):
+        name = content["metadata"]["name"]
+        self.addCleanup(self.cluster.delete, "deployments", self.namespace_a, name)
+        response = self.cluster.send("PATCH", f"{path('deployments', self.namespace_a, name)}?fieldManager=test", content,
+                                     content_type="application/apply-patch+yaml")
+        self.assertIn(response.status, (200, 201), response.text)
+
     def test_server_side_apply_changes_the_strategy_of_an_existing_deployment(self):
         limits = {"maxSurge": 1, "maxUnavailable": 0}
         for before, after in (({}, {}), ({}, {"strategy": RECREATE}), ({"strategy": {"rollingUpdate": limits}},) * 2):
             with self.subTest(before=before, after=after):
                 guarded = self.guarded(**after)
                 content = workload("Deployment", guarded["metadata"]["name"], {}, **before)
-                self.apply(content, "--server-side")
-                self.apply(guarded, "--server-side")
+                self.apply_on_the_server(content)
+                self.apply_on_the_server(guarded)
                 self.assertEqual(self.stored(content)["spec"]["strategy"], RECREATE)
-                self.apply(content, "--server-side")
+                self.apply_on_the_server(content)
                 if before:
                     self.assertEqual(self.stored(content)["spec"]["strategy"]["rollingUpdate"], limits)
 
@@ -153,13 +161,13 @@ class Releases(WorkloadCase, ChartCase):
             with self.subTest(program):
                 content = self.guarded()
                 name, container = content["metadata"]["name"], content["spec"]["template"]["spec"]["containers"][0]
-                self.addCleanup(self.api.delete, "deployments", self.namespace_a, name)
+                self.addCleanup(self.cluster.delete, "deployments", self.namespace_a, name)
 
                 def helm(*words):
                     (chart / "templates/web.yaml").write_text(json.dumps(content))
                     return subprocess.run(
                         [ROOT / ".build/tools" / program, *words, name, chart, f"--namespace={self.namespace_a}",
-                         f"--kubeconfig={self.cluster.kubeconfig}"], capture_output=True, text=True, timeout=TIMEOUT)
+                         f"--kubeconfig={self.api.kubeconfig}"], capture_output=True, text=True, timeout=TIMEOUT)
 
                 installed = helm("install")
                 self.assertEqual(installed.returncode, 0, installed.stderr)

@@ -1,51 +1,15 @@
 """A namespace cannot use up the Leases or the store requests that others need, and its permits end with its Pods."""
 
 import contextlib
-import http.client
-import json
 import socket
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-from api import poll
-from cluster import Refused
+from cluster import KEY, Refused, path, poll
 from control_plane import ADMISSION
 from fixture import ChartCase
-from hostile_client import TLS
-from kubelet import store_access
 from manifests import LOCK, SEMAPHORE, guards, pod
-from testbed import TIMEOUT
-
-KEY = "hippocampus.kaidotio.github.io/key"
-
-
-def leases_path(hook):
-    return f"/apis/coordination.k8s.io/v1/namespaces/{hook}/leases"
-
-
-class StoreClient:
-    """Calls a hook's store API with the token of a stored Pod, in place of its sidecar."""
-
-    def __init__(self, cluster, hook, found):
-        metadata = found["metadata"]
-        self._hook = hook
-        self._port, self._bearer = store_access(cluster, hook, found)
-        self._key, self._claim = found["spec"]["initContainers"][0]["args"][1:3]
-        self._holder = {"pod": metadata["name"], "podUID": metadata["uid"], "since": 1}
-
-    def call(self, operation, **fields):
-        """Returns the body of the response. Times are in milliseconds."""
-        body = {"key": self._key, "token": self._claim, "holder": self._holder, "podUID": self._holder["podUID"],
-                "timeout": 10_000, **fields}
-        with contextlib.closing(http.client.HTTPSConnection("127.0.0.1", self._port, timeout=TIMEOUT, context=TLS)) as connection:
-            connection.request("POST", f"/v1/{operation}", json.dumps(body), {"Authorization": f"Bearer {self._bearer}"})
-            return json.load(connection.getresponse())
-
-    def renew(self):
-        """Returns whether the Pod holds its lock or permit. The first call binds its claim."""
-        if self._hook == LOCK:
-            return "token" in self.call("locks/extend", ttl=3_600_000)
-        return self.call("permits/heartbeat").get("done", False)
+from store_client import StoreClient
 
 
 class Tenants(ChartCase):
@@ -54,7 +18,7 @@ class Tenants(ChartCase):
 
     def holder(self, hook, namespace):
         """Creates a Pod with a new key, binds its claim, and returns its client."""
-        client = StoreClient(self.cluster, hook, self.create(self.guarded(hook), namespace))
+        client = StoreClient(self.hooks[hook], self.create(self.guarded(hook), namespace))
         self.assertTrue(client.renew())
         return client
 
@@ -66,23 +30,19 @@ class Tenants(ChartCase):
         except Refused as refusal:
             return str(refusal)
 
-    def leases(self, hook, namespace):
-        return [lease for lease in self.api.request("GET", leases_path(hook))[1]["items"]
-                if lease["metadata"]["annotations"][KEY].startswith(f"{namespace}/")]
-
     def annotate(self, hook, lease, annotations):
         """Returns the status of the request."""
-        return self.api.request("PATCH", f"{leases_path(hook)}/{lease['metadata']['name']}",
+        return self.api.request("PATCH", path("leases", hook, lease["metadata"]["name"]),
                                 {"metadata": {"annotations": annotations}})[0]
 
     @contextlib.contextmanager
     def stalled_writes(self, namespace):
         """Makes the updates of a namespace's locks wait for a webhook that never responds."""
         configurations = f"{ADMISSION}/validatingwebhookconfigurations"
-        lease = self.leases(LOCK, namespace)[0]
+        lease = self.cluster.leases(LOCK, namespace)[0]
         with socket.socket() as silent:
             silent.bind(("127.0.0.1", 0))
-            self.cluster.control_plane.create(configurations, {"metadata": {"name": "silent"}, "webhooks": [{
+            self.api.create(configurations, {"metadata": {"name": "silent"}, "webhooks": [{
                 "name": "silent.example.test", "admissionReviewVersions": ["v1"], "sideEffects": "None", "timeoutSeconds": 30,
                 "rules": [{"apiGroups": ["coordination.k8s.io"], "apiVersions": ["v1"], "operations": ["UPDATE"],
                            "resources": ["leases"]}],
@@ -96,7 +56,7 @@ class Tenants(ChartCase):
                 silent.listen()
                 yield
             finally:
-                self.cluster.control_plane.request("DELETE", f"{configurations}/silent")
+                self.api.request("DELETE", f"{configurations}/silent")
 
     def test_a_namespace_at_its_limit_gets_no_further_lease_and_others_do(self):
         """33 padded Leases exceed 8 MiB and 32 do not. They stand for 4,096 ordinary ones."""
@@ -104,7 +64,7 @@ class Tenants(ChartCase):
         holder = self.holder(LOCK, full)
         for _ in range(32):
             self.create(self.guarded(LOCK), full)
-        leases = self.leases(LOCK, full)
+        leases = self.cluster.leases(LOCK, full)
         for lease in leases:
             self.addCleanup(self.annotate, LOCK, lease, {"padding": None})
             self.assertEqual(self.annotate(LOCK, lease, {"padding": "x" * 255_000}), 200)
@@ -121,6 +81,9 @@ class Tenants(ChartCase):
     def test_a_namespace_that_fills_its_share_of_store_requests_is_throttled_and_others_are_served(self):
         noisy = self.new_namespace()
         neighbour, *flooders = [self.holder(LOCK, noisy) for _ in range(4)]
+        # The chart's timeout ends an admission's wait for a slot.
+        self.hooks[LOCK].configure("timeoutSeconds", 5)
+        self.addCleanup(self.hooks[LOCK].configure, "timeoutSeconds", 30)
         has_ended = threading.Event()
         throttled = f"{noisy} has too many store requests in progress"
 
@@ -144,31 +107,31 @@ class Tenants(ChartCase):
     def test_the_permit_of_a_pod_that_was_never_created_goes_to_the_next_pod(self):
         namespace = self.new_namespace()
         self.assertIn("Unsupported value", self.try_to_create(self.guarded(SEMAPHORE, "key", restartPolicy="Soon"), namespace))
-        self.assertIn("holderIdentity", self.leases(SEMAPHORE, namespace)[0]["spec"])
+        self.assertIn("holderIdentity", self.cluster.leases(SEMAPHORE, namespace)[0]["spec"])
         self.assert_the_only_permit_goes_to_a_new_pod(namespace)
 
     def test_the_permit_of_a_deleted_unscheduled_pod_is_removed(self):
         namespace = self.new_namespace()
-        found = self.create(self.guarded(SEMAPHORE, nodeName=""), namespace)
-        self.assertIn("finalizers", self.leases(SEMAPHORE, namespace)[0]["metadata"])
-        self.api.delete("pods", namespace, found["metadata"]["name"])
-        poll(lambda: "finalizers" not in self.leases(SEMAPHORE, namespace)[0]["metadata"], "the Lease is not held")
+        found = self.create(self.guarded(SEMAPHORE, nodeName="", schedulerName="none"), namespace)
+        self.assertIn("finalizers", self.cluster.leases(SEMAPHORE, namespace)[0]["metadata"])
+        self.cluster.delete("pods", namespace, found["metadata"]["name"])
+        poll(lambda: "finalizers" not in self.cluster.leases(SEMAPHORE, namespace)[0]["metadata"], "the Lease is not held")
 
     def test_the_permit_of_a_force_deleted_pod_expires_after_two_minutes_at_most(self):
         namespace = self.new_namespace()
         found = self.create(self.guarded(SEMAPHORE, "key"), namespace)
-        client = StoreClient(self.cluster, SEMAPHORE, found)
+        client = StoreClient(self.hooks[SEMAPHORE], found)
         self.assertTrue(client.renew())
         permit = {}
         for requested, granted in ((86_400, 120), (1, 1)):
             self.assertTrue(client.call("permits/release", **permit)["done"])
             permit = {"token": client.call("permits/pop", length=1, ttl=requested * 1000)["token"]}
-            self.assertEqual(self.leases(SEMAPHORE, namespace)[0]["spec"]["leaseDurationSeconds"], granted)
-        self.api.delete("pods", namespace, found["metadata"]["name"], force=True)
+            self.assertEqual(self.cluster.leases(SEMAPHORE, namespace)[0]["spec"]["leaseDurationSeconds"], granted)
+        self.cluster.delete("pods", namespace, found["metadata"]["name"], force=True)
         poll(lambda: self.cluster.dry_run(self.guarded(SEMAPHORE, "key"), namespace)[0]["kind"] == "Pod", "the permit expires")
         self.assert_the_only_permit_goes_to_a_new_pod(namespace)
 
     def assert_the_only_permit_goes_to_a_new_pod(self, namespace):
         name = self.create(self.guarded(SEMAPHORE, "key"), namespace)["metadata"]["name"]
-        self.assertEqual([lease["spec"]["holderIdentity"] for lease in self.leases(SEMAPHORE, namespace)],
+        self.assertEqual([lease["spec"]["holderIdentity"] for lease in self.cluster.leases(SEMAPHORE, namespace)],
                          [f"{namespace}/{name}"])

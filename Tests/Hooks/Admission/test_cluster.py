@@ -1,4 +1,4 @@
-"""Runs all end-to-end tests in one process, so that they share a cluster."""
+"""Runs all tests of admission in one process, so that they share a cluster."""
 
 import unittest
 
@@ -10,20 +10,24 @@ import other_webhooks
 import outages
 import private_images
 import refused_pods
+import rights
 import rollouts
 import stopped_pods
 import tenants
 import uninstall
 import workloads
 
-# Uninstall is first, because it needs a cluster without guarded Pods.
-# Those from OtherWebhooks on use the chart, which replaces the overlays.
-CASES = (uninstall.Uninstall, stopped_pods.OrphanedClaims, bare_pods.Pods, workloads.Workloads, stopped_pods.Stopped,
-         other_webhooks.IstioWithOverlays, rollouts.Rollouts, leases.Leases, refused_pods.RefusedPods,
-         refused_pods.RefusedPodsOnEtcd, holder_label.HolderLabel, outages.Outages, other_webhooks.OtherWebhooks,
-         rollouts.Releases, namespace_policies.NamespacePolicies, refused_pods.RetriesWithTheChart,
-         tenants.Tenants, private_images.PrivateImages)
+WITHOUT_HOOKS = (uninstall.Finalizers,)
+# The first needs a cluster without guarded Pods. The last leave many semaphores, which the webhook keeps reading.
+WITH_THE_CHART = (
+    uninstall.Check, bare_pods.Pods, workloads.Workloads, rollouts.Rollouts, rollouts.Releases, stopped_pods.Stopped,
+    holder_label.LabelPolicy, outages.Outages, leases.Leases, leases.Variants, rights.Renewals, rights.Evictions,
+    private_images.PrivateImages, tenants.Tenants, rights.Tenants, namespace_policies.NamespacePolicies,
+    refused_pods.RetriesWithLeases, other_webhooks.OtherWebhooks)
+WITH_THE_OVERLAYS = (
+    stopped_pods.StoppedWithRedis, holder_label.HolderLabel, outages.OutagesWithTheOverlays, other_webhooks.IstioWithRedis,
+    refused_pods.RetriesWithRedis, refused_pods.RetriesWithEtcd)
 
 
 def load_tests(loader, *_):
-    return unittest.TestSuite(map(loader.loadTestsFromTestCase, CASES))
+    return unittest.TestSuite(map(loader.loadTestsFromTestCase, WITHOUT_HOOKS + WITH_THE_CHART + WITH_THE_OVERLAYS))

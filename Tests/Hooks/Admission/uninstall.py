@@ -1,47 +1,39 @@
 """The `uninstall` command, with the arguments and the rights that the chart gives its Jobs."""
 
-import json
-import pathlib
+import functools
 import subprocess
 
 import yaml
 
-from api import poll
-from control_plane import write_kubeconfig
-from fixture import Case
+from cluster import poll
+from fixture import Case, ChartCase
 from manifests import LOCK, SEMAPHORE, cron_job, hook_annotations, job, pod, workload
-from testbed import PROGRAMS, ROOT, TIMEOUT
+from testbed import PROGRAMS, TIMEOUT
 
 PREFIX = "hippocampus.kaidotio.github.io"
 HELD, FOREIGN = f"{PREFIX}/held", "example.test/foreign"
 
 
-class Uninstall(Case):
-    @classmethod
-    def setUpClass(cls):
-        super().setUpClass()
-        rendered = subprocess.run(
-            ["helm", "template", ROOT / "cluster/charts/hippocampus", "--kube-version=1.30.0",
-             "--show-only=templates/uninstall.yaml"], stdout=subprocess.PIPE, text=True, timeout=TIMEOUT, check=True)
-        objects = list(filter(None, yaml.safe_load_all(rendered.stdout)))
-        rights = {"apiVersion": "v1", "kind": "List", "items": [item for item in objects if item["kind"] != "Job"]}
-        for hook in (LOCK, SEMAPHORE):
-            cls.cluster.kubectl("create", "namespace", hook)
-            cls.addClassCleanup(cls.cluster.kubectl, "delete", "namespace", hook, "--wait=false")
-        cls.cluster.kubectl("create", "--validate=false", "--filename=-", content=rights)
-        cls.addClassCleanup(cls.cluster.kubectl, "delete", "--filename=-", content=rights)
-        cls.commands = {item["metadata"]["name"]: cls.command(item) for item in objects if item["kind"] == "Job"}
+@functools.cache
+def job_commands(cluster):
+    """Grants the Jobs' rights, and returns each Job's command line by name, with its service account's token."""
+    rendered = cluster.run("helm", "template", "cluster/charts/hippocampus", "--kube-version=1.30.0",
+                           "--show-only=templates/uninstall.yaml").stdout
+    objects = list(filter(None, yaml.safe_load_all(rendered)))
+    cluster.kubectl("create", "--validate=false", "--filename=-", content={
+        "apiVersion": "v1", "kind": "List", "items": [item for item in objects if item["kind"] != "Job"]})
 
-    @classmethod
-    def command(cls, item):
-        """Returns the command line of a Job, with its service account's token."""
+    def command(item):
         hook, spec = item["metadata"]["namespace"], item["spec"]["template"]["spec"]
-        account = spec["serviceAccountName"]
-        token = cls.cluster.kubectl("create", "token", account, namespace=hook).strip()
-        server = json.loads(cls.cluster.kubectl("config", "view", "--minify", "--flatten", "--output=json"))
-        path = pathlib.Path(cls.cluster.cache.name, account)
-        write_kubeconfig(path, account, token, server["clusters"][0]["cluster"])
-        return [PROGRAMS / hook, *spec["containers"][0]["args"], "--kubeconfig", path]
+        kubeconfig = cluster.kubeconfig(hook, spec["serviceAccountName"])
+        return [PROGRAMS / hook, *spec["containers"][0]["args"], "--kubeconfig", kubeconfig]
+
+    return {item["metadata"]["name"]: command(item) for item in objects if item["kind"] == "Job"}
+
+
+class UninstallCase(Case):
+    def setUp(self):
+        self.commands = job_commands(self.cluster)
 
     def run_job(self, hook, event):
         return subprocess.run(self.commands[f"{hook}-{event}"], capture_output=True, text=True,
@@ -50,12 +42,8 @@ class Uninstall(Case):
     def wait_for_success(self, hook, event):
         poll(lambda: self.run_job(hook, event).returncode == 0, f"the {event} Job of {hook} succeeds")
 
-    def add_webhook(self, name, labels):
-        """Creates a Deployment without Pods in the lock hook's namespace."""
-        content = workload("Deployment", name, {}, replicas=0)
-        content["metadata"]["labels"] = labels
-        self.create(content, LOCK)
 
+class Check(UninstallCase, ChartCase):
     def test_the_check_names_what_relies_on_the_hook(self):
         for hook in (LOCK, SEMAPHORE):
             self.wait_for_success(hook, "pre-delete")
@@ -69,8 +57,8 @@ class Uninstall(Case):
             self.create(content)
         self.cluster.report("ended", self.namespace_a, {"phase": "Succeeded"})
         # The Pod still has its sidecar.
-        self.api.patch("pods", self.namespace_a, "running", {"metadata": {"annotations": dict.fromkeys(annotations)}})
-        poll(lambda: self.api.items("replicasets", self.namespace_a, labelSelector="app=scaled-down"),
+        self.cluster.patch("pods", self.namespace_a, "running", {"metadata": {"annotations": dict.fromkeys(annotations)}})
+        poll(lambda: self.cluster.items("replicasets", self.namespace_a, labelSelector="app=scaled-down"),
              "the Deployment has a ReplicaSet")
 
         refused = self.run_job(LOCK, "pre-delete")
@@ -83,7 +71,7 @@ class Uninstall(Case):
                       refused.stderr)
         self.assertEqual(self.run_job(SEMAPHORE, "pre-delete").returncode, 0)
 
-        self.add_webhook(LOCK, {f"{PREFIX}/force-uninstall": "true"})
+        self.cluster.patch("deployments", LOCK, LOCK, {"metadata": {"labels": {f"{PREFIX}/force-uninstall": "true"}}})
         self.assertEqual(self.run_job(LOCK, "pre-delete").returncode, 0)
 
     def test_the_check_fails_if_it_cannot_list_workloads(self):
@@ -92,12 +80,15 @@ class Uninstall(Case):
         self.assertEqual(done.returncode, 1, done.stderr)
         self.assertIn("403", done.stderr)
 
+
+class Finalizers(UninstallCase):
     def test_only_the_hooks_finalizer_is_removed(self):
         self.wait_for_success(LOCK, "post-delete")
         leases = f"/apis/coordination.k8s.io/v1/namespaces/{LOCK}/leases"
         for name, more in (("held", []), ("deleted", []), ("shared", [FOREIGN])):
-            self.cluster.control_plane.create(leases, {"metadata": {
+            self.api.create(leases, {"metadata": {
                 "name": name, "labels": {f"{PREFIX}/store": "lock"}, "finalizers": [HELD, *more]}})
+            self.addCleanup(self.api.request, "DELETE", f"{leases}/{name}")
         self.addCleanup(self.api.request, "PATCH", f"{leases}/shared", {"metadata": {"finalizers": None}})
         self.api.request("DELETE", f"{leases}/deleted")
 
@@ -107,7 +98,9 @@ class Uninstall(Case):
             return {item["metadata"]["name"]: item["metadata"].get("finalizers", [])
                     for item in self.api.request("GET", leases)[1]["items"]}
 
-        self.add_webhook("variant", {"app.kubernetes.io/component": "webhook"})
+        variant = workload("Deployment", "variant", {}, replicas=0)
+        variant["metadata"]["labels"] = {"app.kubernetes.io/component": "webhook"}
+        self.create(variant, LOCK)
         self.assertEqual(finalizers(), {"held": [HELD], "deleted": [HELD], "shared": [HELD, FOREIGN]})
-        self.api.delete("deployments", LOCK, "variant")
+        self.cluster.delete("deployments", LOCK, "variant")
         self.assertEqual(finalizers(), {"held": [], "shared": [FOREIGN]})

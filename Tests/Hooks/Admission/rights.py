@@ -1,0 +1,275 @@
+"""What the chart's service accounts can do on a real API server, and how a holder uses its right to renew."""
+
+import base64
+import contextlib
+import json
+
+from cluster import path, poll
+from control_plane import ADMISSION
+from fixture import ChartCase, sidecar_of, wait_for_log
+from manifests import LOCK, hook_annotations, pod
+from store_client import StoreClient
+
+DOMAIN = f"{LOCK}.kaidotio.github.io"
+LEASES = path("leases", LOCK)
+BINDINGS = f"{ADMISSION}/validatingadmissionpolicybindings"
+LATER = {"metadata": {"managedFields": [{}]}, "spec": {"renewTime": "2200-01-01T00:00:00.000000Z"}}
+
+
+def sidecar_file(running, option):
+    """Returns the file that one of the sidecar's options names."""
+    sidecar = sidecar_of(running)
+    return sidecar.root / sidecar.spec["args"][sidecar.spec["args"].index(option) + 1].lstrip("/")
+
+
+def issued_token(running):
+    return json.loads(sidecar_file(running, "--store-state-file").read_text())["token"]
+
+
+class RightsCase(ChartCase):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        # The locks of these tests outlast them.
+        cls.namespace_a = cls.cluster.add_namespace(cls.__name__.lower())
+
+    def setUp(self):
+        self.hook = self.hooks[LOCK]
+        self.wait_for_policy(True)
+        # A webhook that has seen the policy missing looks again only after 30 seconds.
+        if not self.hook.metric("sidecar_tokens_available"):
+            self.hook.restart()
+
+    def status(self, token, method, target, body=None):
+        return self.cluster.send(method, target, body, token).status
+
+    def wait_for_policy(self, is_enforced):
+        self.api.request("POST", LEASES, {"metadata": {"name": "canary", "annotations": {
+            "hippocampus.kaidotio.github.io/key": ""}}})
+        token = self.cluster.token(LOCK, f"{LOCK}-sidecar-0")
+
+        def has_verdict():
+            response = self.cluster.send("PATCH", f"{LEASES}/canary?dryRun=All", LATER, token)
+            return "only the lock's holder" in response.text if is_enforced else response.status == 200
+
+        poll(has_verdict, f"the policy is enforced: {is_enforced}")
+
+    def start(self, key, until="lock taken over", expiration="3600"):
+        """Runs a Pod with its own service account, and returns it once its sidecar has logged a text."""
+        name = self.unique("holder")
+        self.create({"kind": "ServiceAccount", "metadata": {"name": name}})
+        running = self.start_pod(self.create(pod(
+            name, hook_annotations(LOCK, key, policy="wait", expiration=expiration), serviceAccountName=name)))
+        wait_for_log(running, until)
+        return running
+
+    def lease(self, key):
+        return self.cluster.leases(LOCK, self.namespace_a, key)[0]
+
+    def lease_path(self, key):
+        return f"{LEASES}/{self.lease(key)['metadata']['name']}"
+
+    def force_delete(self, running):
+        """Deletes a Pod whose sidecar cannot release its lock."""
+        running.fail_node()
+        self.cluster.delete("pods", self.namespace_a, running.name, force=True)
+
+    def wait_for_revocation(self, running, key):
+        target = f"{self.lease_path(key)}?dryRun=All"
+        poll(lambda: self.status(issued_token(running), "PATCH", target, LATER) == 403, "the reaper revokes the token")
+
+    @contextlib.contextmanager
+    def outage(self):
+        self.hook.stop()
+        try:
+            yield
+        finally:
+            self.hook.restart()
+
+
+class Renewals(RightsCase):
+    def test_a_holder_and_its_restarted_sidecar_renew_without_the_webhook(self):
+        holder = self.start("direct", expiration="30")
+        with self.outage():
+            before = self.lease("direct")["spec"]["renewTime"]
+            poll(lambda: self.lease("direct")["spec"]["renewTime"] > before, "the sidecar renews the Lease")
+            sidecar_of(holder).process.kill()
+            wait_for_log(holder, "lock resumed")
+        standby = self.start("direct", until="waiting for the lock")
+        self.assertNotIn("lock lost", sidecar_of(holder).output)
+        token = issued_token(holder)
+        holder.delete()
+        wait_for_log(standby, "lock acquired")
+        # As if a renewal arrived after the takeover.
+        self.assertEqual(self.status(token, "PATCH", self.lease_path("direct"), LATER), 403)
+
+    def test_a_token_can_only_move_the_time_of_its_own_lease_forward(self):
+        token, own = issued_token(self.start("own")), self.lease_path("own")
+        self.start("other")
+        self.assertEqual(self.status(token, "PATCH", f"{own}?dryRun=All", LATER), 200)
+        self.assertEqual(self.status(token, "PATCH", self.lease_path("other"), LATER), 403)
+        for spec in ({"renewTime": "2000-01-01T00:00:00.000000Z"}, {"renewTime": None}, {"holderIdentity": "x"},
+                     {"leaseDurationSeconds": 999}, {"leaseTransitions": 1}):
+            self.assertEqual(self.status(token, "PATCH", own, LATER | {"spec": LATER["spec"] | spec}), 403, spec)
+        for metadata in ({"annotations": {"a": "b"}}, {"labels": None}, {"finalizers": None}):
+            body = LATER | {"metadata": LATER["metadata"] | metadata}
+            self.assertEqual(self.status(token, "PATCH", own, body), 403, metadata)
+        entry = {"manager": "a", "operation": "Update", "apiVersion": "coordination.k8s.io/v1", "fieldsType": "FieldsV1",
+                 "fieldsV1": {"f:spec": {"f:holderIdentity": {}}}}
+        self.assertEqual(self.status(token, "PATCH", own, LATER | {"metadata": {"managedFields": [entry]}}), 403)
+        for method, target, body in (("GET", own, None), ("GET", LEASES, None), ("DELETE", own, None),
+                                     ("PUT", own, self.lease("own")), ("POST", LEASES, {"metadata": {"name": "new"}})):
+            self.assertEqual(self.status(token, method, target, body), 403, method)
+
+    def test_a_pod_cannot_be_guarded_or_change_its_key_after_admission(self):
+        for annotations in (hook_annotations(LOCK, "fixed"), {}):
+            name = self.create(pod(self.unique("fixed"), annotations))["metadata"]["name"]
+            status, answer = self.api.request("PATCH", path("pods", self.namespace_a, name), {
+                "metadata": {"annotations": hook_annotations(LOCK, "other")}})
+            self.assertEqual(status, 403)
+            self.assertIn("cannot become guarded", answer["message"])
+
+    def test_sidecars_outlive_their_service_accounts(self):
+        holder, standby = self.start("accounts"), self.start("accounts", until="waiting for the lock")
+        for each in (holder, standby):
+            self.cluster.delete("serviceaccounts", self.namespace_a, each.name)
+            # The API server also caches its verdicts on tokens.
+            sidecar_file(each, "--store-token-file").write_text("invalid")
+        self.hook.restart()
+        holder.delete()
+        self.assertEqual([each.code for each in sidecar_of(holder).exits], [0])
+        wait_for_log(standby, "lock acquired")
+
+    def test_a_force_deleted_holder_loses_its_right(self):
+        holder = self.start("deleted")
+        with self.outage():
+            self.force_delete(holder)
+            self.assertEqual(self.status(issued_token(holder), "PATCH", f"{self.lease_path('deleted')}?dryRun=All", LATER), 200)
+        self.wait_for_revocation(holder, "deleted")
+
+    def test_no_token_for_the_api_server_is_issued_without_the_policy(self):
+        self.addCleanup(self.remove_global(f"{BINDINGS}/{LOCK}-renewal"))
+        self.wait_for_policy(False)
+        holder = self.start("unprotected")
+        holder.wait_until(lambda: issued_token(holder), "it has a token")
+        self.assertEqual(self.status(issued_token(holder), "PATCH", self.lease_path("unprotected"), LATER), 401)
+        self.assertEqual(self.hook.metric("sidecar_tokens_available"), 0)
+        self.assertIn("the admission policy for renewals is not enforced", self.hook.output)
+
+
+class Tenants(RightsCase):
+    """What a tenant can do with a valid token and its own client."""
+
+    def client(self, namespace):
+        return StoreClient(self.hook, self.create(pod("holder", hook_annotations(LOCK, "holder")), namespace))
+
+    def test_a_pod_leaves_one_lease_behind_that_lasts_an_hour_at_most(self):
+        """The webhook does not see the Pods of kube-system, so their sidecars can have any arguments."""
+        def client(name, annotations, expiration):
+            sidecar = {"name": self.hook.sidecar, "image": "sidecar",
+                       "args": ["sidecar", f"kube-system/{name}", "token", "--expiration-seconds", str(expiration)]}
+            return StoreClient(self.hook, self.create(pod(name, annotations, initContainers=[sidecar]), "kube-system"))
+
+        self.assertEqual(client("plain", {}, 60).request("locks/acquire", ttl=60_000)[0], 401)
+        for name, expiration, longest in (("short", 60, 60_606), ("long", 31_536_000, 3_636_363)):
+            request = client(name, hook_annotations(LOCK, name), expiration).request
+            self.assertEqual(request("locks/acquire", key="kube-system/another", ttl=1000)[0], 403)
+            self.assertEqual(request("locks/acquire", ttl=70_000_000_000)[0], 400)
+            self.assertEqual(request("locks/acquire", ttl=longest + 1),
+                             (403, {"message": f"this Pod's ttl can be at most {longest} ms"}))
+            token = request("locks/acquire", token=None, ttl=longest)[1]["token"]
+            self.assertEqual(request("locks/extend", token=token, ttl=longest + 1)[0], 403)
+            self.cluster.delete("pods", "kube-system", name, force=True)
+        left = {item["spec"]["holderIdentity"]: item["spec"]["leaseDurationSeconds"]
+                for item in self.cluster.leases(LOCK, "kube-system")}
+        self.assertEqual(left, {"kube-system/short": 60, "kube-system/long": 3636})
+
+    def test_the_largest_and_deepest_pods_do_not_stop_the_reaper(self):
+        def create_large_pod(name):
+            # The API server escapes this character, which makes 8.7 MB of JSON.
+            self.create(pod(name, {}, nodeName="", schedulerName="none", containers=[
+                {"name": "app", "image": "app", "args": ["<" * 1_450_000]}]))
+            # The API server does not check these against the schema.
+            fields = {}
+            for _ in range(200):
+                fields = {"f:x": fields}
+            entry = {"manager": "a", "operation": "Apply", "apiVersion": "v1", "fieldsType": "FieldsV1",
+                     "fieldsV1": fields}
+            stored = self.api.request("PATCH", path("pods", self.namespace_a, name), {
+                "metadata": {"labels": {f"{DOMAIN}/managed": "true"}, "managedFields": [entry]}})[1]
+            self.assertIn(entry, stored["metadata"]["managedFields"])
+
+        # Reading such a Pod takes the webhook seconds, so it is stopped while they are deleted.
+        self.addCleanup(self.hook.restart)
+        with self.outage():
+            create_large_pod("listed")
+        holder = self.start("large")
+        create_large_pod("watched")
+        self.addCleanup(self.hook.stop)
+        # The reaper learns of this only if it has read both the list and the event.
+        self.force_delete(holder)
+        self.wait_for_revocation(holder, "large")
+        self.assertEqual(self.hook.metric("reaper_watch_failures_total"), 0)
+
+    def test_a_pod_that_floods_is_throttled_and_others_are_not(self):
+        flooder, other = self.client(self.new_namespace()), self.client(self.new_namespace())
+        # These requests count but need no API server, so even a busy machine sends them fast enough.
+        with flooder.connect() as connection:
+            answers = (flooder.request("locks/inspect", connection=connection, ttl=0) for _ in range(2000))
+            answer = next(answer for status, answer in answers if status == 429)
+        self.assertIn("try again", answer["message"])
+        self.assertTrue(other.renew())
+        poll(lambda: flooder.request("locks/inspect")[0] == 200, "a retry succeeds")
+
+    def test_direct_renewals_of_namespaces_are_separate_flows(self):
+        schema = self.api.request("GET", f"/apis/flowcontrol.apiserver.k8s.io/v1/flowschemas/{LOCK}-sidecar")[1]
+        self.assertEqual(schema["spec"]["distinguisherMethod"], {"type": "ByUser"})
+        accounts = [subject["serviceAccount"]["name"] for subject in schema["spec"]["rules"][0]["subjects"]]
+        # These namespaces get the first and the last account.
+        for namespace, account in (("team-4", accounts[0]), ("team-0", accounts[-1])):
+            credentials = self.client(self.cluster.add_namespace(namespace)).call("locks/extend", ttl=60_000)["credentials"]
+            claims = json.loads(base64.urlsafe_b64decode(credentials["token"].split(".")[1] + "=="))
+            self.assertEqual(claims["sub"], f"system:serviceaccount:{LOCK}:{account}")
+            target = f"{LEASES}/{credentials['lease']['name']}?dryRun=All"
+            self.assertEqual(self.status(credentials["token"], "PATCH", target, LATER), 200)
+
+
+class Evictions(RightsCase):
+    def delete(self, node="dead", labels=None, annotations=None, owner="ReplicaSet", volumes=(), **options):
+        """Creates a Pod, and returns the status and the message of the webhook's request to delete it."""
+        content = pod("", annotations or {}, nodeName=node, schedulerName="none", volumes=list(volumes))
+        labels = {f"{DOMAIN}/managed": "true", f"{DOMAIN}/condition": "unreachable"} | (labels or {})
+        content["metadata"] |= {"generateName": "pod-", "labels": {name: value for name, value in labels.items() if value}}
+        if owner:
+            # The garbage collector would delete a Pod whose missing owner is of a kind that it knows.
+            content["metadata"]["ownerReferences"] = [
+                {"apiVersion": "example.test/v1", "kind": owner, "name": "app", "uid": "1", "controller": True}]
+        target = path("pods", self.namespace_a, self.create(content)["metadata"]["name"])
+        response = self.cluster.send("DELETE", target, options, self.cluster.token(LOCK, LOCK))
+        return response.status, response.json().get("message", "")
+
+    def test_the_webhook_can_delete_only_guarded_pods_of_unreachable_nodes(self):
+        # A running webhook would delete these Pods itself.
+        self.enterContext(self.outage())
+        for name, effect in (("dead", "NoExecute"), ("suspect", "NoSchedule"), ("healthy", None)):
+            taints = [{"key": "node.kubernetes.io/unreachable", "effect": effect}] if effect else []
+            self.create_global("/api/v1/nodes", name, spec={"taints": taints})
+        poll(lambda: "only Pods on unreachable nodes" in self.delete(node="healthy")[1], "the policies are loaded")
+        self.assertEqual(self.delete(), (200, ""))
+        self.assertEqual(self.delete(gracePeriodSeconds=0), (200, ""))
+        self.assertEqual(self.delete(owner="StatefulSet", annotations={f"{DOMAIN}/force-delete": "true"},
+                                     gracePeriodSeconds=0), (200, ""))
+        unattached = [{"name": "secrets", "csi": {"driver": "secrets-store.csi.k8s.io"}}, {"name": "tmp", "emptyDir": {}}]
+        self.assertEqual(self.delete(volumes=unattached, gracePeriodSeconds=0), (200, ""))
+        disk = {"name": "data", "fc": {"wwids": ["1"]}}
+        claim = {"name": "data", "persistentVolumeClaim": {"claimName": "data"}}
+        for variant in ({"node": "suspect"}, {"node": ""}, {"owner": None}, {"volumes": [disk], "gracePeriodSeconds": 0},
+                        {"owner": "StatefulSet", "gracePeriodSeconds": 0}, {"volumes": [claim], "gracePeriodSeconds": 0},
+                        {"labels": {f"{DOMAIN}/managed": None}}, {"labels": {f"{DOMAIN}/condition": "failing"}}):
+            status, message = self.delete(**variant)
+            self.assertEqual((status, f"{LOCK} may" in message), (403, True), f"{variant}: {message}")
+
+        # The API server reports one refusal, of a policy that it picks at random. So the other must not fail here.
+        self.addCleanup(self.remove_global(f"{BINDINGS}/{LOCK}-eviction"))
+        poll(lambda: self.delete(owner=None) == (200, ""), "only the policy for nodes applies")
+        self.assertEqual(self.delete(node=""), (200, ""))
