@@ -21,16 +21,16 @@ BURST = 500
 
 
 class HostileClients:
-    """`case` has a `ClusterWithWebhooks` in `cluster`, in which the lock hook is installed.
+    """`case` has a `LocalCluster` in `cluster`, in which the lock hook has one replica.
 
     All connections come from 127.0.0.1, as they come from one address behind a service mesh.
     """
 
     def __init__(self, case):
         self.case, self.cluster, self.api = case, case.cluster, case.cluster.api
-        self.webhook = self.cluster.webhook(HOOK)
-        arguments = [str(word) for word in self.webhook.process.args]
-        self.admission, self.store = (int(arguments[arguments.index(name) + 1]) for name in ("--port", "--store-port"))
+        (pod,) = self.cluster.webhooks(HOOK)
+        self.webhook = pod.container("webhook")
+        self.admission, self.store = ((pod.ip, pod.port(name)) for name in ("webhook", "store"))
         resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
 
     def check(self, rotation):
@@ -56,7 +56,7 @@ class HostileClients:
 
     def check_a_burst_loses_no_connection(self):
         with contextlib.ExitStack() as stack:
-            burst = [stack.enter_context(socket.create_connection(("127.0.0.1", self.admission), TIMEOUT))
+            burst = [stack.enter_context(socket.create_connection(self.admission, TIMEOUT))
                      for _ in range(BURST)]
             # Once the newest has a response, the oldest would have been closed.
             for waiting in (burst[-1], burst[0]):
@@ -68,9 +68,9 @@ class HostileClients:
             inspect = self.sidecar_request("before-the-flood", stack)
             sidecar = stack.enter_context(self.connect(self.store))
             self.case.assertEqual(self.status(sidecar, inspect), 200)
-            for port in (self.admission, self.store):
+            for address in (self.admission, self.store):
                 for _ in range(FLOOD):
-                    stack.enter_context(socket.create_connection(("127.0.0.1", port), TIMEOUT))
+                    stack.enter_context(socket.create_connection(address, TIMEOUT))
             for _ in range(8):
                 stack.enter_context(self.connect(self.admission)).sendall(hostile_client.head("/mutate?timeout=30s"))
             late = self.sidecar_request("during-the-flood", stack)
@@ -148,13 +148,15 @@ class HostileClients:
         return [webhook["clientConfig"]["service"].get("path") for webhook in webhooks]
 
     def patch(self, operation, path, value=None):
-        self.case.succeed("kubectl", "patch", "mutatingwebhookconfiguration", HOOK, "--type=json",
-                          "--patch", json.dumps([{"op": operation, "path": path, "value": value}]))
+        response = self.cluster.send("PATCH", CONFIGURATION, [{"op": operation, "path": path, "value": value}])
+        self.case.assertEqual(response.status, 200, response.text)
 
     @staticmethod
     def pod(name):
         content = hostile_client.review("default", name)["request"]["object"]
         content["metadata"]["name"] = name
+        # The Pod never runs: the checks act in place of its sidecar.
+        content["spec"]["schedulerName"] = "none"
         return content
 
     def sidecar_request(self, name, stack):
@@ -167,14 +169,12 @@ class HostileClients:
         stored = self.api.create(PODS, content)
         name, uid = stored["metadata"]["name"], stored["metadata"]["uid"]
         stack.callback(self.api.request, "DELETE", f"{PODS}/{name}")
-        token = self.api.create("/api/v1/namespaces/default/serviceaccounts/default/token", {"spec": {
-            "audiences": [f"{HOOK}.{HOOK}.svc"],
-            "boundObjectRef": {"apiVersion": "v1", "kind": "Pod", "name": name, "uid": uid}}})["status"]["token"]
-        return stored, token
+        return stored, self.cluster.token("default", "default", audiences=[f"{HOOK}.{HOOK}.svc"], boundObjectRef={
+            "apiVersion": "v1", "kind": "Pod", "name": name, "uid": uid})
 
     @staticmethod
-    def connect(port):
-        return hostile_client.TLS.wrap_socket(socket.create_connection(("127.0.0.1", port), TIMEOUT))
+    def connect(address):
+        return hostile_client.TLS.wrap_socket(socket.create_connection(address, TIMEOUT))
 
     @staticmethod
     def status(connection, request):
