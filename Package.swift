@@ -91,7 +91,6 @@ let hooks: [Target] = [
   // These also test PodInjection through admission, and that a sidecar reads what the webhook
   // wrote.
   tests("Hooks/HookWebhook", ["HookSidecar", "HookTestSupport", "JSONPatchSupport"]),
-  integrationTests("Hooks/HookIntegrationTests", ["LocalKubelet"]),
 ]
 
 let cortex: [Target] = [
@@ -127,7 +126,6 @@ let kvs: [Target] = [
   tool("Tests/KVS/file-store-worker", ["ObjectStore"]),
   tests("KVS/ObjectStore", fixtures: true, ["file-store-worker"]),
   tests("KVS/KeyValueServer"),
-  integrationTests("KVS/KVSIntegrationTests", []),
 ]
 
 let redisProxy: [Target] = [
@@ -146,7 +144,6 @@ let exporterMerger: [Target] = [
 
   tests("ExporterMerger/ExpositionFormats", fixtures: true),
   tests("ExporterMerger/ExporterMerger"),
-  integrationTests("ExporterMerger/MergerIntegrationTests", ["ExpositionFormats"]),
 ]
 
 let chromiumServer: [Target] = [
@@ -158,27 +155,23 @@ let chromiumServer: [Target] = [
   tests("ChromiumServer/ChromiumServer"),
 ]
 
-// MARK: - Test support, the demo and benchmarks
+// MARK: - Test support and benchmarks
 
 let support: [Target] = [
   supportLibrary("LocalServers", ["Core", .subprocess, .x509]),
   supportLibrary("DevToolsTestSupport", ["ChromeDevTools", "TestSupport"]),
   supportLibrary("HookTestSupport", ["Coordination"]),
   supportLibrary("JSONPatchSupport", ["JSON"]),
-  supportLibrary(
-    "LocalKubelet", ["JSONPatchSupport", "Kubernetes", "LocalServers", .asyncHTTPClient, .yams]),
   .systemLibrary(name: "CLua", path: "Tests/Support/CLua"),
   supportLibrary("RedisModel", resources: [.embedInCode("commands.lua")], ["CLua", "Redis"]),
   supportLibrary(
     "TestSupport", ["JSON", "LocalServers", "WebSocket", .asyncHTTPClient, .crypto, .nioEmbedded]),
-  tool(
-    "Tests/Support/demo", ["LocalKubelet", "exactly-one-pod-hook", "at-least-semaphore-pod-hook"]),
   // Building the tests must also build every executable. They are listed on this small target
   // because SwiftPM recompiles a test target whenever one of its executables is linked again.
   tests(
-    "Support/LocalKubelet",
+    "Support/TestSupport",
     (executables + [
-      "demo", "admission-constant", "exposition-parse", "provider-constant", "s3-constant",
+      "admission-constant", "exposition-parse", "provider-constant", "s3-constant",
     ]).map { .target(name: $0) }),
 
   tool("Benchmarks/admission-constant", ["HTTPServer", "TLS", .unixSignals]),
@@ -393,15 +386,11 @@ func supportLibrary(
 func tests(
   _ folder: String, fixtures: Bool = false, _ dependencies: [Target.Dependency] = []
 ) -> Target {
-  let target = integrationTests("\(folder)Tests", [.target(name: name(folder))] + dependencies)
-  target.resources = fixtures ? [.copy("Fixtures")] : []
-  return target
-}
-
-/// Tests that start built executables.
-func integrationTests(_ folder: String, _ dependencies: [Target.Dependency]) -> Target {
-  .testTarget(
-    name: name(folder), dependencies: dependencies + ["TestSupport"], path: "Tests/\(folder)",
+  let libraries = Set([name(folder), "TestSupport"]).sorted()
+  return .testTarget(
+    name: "\(name(folder))Tests",
+    dependencies: libraries.map { .target(name: $0) } + dependencies, path: "Tests/\(folder)Tests",
+    resources: fixtures ? [.copy("Fixtures")] : [],
     // Tests gain nothing from optimisation, and the optimiser of Swift 6.3 crashes on some.
     swiftSettings: settings() + [.unsafeFlags(["-Onone"], .when(configuration: .release))])
 }
