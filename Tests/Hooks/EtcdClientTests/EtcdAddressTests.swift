@@ -51,7 +51,7 @@ import Testing
 
   /// Every parsed address round-trips through its description, and no input crashes the parser.
   @Test func randomTextRoundTripsOrIsRejected() throws {
-    var random = SystemRandomNumberGenerator()
+    var random = SeededRandom(seed: 1)
     let alphabet = Array("ab.-:/[]@%1290 \u{301}é#?http").map(String.init) + ["://", "https://"]
     var accepted = 0
     for _ in 0..<Soak.size(500, soaking: 2000) {

@@ -38,7 +38,7 @@ import Testing
   }
 
   @Test func outputNeverExceedsTheLimit() {
-    var random = SystemRandomNumberGenerator()
+    var random = SeededRandom(seed: 1)
     let roles = [
       "StaticText", "heading", "listitem", "list", "link", "button", "row", "cell", "generic",
       "none", "blockquote", "LineBreak", "code", "LabelText", "Iframe", "combobox", "option",
@@ -47,7 +47,8 @@ import Testing
       var nodes: [String: Node] = [:]
       for number in 0..<40 {
         var node = Node(role: roles.randomElement(using: &random) ?? "")
-        node.name = String(repeating: ["a", "é ", "\n", "👋"].randomElement() ?? "", count: number)
+        let piece = ["a", "é ", "\n", "👋"].randomElement(using: &random) ?? ""
+        node.name = String(repeating: piece, count: number)
         // A child has one parent.
         node.children = (number * 2 + 1...number * 2 + 2).map { "\($0)" }
         nodes["\(number)"] = node

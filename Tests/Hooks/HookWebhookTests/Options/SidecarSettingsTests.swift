@@ -1,6 +1,7 @@
 import Coordination
 import JSON
 import ServiceKit
+import TestSupport
 import Testing
 
 @testable import HookSidecar
@@ -16,15 +17,16 @@ import Testing
     "a", "team a/b~c", "$", "$$", "$(POD_NAME)", "-x", "--length", "=", "\u{301}", "$\u{301}", "é",
   ]
 
-  private func randomSettings(isLock: Bool) -> SidecarSettings {
+  private func randomSettings(isLock: Bool, seed: Int) -> SidecarSettings {
+    var random = SeededRandom(seed: UInt64(seed))
     func text() -> String {
-      (0..<Int.random(in: 1...4)).map { _ in
-        Self.pieces.randomElement() ?? ""
+      (0..<Int.random(in: 1...4, using: &random)).map { _ in
+        Self.pieces.randomElement(using: &random) ?? ""
       }.joined()
     }
     func number(_ range: ClosedRange<Int>) -> Int {
-      [range.lowerBound, range.upperBound, .random(in: range)]
-        .randomElement() ?? 0
+      [range.lowerBound, range.upperBound, .random(in: range, using: &random)]
+        .randomElement(using: &random) ?? 0
     }
     let terms: SidecarSettings.Terms =
       isLock
@@ -78,7 +80,7 @@ import Testing
   @Test(arguments: [true, false])
   func argumentsReadBackAsTheSameSettings(isLock: Bool) throws {
     for round in 0..<500 {
-      let settings = randomSettings(isLock: isLock)
+      let settings = randomSettings(isLock: isLock, seed: round)
       #expect(SidecarSettings(containerArguments: settings.containerArguments) == settings)
       // ArgumentParser is slow in debug builds.
       if round < 20 { try expectSidecarReads(settings) }
@@ -97,9 +99,10 @@ import Testing
 
   @Test func whateverIsReadCanBeWrittenAndReadAgain() {
     let words = SidecarFlag.allCases.map(\.rawValue) + Self.pieces + ["", "-1", ":1", "\(Int.max)"]
+    var random = SeededRandom(seed: 1)
     for _ in 0..<2000 {
-      let rest = (0..<Int.random(in: 0...6)).compactMap { _ in
-        words.randomElement()
+      let rest = (0..<Int.random(in: 0...6, using: &random)).compactMap { _ in
+        words.randomElement(using: &random)
       }
       guard let read = SidecarSettings(containerArguments: ["sidecar", "a/b", "t"] + rest)
       else { continue }

@@ -1,4 +1,5 @@
 import FoundationEssentials
+import TestSupport
 import Testing
 
 @testable import KeyValueServer
@@ -16,9 +17,14 @@ import Testing
   func otherHeadersHaveNoToken(_ header: String) { #expect(Credentials(header) == nil) }
 
   @Test func anyUserNameLeavesTheTokenIntact() {
+    var random = SeededRandom(seed: 1)
     for _ in 0..<500 {
-      let user = (0..<Int.random(in: 0...20)).map { _ in UInt8.random(in: 0...255) }
-      let token = (0..<Int.random(in: 1...40)).map { _ in UInt8.random(in: 0x21...0x7e) }
+      let user = (0..<Int.random(in: 0...20, using: &random)).map { _ in
+        UInt8.random(in: 0...255, using: &random)
+      }
+      let token = (0..<Int.random(in: 1...40, using: &random)).map { _ in
+        UInt8.random(in: 0x21...0x7e, using: &random)
+      }
       let colon = UInt8(ascii: ":")
       var pair = user.filter { $0 != colon }
       pair.append(colon)

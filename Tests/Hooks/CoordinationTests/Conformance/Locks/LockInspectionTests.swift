@@ -70,7 +70,8 @@ extension StoreContractTests {
       let keys = (1000..<Soak.size(1040, soaking: 1400)).map {
         NamespacedKey(namespace: "listed", key: "\($0)")
       }
-      for key in keys.shuffled() { _ = try await store.take(key) }
+      var random = SeededRandom(seed: 1)
+      for key in keys.shuffled(using: &random) { _ = try await store.take(key) }
       #expect(try await store.keys(deadline: later).filter { $0.namespace == "listed" } == keys)
     }
 

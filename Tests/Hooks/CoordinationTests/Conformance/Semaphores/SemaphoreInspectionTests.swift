@@ -98,7 +98,8 @@ extension StoreContractTests {
       let keys = (1000..<Soak.size(1021, soaking: 1300)).map {
         NamespacedKey(namespace: "listed", key: "\($0)")
       }
-      for (index, key) in keys.enumerated().shuffled() {
+      var random = SeededRandom(seed: 1)
+      for (index, key) in keys.enumerated().shuffled(using: &random) {
         // Some have only a queue, some only a permit in flight, some both.
         if index % 3 == 0 {
           _ = try await store.reconcile(key, 1)

@@ -26,13 +26,14 @@ import Testing
           let holder = Holder.pod("p\(round)-\(pod)", uid: "p\(round)-\(pod)")
           held[try await store.permit(key, of: 20, as: holder)] = holder
         }
-        if let (token, holder) = held.randomElement() {
+        if let (token, holder) = held.min(by: { $0.value.pod < $1.value.pod }) {
           #expect(try await store.release(key, token, holder.podUID))
           held[token] = nil
         }
         // Do this before the first outage, which suspends reclaiming.
         if round == 0 {
-          let (token, holder) = try #require(held.randomElement())
+          let newest = held.max { $0.value.pod < $1.value.pod }
+          let (token, holder) = try #require(newest)
           try await queue.direct.command("ZADD", "heartbeat/\(key)", "1", token.text)
           #expect(try await store.reconcile(key, 20).reclaimed == 1)
           held[token] = nil

@@ -200,12 +200,13 @@ import Testing
   @Test func acquisitionsCancelledAtAnyMomentLeaveNothing() async throws {
     try await withReplicas(2) { replicas, queue, cluster in
       let key = key
+      var random = SeededRandom(seed: 1)
       for yields in stride(from: 0, to: 400, by: Soak.size(16, soaking: 4)) {
         let attempts = (0..<4).map { pod in
           Task { await replicas[pod % 2].result(key, 1000, as: .pod("p\(pod)")) }
         }
         for _ in 0..<yields { await Task.yield() }
-        for attempt in attempts.shuffled() { attempt.cancel() }
+        for attempt in attempts.shuffled(using: &random) { attempt.cancel() }
         for attempt in attempts {
           let result = await attempt.value
           if let token = result.token {
