@@ -83,7 +83,9 @@ import Testing
         account: "user:a", row: LedgerRow(model: "m:\(index)", key: "k", endUser: "u"),
         time: Self.start)
       reservation.ledgerEntry?.inputTokens = 3
-      for _ in 0..<2 { try await store.settle(reservation, used: 5) }
+      try await store.settle(reservation, used: 5)
+      // Repeat the rows that are checked below: the first of each kind, and the last.
+      if index % LedgerRow.maximumCount < 2 { try await store.settle(reservation, used: 5) }
     }
     for name in ["2028-02", "2028-02-28"] {
       let period = try #require(Period(parsing: name, now: 0))

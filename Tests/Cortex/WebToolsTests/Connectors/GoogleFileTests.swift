@@ -30,7 +30,13 @@ import WebTools
     "https://drive.google.com/file/d/\(id)/view?usp=sharing",
     "https://drive.google.com/uc?id=\(id)",
   ])
-  func readsADocumentWithoutImageData(address: String) async throws {
+  func everyFormOfLinkOpensTheDocument(address: String) async throws {
+    add(Self.type + "document", ["text/markdown": "# One\n"])
+    #expect(try await google.open(address).text == "\(Self.head)# One\n")
+  }
+
+  @Test func readsADocumentWithoutImageData() async throws {
+    let address = "https://docs.google.com/document/d/\(Self.id)/edit"
     let data = String(repeating: "A", count: 5 << 20)
     add(
       Self.type + "document",
