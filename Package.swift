@@ -43,7 +43,7 @@ let shared: [Target] = [
   tests("Shared/Prometheus"),
   tests("Shared/Gzip"),
   tests("Shared/ServiceKit"),
-  tests("Shared/TLS", [.asyncHTTPClient]),
+  tests("Shared/TLS"),
   tests("Shared/OTLP"),
   tests("Shared/HTTPServer"),
   tests("Shared/HTTPClient"),
@@ -164,8 +164,7 @@ let support: [Target] = [
   supportLibrary("JSONPatchSupport", ["JSON"]),
   .systemLibrary(name: "CLua", path: "Tests/Support/CLua"),
   supportLibrary("RedisModel", resources: [.embedInCode("commands.lua")], ["CLua", "Redis"]),
-  supportLibrary(
-    "TestSupport", ["JSON", "LocalServers", "WebSocket", .asyncHTTPClient, .crypto, .nioEmbedded]),
+  supportLibrary("TestSupport", ["JSON", "LocalServers", "WebSocket", .crypto, .nioEmbedded]),
   // Building the tests must also build every executable. They are listed on this small target
   // because SwiftPM recompiles a test target whenever one of its executables is linked again.
   tests(
@@ -223,8 +222,6 @@ let package = Package(
     github("grpc/grpc-swift-2", "2.4.3"),
     github("grpc/grpc-swift-nio-transport", "2.9.2"),
     github("grpc/grpc-swift-protobuf", "2.4.1"),
-    github("jpsim/Yams", "6.2.2"),
-    github("swift-server/async-http-client", "1.37.0"),
     github("swift-server/swift-service-lifecycle", "2.13.0"),
     github("swiftlang/swift-subprocess", "1.0.2", traits: []),
   ],
@@ -239,7 +236,6 @@ let package = Package(
 
 extension Target.Dependency {
   static let arguments = product("ArgumentParser", "swift-argument-parser")
-  static let asyncHTTPClient = product("AsyncHTTPClient", "async-http-client")
   static let certificateReloading = product("NIOCertificateReloading", "swift-nio-extras")
   static let crypto = product("Crypto", "swift-crypto")
   static let cryptoExtras = product("CryptoExtras", "swift-crypto")
@@ -262,7 +258,6 @@ extension Target.Dependency {
   static let tracing = product("Tracing", "swift-distributed-tracing")
   static let unixSignals = product("UnixSignals", "swift-service-lifecycle")
   static let x509 = product("X509", "swift-certificates")
-  static let yams = product("Yams", "Yams")
 
   private static func product(_ name: String, _ package: String) -> Self {
     .product(name: name, package: package)

@@ -1,16 +1,13 @@
 import FoundationEssentials
 import Glibc
 import GrantFile
+import LocalServers
 import Testing
 
 @Suite final class SupervisorDirectoryTests {
-  private let directory = SupervisorDirectory(
-    path: FileManager.default.temporaryDirectory.appending(path: UUID().uuidString).path)
+  private let directory: SupervisorDirectory
 
-  init() throws {
-    try FileManager.default.createDirectory(
-      atPath: directory.path, withIntermediateDirectories: false)
-  }
+  init() throws { directory = SupervisorDirectory(path: try TemporaryDirectory.make()) }
 
   deinit { try? FileManager.default.removeItem(atPath: directory.path) }
 

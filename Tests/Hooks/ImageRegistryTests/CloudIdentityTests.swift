@@ -70,7 +70,7 @@ import Testing
 
   @Test func aPasswordIsReusedUntilItExpiresAndALaterFailureIsAnOutage() async throws {
     let token = Observed<String?>(nil)
-    try await StubServer.with { _ in
+    try await ScriptedServer.responding { _ in
       token.current.map { .init(body: #"{"access_token": "\#($0)", "expires_in": 1000}"#) }
         ?? .init(status: 403)
     } _: { metadata in
@@ -113,7 +113,7 @@ import Testing
         in: processes, authentication: RegistryServer.passwordSettings(in: processes),
         certificates: certificates)
       try await ConnectProxy.with(destination: server.port) { proxy in
-        try await StubServer.with { _ in
+        try await ScriptedServer.responding { _ in
           .init(status: 400)
         } _: { metadata in
           let environment = ["AZURE_POD_IDENTITY_AUTHORITY_HOST": "http://\(metadata.address)"]
@@ -134,7 +134,7 @@ import Testing
   }
 
   @Test func awsCredentialsStayInTheirPartition() async throws {
-    try await StubServer.with { _ in
+    try await ScriptedServer.responding { _ in
       .init(body: #"{"authorizationData": [{"authorizationToken": "QVdTOnNlY3JldA=="}]}"#)
     } _: { api in
       let environment = [

@@ -119,7 +119,7 @@ import Testing
       try await RegistryServer(in: processes).push("app", tag: "1", run: run)
       let issuer = try TestCertificates(directory: processes.newDirectory("issuer"))
       let token = try Self.token(signedBy: issuer)
-      try await StubServer.with { request in
+      try await ScriptedServer.responding { request in
         request.authorization == "Basic cmVhZGVyOnNlY3JldA=="
           ? .init(body: #"{"access_token": "\#(token)"}"#) : .init(status: 401)
       } _: { realm in

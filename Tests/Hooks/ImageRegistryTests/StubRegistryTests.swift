@@ -1,5 +1,6 @@
 import Core
 import NIOCore
+import NIOHTTP1
 import TestSupport
 import Testing
 
@@ -19,7 +20,7 @@ import Testing
 
   @Test(arguments: ["https://internal.example/x", "http://public.example/x"], [307, 401])
   func redirectsAndRealmsAreGuarded(url: String, status: Int) async throws {
-    try await StubServer.with { _ in
+    _ = try await ScriptedServer.responding { _ in
       .init(status: status, headers: ["Location: \(url)", "WWW-Authenticate: Bearer realm=\(url)"])
     } _: { server in
       await expectFailure(.blocked, "--private-registries") {
@@ -44,13 +45,13 @@ import Testing
   }
 
   @Test func theTargetOfARedirectGetsNoCredentials() async throws {
-    try await StubServer.with { request in
+    try await ScriptedServer.responding { request in
       // Like a gateway that redirects to another registry, which has its own tokens.
       if request.target.hasPrefix("/token") { return .init(body: #"{"token": "anonymous"}"#) }
       if request.authorization == "Bearer anonymous" { return image.reply(to: request) }
       return .init(status: 401, headers: [#"WWW-Authenticate: Bearer realm="/token""#])
     } _: { other in
-      try await StubServer.with { request in
+      try await ScriptedServer.responding { request in
         if request.target.contains("/blobs/") {
           return .init(status: 307, headers: ["Location: http://\(other.address)/blobs/?signed"])
         }
@@ -67,7 +68,7 @@ import Testing
 
   @Test func aLookUpContinuesAfterItsCallerTimesOut() async throws {
     let isOpen = Observed(false)
-    try await StubServer.with { request in
+    try await ScriptedServer.responding { request in
       try await isOpen.first { $0 ? () : nil }
       return image.reply(to: request)
     } _: { server in
@@ -88,7 +89,7 @@ import Testing
 
   @Test func busyTenantsCannotUseUpAllLookUps() async throws {
     let isOpen = Observed(false)
-    try await StubServer.with { request in
+    try await ScriptedServer.responding { request in
       if request.target.contains("slow") { try await isOpen.first { $0 ? () : nil } }
       return image.reply(to: request)
     } _: { server in
@@ -137,7 +138,7 @@ import Testing
   }
 
   @Test func aTenantsLookUpsWaitForTheirTurn() async throws {
-    try await StubServer.with { request in
+    try await ScriptedServer.responding { request in
       image.reply(to: request)
     } _: { server in
       let resolver = ImageResolver(listing: server.port)
@@ -162,7 +163,7 @@ import Testing
 
   @Test func retriesDoNotReadAManifestAgain() async throws {
     let status = Observed(503)
-    try await StubServer.with { request in
+    try await ScriptedServer.responding { request in
       var reply = image.reply(to: request)
       if request.target.contains("/blobs/") { reply.status = status.current }
       return reply
@@ -175,14 +176,14 @@ import Testing
         let found = try await resolver.resolve(name)
         #expect(found.digest == image.digest)
       }
-      #expect(server.requests.map(\.method) == ["HEAD", "GET", "GET", "HEAD", "GET", "HEAD"])
+      #expect(server.requests.map(\.method) == [.HEAD, .GET, .GET, .HEAD, .GET, .HEAD])
     }
   }
 
   @Test(arguments: [401, 403, 404])
   func aRefusalEndsTheUseOfAKnownTag(refusal: Int) async throws {
     let status = Observed(200)
-    try await StubServer.with { request in
+    try await ScriptedServer.responding { request in
       var reply = image.reply(to: request)
       reply.status = status.current
       return reply
@@ -205,7 +206,7 @@ import Testing
       """
     }
     let index = #"{"manifests": [\#(entries.joined(separator: ","))]}"#
-    try await StubServer.with { request in
+    try await ScriptedServer.responding { request in
       if request.target.contains("latest") { return .init(body: index) }
       if request.target.contains("\(ContentDigest(of: []))") { return .init(status: 404) }
       return image.reply(to: request)
@@ -216,7 +217,7 @@ import Testing
     }
   }
 
-  private static let invalidReplies: [(String, StubServer.Reply)] = [
+  private static let invalidReplies: [(String, ScriptedResponse)] = [
     (
       "does not match", .init(headers: ["Docker-Content-Digest: \(StubImage().digest)"], body: "{}")
     ),
@@ -231,7 +232,7 @@ import Testing
   @Test(arguments: invalidReplies.indices)
   func invalidResponsesAreRefusedAndNotRepeated(index: Int) async throws {
     let (text, reply) = Self.invalidReplies[index]
-    try await StubServer.with { _ in
+    try await ScriptedServer.responding { _ in
       reply
     } _: { server in
       let message = await expectFailure(.invalid, text) {
@@ -242,7 +243,7 @@ import Testing
   }
 
   @Test func aTokenMustFitInAHeader() async throws {
-    try await StubServer.with { request in
+    _ = try await ScriptedServer.responding { request in
       request.target.hasPrefix("/token")
         ? .init(body: #"{"token": "two\nlines"}"#)
         : .init(status: 401, headers: [#"WWW-Authenticate: Bearer realm="/token""#])

@@ -58,49 +58,8 @@ func expectFailure(
   return message
 }
 
-/// An HTTP server whose responses a test chooses.
-struct StubServer: Sendable {
-  struct Reply: Sendable {
-    var status = 200
-    var headers: [String] = []
-    var body = ""
-  }
-
-  struct Request: Sendable {
-    let method: String
-    let target: String
-    let authorization: String?
-  }
-
-  let port: Int
-  private let log: Observed<[Request]>
-
-  var requests: [Request] { log.current }
-  var address: String { "127.0.0.1:\(port)" }
-
-  static func with(
-    _ respond: @escaping @Sendable (Request) async throws -> Reply,
-    _ body: (StubServer) async throws -> Void
-  ) async throws {
-    let log = Observed<[Request]>([])
-    try await withScriptedServer { peer in
-      while true {
-        let head = try await peer.readHead()
-        let words = head.split(separator: " ").map(String.init)
-        let request = Request(
-          method: words[0], target: words[1],
-          authorization: ScriptedConnection.header("authorization", of: head))
-        log.update { $0.append(request) }
-        let reply = try await respond(request)
-        let lines = ["HTTP/1.1 \(reply.status) Stub", "Content-Length: \(reply.body.utf8.count)"]
-        try await peer.write(
-          (lines + reply.headers + ["", request.method == "HEAD" ? "" : reply.body])
-            .joined(separator: "\r\n"))
-      }
-    } _: { port in
-      try await body(StubServer(port: port, log: log))
-    }
-  }
+extension ScriptedRequest {
+  var authorization: String? { header("Authorization") }
 }
 
 /// A single-platform image for a stub to serve.
@@ -117,7 +76,7 @@ struct StubImage: Sendable {
       """
   }
 
-  func reply(to request: StubServer.Request) -> StubServer.Reply {
+  func reply(to request: ScriptedRequest) -> ScriptedResponse {
     request.target.contains("/blobs/")
       ? .init(body: configuration)
       : .init(headers: ["Docker-Content-Digest: \(digest)"], body: manifest)

@@ -60,33 +60,33 @@ import Testing
     for endpoint: StoreEndpoint? = nil,
     _ body: (StoreAPIClient, _ tokenFile: String) async throws -> Void
   ) async throws {
-    let directory = FileManager.default.temporaryDirectory.appending(path: UUID().uuidString).path
-    try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
-    defer { try? FileManager.default.removeItem(atPath: directory) }
-    let authority = try TestCertificates(directory: directory).authority
-    let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
-    let socket = try ListenSocket(.tcp(host: "127.0.0.1", port: 0), option: nil)
-    let server = StoreAPIServer(
-      socket: socket,
-      tls: try ServingCertificates(
-        directory: directory, metrics: PrometheusRegistry(), logger: logger
-      ).handlerFactory(server: "test"), endpoint: endpoint ?? .locks(locks), tokens: tokens,
-      share: share, time: time, logger: logger)
-    let tokenFile = "\(directory)/token"
-    try "good\n".write(toFile: tokenFile, atomically: true, encoding: .utf8)
-    let port = try #require(socket.address.port)
-    var tls = TLSConfiguration.makeClientConfiguration()
-    tls.trustRoots = .certificates(try NIOSSLCertificate.fromPEMBytes(Array(authority.utf8)))
-    let client = StoreAPIClient(
-      .init(
-        host: "127.0.0.1", port: port, serverName: "localhost",
-        tls: try NIOSSLContext(configuration: tls),
-        tokenFile: tokenFile), eventLoopGroup: MultiThreadedEventLoopGroup.singleton, time: time)
-    let outcome = try await ServiceOutcome.of(server) { group in
-      try await body(client, tokenFile)
-      await group.triggerGracefulShutdown()
+    try await withCertificates { certificates in
+      let directory = certificates.directory
+      let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+      let socket = try ListenSocket(.tcp(host: "127.0.0.1", port: 0), option: nil)
+      let server = StoreAPIServer(
+        socket: socket,
+        tls: try ServingCertificates(
+          directory: directory, metrics: PrometheusRegistry(), logger: logger
+        ).handlerFactory(server: "test"), endpoint: endpoint ?? .locks(locks), tokens: tokens,
+        share: share, time: time, logger: logger)
+      let tokenFile = "\(directory)/token"
+      try "good\n".write(toFile: tokenFile, atomically: true, encoding: .utf8)
+      let port = try #require(socket.address.port)
+      var tls = TLSConfiguration.makeClientConfiguration()
+      tls.trustRoots = .certificates(
+        try NIOSSLCertificate.fromPEMBytes(Array(certificates.authority.utf8)))
+      let client = StoreAPIClient(
+        .init(
+          host: "127.0.0.1", port: port, serverName: "localhost",
+          tls: try NIOSSLContext(configuration: tls),
+          tokenFile: tokenFile), eventLoopGroup: MultiThreadedEventLoopGroup.singleton, time: time)
+      let outcome = try await ServiceOutcome.of(server) { group in
+        try await body(client, tokenFile)
+        await group.triggerGracefulShutdown()
+      }
+      #expect(outcome == .returned)
     }
-    #expect(outcome == .returned)
   }
 
   @Test func holdsALock() async throws {

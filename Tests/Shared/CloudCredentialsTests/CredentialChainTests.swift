@@ -1,8 +1,8 @@
-import Glibc
 import LocalServers
 import NIOCore
 import NIOHTTP1
 import NIOPosix
+import TestSupport
 import Testing
 
 @testable import CloudCredentials
@@ -20,12 +20,6 @@ struct CredentialChainTests {
       AWSEnvironment(variables), sessionName: "test",
       httpClient: CredentialHTTPClient(eventLoopGroup: MultiThreadedEventLoopGroup.singleton)
     ).fetch()
-  }
-
-  private func write(_ text: String, to path: String) throws {
-    let file = try #require(fopen(path, "w"))
-    defer { fclose(file) }
-    fputs(text, file)
   }
 
   private static let json = """
@@ -52,10 +46,9 @@ struct CredentialChainTests {
 
   @Test("Profiles are read from the shared files")
   func profiles() async throws {
-    try await withLocalProcesses { processes in
-      let directory = processes.directory
+    try await withTemporaryDirectory { directory in
       let (config, credentials) = ("\(directory)/config", "\(directory)/credentials")
-      try write(
+      try writeFile(
         """
         # a comment
         [default]
@@ -71,7 +64,7 @@ struct CredentialChainTests {
         [ignored]
         aws_access_key_id = no
         """, to: config)
-      try write(
+      try writeFile(
         "[default]\naws_access_key_id = D\naws_secret_access_key = E\naws_session_token=F\n",
         to: credentials)
       var variables = ["AWS_CONFIG_FILE": config, "AWS_SHARED_CREDENTIALS_FILE": credentials]
@@ -99,21 +92,19 @@ struct CredentialChainTests {
       <Expiration>2030-01-01T00:00:00Z</Expiration></Credentials>
       </AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>
       """
-    try await withLocalProcesses { processes in
-      let directory = processes.directory
-      try await CredentialServer.with { request in
+    try await withTemporaryDirectory { directory in
+      try await ScriptedServer.responding { request in
         // The same checks that STS makes.
-        guard request.method == "POST", request.target == "/",
-          request.headers.first(name: "content-type") == "application/x-www-form-urlencoded",
-          request.body.contains("Action=AssumeRoleWithWebIdentity&Version=2011-06-15&"),
-          request.body.contains("RoleArn=arn%3Aaws%3Aiam%3A%3A123456789012%3Arole%2Fr&"),
-          request.body.hasSuffix("WebIdentityToken=new.token%2B%3D")
+        guard request.method == .POST, request.target == "/",
+          request.header("content-type") == "application/x-www-form-urlencoded",
+          request.text.contains("Action=AssumeRoleWithWebIdentity&Version=2011-06-15&"),
+          request.text.contains("RoleArn=arn%3Aaws%3Aiam%3A%3A123456789012%3Arole%2Fr&"),
+          request.text.hasSuffix("WebIdentityToken=new.token%2B%3D")
         else {
-          return (
-            403, "<ErrorResponse><Error><Code>InvalidIdentityToken</Code></Error></ErrorResponse>"
-          )
+          let error = "<Error><Code>InvalidIdentityToken</Code></Error>"
+          return .init(status: 403, body: "<ErrorResponse>\(error)</ErrorResponse>")
         }
-        return (200, document)
+        return .init(body: document)
       } _: { server in
         let variables = [
           "AWS_WEB_IDENTITY_TOKEN_FILE": "\(directory)/token",
@@ -121,7 +112,7 @@ struct CredentialChainTests {
           "AWS_ENDPOINT_URL_STS": server.endpoint,
         ]
         await #expect(throws: CredentialError.self) { _ = try await fetch(variables) }
-        try write("old\n", to: "\(directory)/token")
+        try writeFile("old\n", to: "\(directory)/token")
         do {
           _ = try await fetch(variables)
           Issue.record("a wrong token was taken")
@@ -129,7 +120,7 @@ struct CredentialChainTests {
           #expect(error.description.contains("InvalidIdentityToken"))
           #expect(!error.description.contains("old"))
         }
-        try write("new.token+=\n", to: "\(directory)/token")
+        try writeFile("new.token+=\n", to: "\(directory)/token")
         let credentials = try await fetch(variables)
         #expect(credentials == Self.fetched)
       }
@@ -138,12 +129,12 @@ struct CredentialChainTests {
 
   @Test("The container token is sent only to trusted hosts")
   func container() async throws {
-    try await withLocalProcesses { processes in
-      let directory = processes.directory
-      try write("pod-token\n", to: "\(directory)/token")
-      try await CredentialServer.with { request in
-        request.headers.first(name: "authorization") == "pod-token"
-          && request.target == "/v1/credentials?x=y" ? (200, Self.json) : (401, "{}")
+    try await withTemporaryDirectory { directory in
+      try writeFile("pod-token\n", to: "\(directory)/token")
+      try await ScriptedServer.responding { request in
+        request.header("authorization") == "pod-token"
+          && request.target == "/v1/credentials?x=y"
+          ? .init(body: Self.json) : .init(status: 401, body: "{}")
       } _: { server in
         var variables = [
           "AWS_CONTAINER_CREDENTIALS_FULL_URI": "\(server.endpoint)/v1/credentials?x=y",
@@ -156,6 +147,7 @@ struct CredentialChainTests {
         await #expect(throws: CredentialError.self) { _ = try await fetch(variables) }
         variables["AWS_CONTAINER_AUTHORIZATION_TOKEN"] = "pod-token\r\nX: y"
         await #expect(throws: CredentialError.self) { _ = try await fetch(variables) }
+        variables["AWS_CONTAINER_AUTHORIZATION_TOKEN"] = "pod-token"
         let asked = server.requests.count
         for host in ["10.0.0.1", "example.com", "127.0.0.1.example.com", "169.254.170.22"] {
           variables["AWS_CONTAINER_CREDENTIALS_FULL_URI"] = "http://\(host)/"
@@ -163,8 +155,7 @@ struct CredentialChainTests {
             _ = try await fetch(variables)
             Issue.record("\(host) was asked")
           } catch let error as CredentialError {
-            #expect(
-              error.description.contains("host \(host)") || error.description.contains("line"))
+            #expect(error.description.contains("host \(host)"))
           }
         }
         #expect(server.requests.count == asked)
@@ -174,19 +165,19 @@ struct CredentialChainTests {
 
   @Test("Instance metadata is requested with IMDSv2")
   func instance() async throws {
-    try await CredentialServer.with { request in
+    try await ScriptedServer.responding { request in
       let role = "/latest/meta-data/iam/security-credentials/"
-      if request.method == "PUT", request.target == "/latest/api/token" {
-        let seconds = request.headers.first(name: "x-aws-ec2-metadata-token-ttl-seconds")
-        return seconds.flatMap { Int($0) } == nil ? (400, "") : (200, "session")
+      if request.method == .PUT, request.target == "/latest/api/token" {
+        let seconds = request.header("x-aws-ec2-metadata-token-ttl-seconds")
+        return seconds.flatMap { Int($0) } == nil ? .init(status: 400) : .init(body: "session")
       }
-      guard request.headers.first(name: "x-aws-ec2-metadata-token") == "session" else {
-        return (401, "")
+      guard request.header("x-aws-ec2-metadata-token") == "session" else {
+        return .init(status: 401)
       }
       switch request.target {
-      case role: return (200, "my-role")
-      case role + "my-role": return (200, Self.json)
-      default: return (404, "")
+      case role: return .init(body: "my-role")
+      case role + "my-role": return .init(body: Self.json)
+      default: return .init(status: 404)
       }
     } _: { server in
       let credentials = try await fetch(["AWS_EC2_METADATA_SERVICE_ENDPOINT": server.endpoint])

@@ -2,6 +2,7 @@ import HTTPClient
 import LocalServers
 import NIOCore
 import NIOHTTP1
+import TestSupport
 import Testing
 
 @Suite("Upstream: connections that the client ends")
@@ -20,18 +21,18 @@ struct ConnectionCloseTests {
   ) async throws {
     let (hasBegun, isEnding) = (Signal(), Signal())
     try await ScriptedServer.withTLS { connection in
-      _ = try await connection.head()
+      _ = try await connection.nextHead()
       guard connection.number == 1 else {
-        _ = try await connection.bytes(4)
-        try await connection.send(Self.ok)
+        _ = try await connection.readBytes(4)
+        try await connection.write(Self.ok)
         return try await connection.waitForEnd()
       }
       let isReceived = try await connection.ignoreClient()
-      try await connection.send(response)
+      try await connection.write(response)
       hasBegun.send()
       await isReceived.wait()
       isEnding.send()
-      try await connection.send(rest)
+      try await connection.write(rest)
       try await connection.waitForEnd()
     } _: { server, certificates in
       try await withUpstream(
@@ -114,14 +115,14 @@ struct ConnectionCloseTests {
     for (isDue, isKept) in zip([false, true], isKept) {
       let hasLeft = Signal()
       try await ScriptedServer.with { connection in
-        _ = try await connection.head()
+        _ = try await connection.nextHead()
         if connection.number == 1 {
-          try await connection.send("HTTP/1.1 200 OK\r\n" + response)
+          try await connection.write("HTTP/1.1 200 OK\r\n" + response)
           await hasLeft.wait()
-          try await connection.send(end)
-          _ = try await connection.head()
+          try await connection.write(end)
+          _ = try await connection.nextHead()
         }
-        try await connection.send(Self.ok)
+        try await connection.write(Self.ok)
         try await connection.waitForEnd()
       } _: { server in
         try await withUpstream(server.port, { $0.maximumConnections = 1 }) { upstream in

@@ -14,8 +14,8 @@ struct ConnectionTests {
   @Test("A connection that closes between requests is replaced transparently")
   func closedWhileIdle() async throws {
     try await ScriptedServer.with { connection in
-      _ = try await connection.head()
-      try await connection.send(Self.ok)
+      _ = try await connection.nextHead()
+      try await connection.write(Self.ok)
     } _: { server in
       try await withUpstream(server.port) { upstream in
         for _ in 0..<20 {
@@ -31,14 +31,14 @@ struct ConnectionTests {
   func stale() async throws {
     let seen = Mutex<[String]>([])
     try await ScriptedServer.with { connection in
-      while let head = try await connection.head() {
+      while let head = try await connection.nextHead() {
         let method = String(head.prefix { $0 != " " })
         seen.withLock { $0.append("\(method) \(connection.number)") }
         // The second request of each connection gets no response.
         if seen.withLock({ $0.filter { $0.hasSuffix(" \(connection.number)") }.count }) == 2 {
           return
         }
-        try await connection.send(Self.ok)
+        try await connection.write(Self.ok)
       }
     } _: { server in
       try await withUpstream(server.port) { upstream in
@@ -58,9 +58,9 @@ struct ConnectionTests {
   func serverRestarted() async throws {
     let (isSecond, isDisconnected) = (Signal(), Signal())
     try await ScriptedServer.with { connection in
-      _ = try await connection.head()
-      try await connection.send(Self.ok)
-      _ = try await connection.head()
+      _ = try await connection.nextHead()
+      try await connection.write(Self.ok)
+      _ = try await connection.nextHead()
       isSecond.send()
       await isDisconnected.wait()
     } _: { server in
@@ -85,9 +85,9 @@ struct ConnectionTests {
     let isOver = Signal()
     defer { isOver.send() }
     try await ScriptedServer.with { connection in
-      guard let head = try await connection.head() else { return }
+      guard let head = try await connection.nextHead() else { return }
       if head.hasPrefix("GET /begun") {
-        try await connection.send("HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nso")
+        try await connection.write("HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nso")
       } else {
         isRequested.send()
       }
@@ -118,10 +118,10 @@ struct ConnectionTests {
     let go = Signal()
     let isBusy = Signal()
     try await ScriptedServer.with { connection in
-      while try await connection.head() != nil {
+      while try await connection.nextHead() != nil {
         isBusy.send()
         await go.wait()
-        try await connection.send(Self.ok)
+        try await connection.write(Self.ok)
       }
     } _: { server in
       try await withUpstream(
@@ -153,9 +153,9 @@ struct ConnectionTests {
   @Test("A refused connection, a slow head and a slow body each fail")
   func timeouts() async throws {
     try await ScriptedServer.with { connection in
-      let head = try await connection.head()
+      let head = try await connection.nextHead()
       if head?.hasPrefix("GET /body") == true {
-        try await connection.send("HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nhalf")
+        try await connection.write("HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nhalf")
       }
       try await connection.waitForEnd()
     } _: { server in
@@ -184,9 +184,9 @@ struct ConnectionTests {
     let closed = Mutex(0)
     let reached = ["/": Signal(), "/body": Signal()]
     try await ScriptedServer.with { connection in
-      let head = try await connection.head()
+      let head = try await connection.nextHead()
       if head?.hasPrefix("GET /body") == true {
-        try await connection.send("HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nhalf")
+        try await connection.write("HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nhalf")
         reached["/body"]?.send()
       } else {
         reached["/"]?.send()
@@ -213,7 +213,7 @@ struct ConnectionTests {
   @Test("A task on an event loop stays there, and uses its connections")
   func affinity() async throws {
     try await ScriptedServer.with { connection in
-      while try await connection.head() != nil { try await connection.send(Self.ok) }
+      while try await connection.nextHead() != nil { try await connection.write(Self.ok) }
     } _: { server in
       try await withUpstream(server.port) { upstream in
         for eventLoop in MultiThreadedEventLoopGroup.singleton.makeIterator() {
@@ -239,7 +239,7 @@ struct ConnectionTests {
   func shutDown() async throws {
     let ended = Signal()
     try await ScriptedServer.with { connection in
-      while try await connection.head() != nil { try await connection.send(Self.ok) }
+      while try await connection.nextHead() != nil { try await connection.write(Self.ok) }
       ended.send()
     } _: { server in
       try await withUpstream(server.port) { upstream in

@@ -3,6 +3,7 @@ import HTTPClient
 import NIOCore
 import NIOHTTP1
 import NIOPosix
+import TestSupport
 import Testing
 
 @Suite("Upstream: passing a body to a consumer", .timeLimit(.minutes(5)))
@@ -27,12 +28,12 @@ struct ConsumerTests {
     // Together they exceed the buffer, so reading pauses and resumes.
     let chunks = (0..<300).map { "\($0)," + String(repeating: "x", count: $0 % 3 * 1000) }
     try await ScriptedServer.with { connection in
-      _ = try await connection.head()
-      try await connection.send(Self.head)
+      _ = try await connection.nextHead()
+      try await connection.write(Self.head)
       for chunk in chunks {
-        try await connection.send("\(String(chunk.utf8.count, radix: 16))\r\n\(chunk)\r\n")
+        try await connection.write("\(String(chunk.utf8.count, radix: 16))\r\n\(chunk)\r\n")
       }
-      try await connection.send("0\r\n\r\n")
+      try await connection.write("0\r\n\r\n")
       try await connection.waitForEnd()
     } _: { server in
       try await Self.withResponse(from: server.port, onEventLoop: onEventLoop) { response in
@@ -55,12 +56,12 @@ struct ConsumerTests {
   func truncation(onEventLoop: Bool) async throws {
     let (isReading, isConsumed) = (Signal(), Signal())
     try await ScriptedServer.with { connection in
-      _ = try await connection.head()
-      try await connection.send(Self.head)
+      _ = try await connection.nextHead()
+      try await connection.write(Self.head)
       await isReading.wait()
-      try await connection.send("3\r\none\r\n")
+      try await connection.write("3\r\none\r\n")
       await isConsumed.wait()
-      try await connection.send("3\r\ntwo\r\n")
+      try await connection.write("3\r\ntwo\r\n")
     } _: { server in
       try await Self.withResponse(from: server.port, onEventLoop: onEventLoop) { response in
         var text = ""
@@ -81,8 +82,8 @@ struct ConsumerTests {
   func cancellation(onEventLoop: Bool) async throws {
     let (isConsumed, isClosed) = (Signal(), Signal())
     try await ScriptedServer.with { connection in
-      _ = try await connection.head()
-      try await connection.send(Self.head + "3\r\none\r\n")
+      _ = try await connection.nextHead()
+      try await connection.write(Self.head + "3\r\none\r\n")
       try? await connection.waitForEnd()
       isClosed.send()
     } _: { server in

@@ -2,7 +2,6 @@ import HTTPClient
 import LocalServers
 import NIOCore
 import NIOHTTP1
-import NIOSSL
 import TestSupport
 import Testing
 
@@ -18,18 +17,10 @@ struct ProxyTests {
   private func withTunnel(
     _ body: @escaping @Sendable (ConnectProxy, Int, String) async throws -> Void
   ) async throws {
-    try await withLocalProcesses { processes in
-      let certificates = try TestCertificates(directory: try processes.newDirectory("tls"))
-      let chain = try NIOSSLCertificate.fromPEMFile(certificates.certificatePath)
-      let context = try NIOSSLContext(
-        configuration: .makeServerConfiguration(
-          certificateChain: chain.map { .certificate($0) },
-          privateKey: .privateKey(try NIOSSLPrivateKey(file: certificates.keyPath, format: .pem))))
-      try await ScriptedServer.with(tls: context) { connection in
-        while try await connection.head() != nil { try await connection.send(Self.ok) }
-      } _: { server in
-        try await ConnectProxy.with { try await body($0, server.port, certificates.authorityPath) }
-      }
+    try await ScriptedServer.withTLS { connection in
+      while try await connection.nextHead() != nil { try await connection.write(Self.ok) }
+    } _: { server, certificates in
+      try await ConnectProxy.with { try await body($0, server.port, certificates.authorityPath) }
     }
   }
 
@@ -93,8 +84,8 @@ struct ProxyTests {
     ])
   func refusals(_ response: String, _ expected: String) async throws {
     try await ScriptedServer.with { connection in
-      _ = try await connection.head()
-      try await connection.send(response)
+      _ = try await connection.nextHead()
+      try await connection.write(response)
     } _: { server in
       let used = try proxy(server.port)
       try await withUpstream(1, tls: true, { $0.proxy = used }) { upstream in
@@ -140,7 +131,7 @@ struct ProxyTests {
   @Test("A server without TLS is reached directly")
   func plain() async throws {
     try await ScriptedServer.with { connection in
-      while try await connection.head() != nil { try await connection.send(Self.ok) }
+      while try await connection.nextHead() != nil { try await connection.write(Self.ok) }
     } _: { server in
       let unreachable = try proxy(1)
       try await withUpstream(server.port, { $0.proxy = unreachable }) { upstream in

@@ -2,6 +2,7 @@ import HTTPClient
 import NIOCore
 import NIOHTTP1
 import Synchronization
+import TestSupport
 import Testing
 
 @Suite("Upstream: request bodies")
@@ -13,10 +14,10 @@ struct RequestBodyTests {
     let heads = Mutex<[String]>([])
     try await ScriptedServer.with { connection in
       for count in [6, 6, 21, 0] {
-        guard let head = try await connection.head() else { return }
-        let body = try await connection.bytes(count) ?? "cut"
-        heads.withLock { $0.append(head.lowercased() + body) }
-        try await connection.send(Self.ok)
+        guard let head = try await connection.nextHead() else { return }
+        let body = String(buffer: try await connection.readBytes(count))
+        heads.withLock { $0.append(head.lowercased() + "\r\n\r\n" + body) }
+        try await connection.write(Self.ok)
       }
     } _: { server in
       try await withUpstream(server.port) { upstream in
@@ -47,8 +48,8 @@ struct RequestBodyTests {
   @Test("An early response stops the request body")
   func early() async throws {
     try await ScriptedServer.with { connection in
-      _ = try await connection.head()
-      try await connection.send("HTTP/1.1 413 Too Large\r\nContent-Length: 4\r\n\r\nstop")
+      _ = try await connection.nextHead()
+      try await connection.write("HTTP/1.1 413 Too Large\r\nContent-Length: 4\r\n\r\nstop")
       try await connection.waitForEnd()
     } _: { server in
       try await withUpstream(server.port) { upstream in
@@ -68,9 +69,9 @@ struct RequestBodyTests {
     let started = Signal()
     let ended = Signal()
     try await ScriptedServer.with { connection in
-      _ = try await connection.head()
+      _ = try await connection.nextHead()
       started.send()
-      let body = try? await connection.bytes(length)
+      let body = try? await connection.readBytes(length)
       isWhole.withLock { $0 = body != nil && length == 7 }
       ended.send()
     } _: { server in
@@ -89,7 +90,7 @@ struct RequestBodyTests {
   @Test("A server that does not read stops the source, and then the request")
   func stalled() async throws {
     try await ScriptedServer.with { connection in
-      _ = try await connection.head()
+      _ = try await connection.nextHead()
       try await Task.sleep(for: .seconds(3600))
     } _: { server in
       try await withUpstream(server.port, { $0.bodyIdleTimeout = .milliseconds(200) }) { upstream in

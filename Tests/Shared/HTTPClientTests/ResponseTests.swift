@@ -19,13 +19,13 @@ struct ResponseTests {
     ]
     try await ScriptedServer.with { connection in
       for response in responses {
-        guard try await connection.head() != nil else { return }
-        try await connection.send(response)
+        guard try await connection.nextHead() != nil else { return }
+        try await connection.write(response)
       }
-      _ = try await connection.head()
-      try await connection.send("HTTP/1.1 200 OK\r\nContent-Length: 1000\r\n\r\n")
-      _ = try await connection.head()
-      try await connection.send("HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\nlast")
+      _ = try await connection.nextHead()
+      try await connection.write("HTTP/1.1 200 OK\r\nContent-Length: 1000\r\n\r\n")
+      _ = try await connection.nextHead()
+      try await connection.write("HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\nlast")
       try await connection.waitForEnd()
     } _: { server in
       try await withUpstream(server.port) { upstream in
@@ -48,9 +48,9 @@ struct ResponseTests {
   func surplusResponse() async throws {
     let isQueued = Signal()
     try await ScriptedServer.with { connection in
-      while try await connection.head() != nil {
+      while try await connection.nextHead() != nil {
         await isQueued.wait()
-        try await connection.send(
+        try await connection.write(
           "HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nown"
             + "HTTP/1.1 200 OK\r\nContent-Length: 7\r\n\r\nsurplus")
       }
@@ -85,8 +85,8 @@ struct ResponseTests {
   func cut(_ response: String) async throws {
     for resets in [false, true] {
       try await ScriptedServer.with { connection in
-        _ = try await connection.head()
-        try await connection.send(response)
+        _ = try await connection.nextHead()
+        try await connection.write(response)
         if resets { try await connection.reset() }
       } _: { server in
         try await withUpstream(server.port) { upstream in
@@ -102,8 +102,8 @@ struct ResponseTests {
   func closeDelimitedBody() async throws {
     for resets in [false, true] {
       try await ScriptedServer.with { connection in
-        _ = try await connection.head()
-        try await connection.send("HTTP/1.1 200 OK\r\n\r\nuntil I close")
+        _ = try await connection.nextHead()
+        try await connection.write("HTTP/1.1 200 OK\r\n\r\nuntil I close")
         if resets { try await connection.reset() }
       } _: { server in
         try await withUpstream(server.port, { $0.allowsCloseDelimitedBodies = true }) { upstream in
@@ -125,8 +125,8 @@ struct ResponseTests {
     ])
   func malformed(_ response: String) async throws {
     try await ScriptedServer.with { connection in
-      _ = try await connection.head()
-      try await connection.send(response)
+      _ = try await connection.nextHead()
+      try await connection.write(response)
       try await connection.waitForEnd()
     } _: { server in
       try await withUpstream(server.port) { upstream in
@@ -140,11 +140,11 @@ struct ResponseTests {
     let size = Soak.size(128 << 20, soaking: 256 << 20)
     let sent = Mutex(0)
     try await ScriptedServer.with { connection in
-      _ = try await connection.head()
-      try await connection.send("HTTP/1.1 200 OK\r\nContent-Length: \(size)\r\n\r\n")
+      _ = try await connection.nextHead()
+      try await connection.write("HTTP/1.1 200 OK\r\nContent-Length: \(size)\r\n\r\n")
       let piece = ByteBuffer(repeating: 0x62, count: 1 << 20)
       while sent.withLock({ $0 }) < size {
-        try await connection.send(piece)
+        try await connection.write(piece)
         sent.withLock { $0 += piece.readableBytes }
       }
       try await connection.waitForEnd()
@@ -176,9 +176,9 @@ struct ResponseTests {
     let rest = ByteBuffer(repeating: 0x78, count: 1 << 20)
     for (drainBytes, connections) in [(2 << 20, 1), (20_000, 4)] {
       try await ScriptedServer.with { connection in
-        while try await connection.head() != nil {
-          try await connection.send("HTTP/1.1 200 OK\r\nContent-Length: \(1 << 20)\r\n\r\n")
-          try await connection.send(rest)
+        while try await connection.nextHead() != nil {
+          try await connection.write("HTTP/1.1 200 OK\r\nContent-Length: \(1 << 20)\r\n\r\n")
+          try await connection.write(rest)
         }
       } _: { server in
         try await withUpstream(

@@ -1,6 +1,7 @@
 import HTTPClient
 import NIOCore
 import NIOHTTP1
+import TestSupport
 import Testing
 
 @Suite("Upstream: readers that stop")
@@ -9,10 +10,10 @@ struct SlowReaderTests {
   func evictsStalledReader() async throws {
     let count = 4 << 20
     try await ScriptedServer.with { connection in
-      while let head = try await connection.head() {
+      while let head = try await connection.nextHead() {
         let isLong = head.hasPrefix("GET /long")
         let body = isLong ? String(repeating: "x", count: count) : "ok"
-        try await connection.send(
+        try await connection.write(
           "HTTP/1.1 200 OK\r\nContent-Length: \(body.utf8.count)\r\n\r\n\(body)")
       }
     } _: { server in

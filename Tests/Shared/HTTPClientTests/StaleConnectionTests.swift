@@ -4,6 +4,7 @@ import NIOCore
 import NIOHTTP1
 import NIOPosix
 import Synchronization
+import TestSupport
 import Testing
 
 @Suite("Upstream: connections that end as they are used")
@@ -28,13 +29,13 @@ struct StaleConnectionTests {
     let seen = Mutex<[String]>([])
     try await ScriptedServer.with { connection in
       var count = 0
-      while let head = try await connection.head() {
+      while let head = try await connection.nextHead() {
         let method = String(head.prefix { $0 != " " })
-        if method == "POST" { _ = try await connection.bytes(4) }
+        if method == "POST" { _ = try await connection.readBytes(4) }
         seen.withLock { $0.append("\(method) \(connection.number)") }
         count += 1
         guard (connection.number, count) == (1, 1) else { return try await unruly(connection) }
-        try await connection.send(Self.ok)
+        try await connection.write(Self.ok)
       }
     } _: { server in
       try await withUpstream(server.port) { try await body($0) }
@@ -77,7 +78,7 @@ struct StaleConnectionTests {
     ], End.allCases)
   func partialResponse(_ response: String, _ end: End) async throws {
     let seen = try await requests { connection in
-      try await connection.send(response)
+      try await connection.write(response)
       if end == .resets { try await connection.reset() }
     } _: { upstream in
       let first = try await upstream.get()
@@ -93,12 +94,12 @@ struct StaleConnectionTests {
     let mayClose = Signal()
     let isClosed = try Barrier()
     try await ScriptedServer.with { connection in
-      while try await connection.head() != nil {
-        guard try await connection.bytes(4) == "body" else { return }
-        try await connection.send(Self.ok)
+      while try await connection.nextHead() != nil {
+        guard String(buffer: try await connection.readBytes(4)) == "body" else { return }
+        try await connection.write(Self.ok)
         guard connection.number == 1 else { continue }
         await mayClose.wait()
-        try await connection.close()
+        try await connection.channel.close()
         isClosed.open()
       }
     } _: { server in
@@ -122,9 +123,9 @@ struct StaleConnectionTests {
     var body = ByteBuffer(repeating: 0x78, count: 1 << 20)
     let count = body.readableBytes
     try await ScriptedServer.with { connection in
-      while try await connection.head() != nil {
-        guard try await connection.bytes(count) != nil else { return }
-        try await connection.send(Self.ok)
+      while try await connection.nextHead() != nil {
+        _ = try await connection.readBytes(count)
+        try await connection.write(Self.ok)
       }
     } _: { server in
       try await withUpstream(server.port) { upstream in

@@ -13,10 +13,10 @@ struct TLSTests {
   func works(_ host: String) async throws {
     let size = Soak.size(1 << 20, soaking: 8 << 20)
     try await ScriptedServer.withTLS { connection in
-      while try await connection.head() != nil {
-        guard try await connection.bytes(size) != nil else { return }
-        try await connection.send("HTTP/1.1 200 OK\r\nContent-Length: \(size)\r\n\r\n")
-        try await connection.send(ByteBuffer(repeating: 0x79, count: size))
+      while try await connection.nextHead() != nil {
+        _ = try await connection.readBytes(size)
+        try await connection.write("HTTP/1.1 200 OK\r\nContent-Length: \(size)\r\n\r\n")
+        try await connection.write(ByteBuffer(repeating: 0x79, count: size))
       }
     } _: { server, certificates in
       try await withUpstream(
@@ -38,7 +38,7 @@ struct TLSTests {
   @Test("An untrusted certificate is refused before the request is sent")
   func untrusted() async throws {
     try await ScriptedServer.withTLS { connection in
-      if try await connection.head() != nil { Issue.record("a request was sent") }
+      if try await connection.nextHead() != nil { Issue.record("a request was sent") }
     } _: { server, _ in
       try await withUpstream(server.port, tls: true) { upstream in
         let error = await upstream.failure(HTTPUpstreamRequest(.GET, "/"))
@@ -54,8 +54,8 @@ struct TLSTests {
       "Content-Length: 10\r\n\r\nhalf", "Transfer-Encoding: chunked\r\n\r\n4\r\nhalf\r\n",
     ] {
       try await ScriptedServer.withTLS { connection in
-        _ = try await connection.head()
-        try await connection.send("HTTP/1.1 200 OK\r\n" + framing)
+        _ = try await connection.nextHead()
+        try await connection.write("HTTP/1.1 200 OK\r\n" + framing)
       } _: { server, certificates in
         try await withUpstream(
           server.port, tls: true, { $0.caFile = certificates.authorityPath }
@@ -70,8 +70,8 @@ struct TLSTests {
   func closeDelimitedBody() async throws {
     for isTruncated in [false, true] {
       try await ScriptedServer.withTLS { connection in
-        _ = try await connection.head()
-        try await connection.send("HTTP/1.1 200 OK\r\n\r\nuntil I close")
+        _ = try await connection.nextHead()
+        try await connection.write("HTTP/1.1 200 OK\r\n\r\nuntil I close")
         if isTruncated { try await connection.cut() }
       } _: { server, certificates in
         try await withUpstream(
@@ -91,7 +91,7 @@ struct TLSTests {
   @Test("A plaintext peer and invalid CA files are reported")
   func misconfigured() async throws {
     try await ScriptedServer.with { connection in
-      try await connection.send("HTTP/1.1 400 Bad Request\r\n\r\n")
+      try await connection.write("HTTP/1.1 400 Bad Request\r\n\r\n")
     } _: { server in
       try await withUpstream(server.port, tls: true) { upstream in
         #expect(await upstream.failure(HTTPUpstreamRequest(.GET, "/"))?.kind == .notConnected)

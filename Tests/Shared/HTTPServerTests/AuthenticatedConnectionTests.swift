@@ -1,6 +1,7 @@
 import Core
 import NIOCore
 import NIOHTTP1
+import TestSupport
 import Testing
 
 @testable import HTTPServer
@@ -29,7 +30,7 @@ import Testing
       }, respond: respond, body)
   }
 
-  private static func connect(_ server: TestServer, to path: String) async throws -> TestClient {
+  private static func connect(_ server: TestServer, to path: String) async throws -> RawConnection {
     let client = try await server.connect()
     try await client.write("GET \(path) HTTP/1.1\r\nhost: x\r\n\r\n")
     _ = try await client.text(containing: path == "/stall" ? "stalled" : "accepted")
@@ -37,7 +38,7 @@ import Testing
   }
 
   /// Sends a last request, and returns how many have been accepted on the connection.
-  private static func finish(_ client: TestClient, path: String) async throws -> Int {
+  private static func finish(_ client: RawConnection, path: String) async throws -> Int {
     try await client.write("GET \(path) HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n")
     return try await client.textUntilClosed().ranges(of: "accepted").count
   }
@@ -45,7 +46,7 @@ import Testing
   @Test func busyAnonymousConnectionsEvictOnlyEachOther() async throws {
     try await Self.withServer { server in
       let idle = try await Self.connect(server, to: "/a/1")
-      var stalled: [TestClient] = []
+      var stalled: [RawConnection] = []
       for _ in 0..<10 { stalled.append(try await Self.connect(server, to: "/stall")) }
       for client in stalled.dropLast(2) { _ = try await client.textUntilClosed() }
       let late = try await Self.connect(server, to: "/b/2")

@@ -1,6 +1,7 @@
 import Core
 import NIOCore
 import NIOHTTP1
+import TestSupport
 import Testing
 
 @testable import HTTPServer
@@ -70,7 +71,7 @@ import Testing
     } _: { server in
       let client = try await server.connect(isReading: false)
       try await client.write(Self.request)
-      client.read()
+      client.readOnce()
       _ = try await client.text(containing: "200 OK")
       if isLeaving { try await client.reset() }
       #expect(try await isDelivered.first { $0 } == false)

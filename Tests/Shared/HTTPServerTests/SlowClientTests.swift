@@ -29,7 +29,7 @@ import Testing
       try await client.write(Self.request)
       // The server closes a stuck connection after at most twice the timeout.
       for _ in 0..<44 {
-        client.read()
+        client.readOnce()
         try await Task.sleep(for: .milliseconds(250))
       }
       #expect(client.received.current.count < Self.size, "the response is still being sent")
@@ -50,7 +50,7 @@ import Testing
     } _: { server in
       let client = try await server.connect(isReading: false)
       try await client.write(Self.request)
-      client.read()
+      client.readOnce()
       _ = try await client.text(containing: "200 OK")
       let other = try await server.connect().textUntilClosed()
       #expect(other == "")
@@ -67,7 +67,7 @@ import Testing
     } _: { server in
       let client = try await server.connect(isReading: false)
       try await client.write(Self.request)
-      client.read()
+      client.readOnce()
       _ = try await client.text(containing: "200 OK")
       await server.stop()
       try await client.write(Self.request)

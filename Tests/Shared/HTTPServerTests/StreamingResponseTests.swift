@@ -2,6 +2,7 @@ import Core
 import LocalServers
 import NIOCore
 import NIOHTTP1
+import TestSupport
 import Testing
 
 @testable import HTTPServer

@@ -56,7 +56,7 @@ import Testing
       try await Self.echo($0)
     } _: { server in
       // Until the upgrade, the timeouts apply and may close the connection.
-      let client: TestClient = try await eventually("a connection is upgraded") {
+      let client: RawConnection = try await eventually("a connection is upgraded") {
         let client = try await server.connect()
         try? await client.write(Self.request)
         let response = try? await client.text(containing: "101 Switching")
@@ -71,7 +71,7 @@ import Testing
   }
 
   @Test func shutdownWaitsForUpgradedConnections() async throws {
-    let client = Observed<TestClient?>(nil)
+    let client = Observed<RawConnection?>(nil)
     try await TestServer.with { _ in
     } respond: {
       try await Self.echo($0)

@@ -6,6 +6,7 @@ import NIOHTTP1
 import OTLP
 import ServiceKit
 import ServiceLifecycle
+import TestSupport
 import Testing
 import Tracing
 
@@ -40,20 +41,25 @@ import Tracing
     try await run
   }
 
+  /// Runs `body` with a collector that accepts every request.
+  private func withCollector(_ body: (ScriptedServer) async throws -> Void) async throws {
+    try await ScriptedServer.responding({ _ in ScriptedResponse() }, body)
+  }
+
   private func waitForLogLine() async throws { _ = try await lines.first { $0.first } }
 
   private func exposed(_ line: String) -> Bool {
     String(decoding: registry.expose(), as: UTF8.self).contains("\n" + line + "\n")
   }
 
-  private func spans(_ request: Collector.Request) throws -> [JSONValue] {
+  private func spans(_ request: ScriptedRequest) throws -> [JSONValue] {
     let body = try JSONValue(parsing: request.body)
     return body["resourceSpans"]?.array?.first?["scopeSpans"]?.array?.first?["spans"]?.array ?? []
   }
 
   @Test func exportsAllFieldsOfASpan() async throws {
-    try await Collector.with { collector in
-      let exporter = exporter(collector.endpoint) {
+    try await withCollector { collector in
+      let exporter = exporter(collector.tracesURL) {
         $0.headers = [("authorization", Secret("Bearer abc"))]
         $0.resource.append(("k8s.pod.name", "p"))
       }
@@ -79,8 +85,8 @@ import Tracing
       span.attributes["late"] = 1
 
       try await running(exporter) { try await collector.waitForRequests(1) }
-      let request = collector.requests.current[0]
-      #expect(request.uri == "/v1/traces")
+      let request = collector.requests[0]
+      #expect(request.target == "/v1/traces")
       #expect(request.headers["authorization"] == ["Bearer abc"])
       #expect(request.headers["content-type"] == ["application/json"])
       #expect(request.headers["traceparent"].isEmpty)
@@ -100,21 +106,21 @@ import Tracing
         "status":{"code":2,"message":"no quorum"}}]}]}]}
         """
       #expect(try JSONValue(parsing: request.body) == JSONValue(parsing: expected))
-      #expect(collector.requests.current.count == 1)
+      #expect(collector.requests.count == 1)
       #expect(exposed("otlp_spans_exported_total 1"))
     }
   }
 
   @Test func childrenShareTheTraceAndErrorsAreRecorded() async throws {
     struct Broken: Error {}
-    try await Collector.with { collector in
-      let exporter = exporter(collector.endpoint)
+    try await withCollector { collector in
+      let exporter = exporter(collector.tracesURL)
       let tracer = OTLPTracer(exporter: exporter)
       #expect(throws: Broken.self) {
         try tracer.withSpan("parent") { _ in try tracer.withSpan("child") { _ in throw Broken() } }
       }
       try await running(exporter) { try await collector.waitForRequests(1) }
-      let request = collector.requests.current[0]
+      let request = collector.requests[0]
       let spans = try spans(request)
       let child = try #require(spans.first)
       let parent = try #require(spans.last)
@@ -134,8 +140,8 @@ import Tracing
   }
 
   @Test func aFullQueueDropsAndCounts() async throws {
-    try await Collector.with { collector in
-      let exporter = exporter(collector.endpoint) { $0.queueCapacity = 3 }
+    try await withCollector { collector in
+      let exporter = exporter(collector.tracesURL) { $0.queueCapacity = 3 }
       let tracer = OTLPTracer(exporter: exporter)
       for _ in 0..<5 { tracer.startSpan("s", context: .topLevel).end() }
       #expect(exposed("otlp_spans_dropped_total{reason=\"queue_full\"} 2"))
@@ -145,8 +151,8 @@ import Tracing
   }
 
   @Test func sendsWholeBatchesWithoutWaiting() async throws {
-    try await Collector.with { collector in
-      let exporter = exporter(collector.endpoint) {
+    try await withCollector { collector in
+      let exporter = exporter(collector.tracesURL) {
         $0.batchSize = 2
         $0.batchDelay = .seconds(3600)
       }
@@ -156,18 +162,17 @@ import Tracing
         try await collector.waitForRequests(1)
         tracer.startSpan("last", context: .topLevel).end()
       }
-      let counts = try collector.requests.current.map { try spans($0).count }
+      let counts = try collector.requests.map { try spans($0).count }
       #expect(counts.reduce(0, +) == 5 && counts.allSatisfy { $0 <= 2 })
     }
   }
 
-  @Test(arguments: [HTTPResponseStatus.tooManyRequests, .serviceUnavailable, .badGateway])
-  func retriesWhenTheCollectorIsBusy(status: HTTPResponseStatus) async throws {
-    try await Collector.with({
-      $0 < 2 ? .status(status, headers: ["Retry-After": "0"]) : .status(.ok)
-    }) {
-      collector in
-      let exporter = exporter(collector.endpoint)
+  @Test(arguments: [429, 502, 503])
+  func retriesWhenTheCollectorIsBusy(status: Int) async throws {
+    try await ScriptedServer.responding { request in
+      request.index < 2 ? .init(status: status, headers: ["Retry-After: 0"]) : .init()
+    } _: { collector in
+      let exporter = exporter(collector.tracesURL)
       try await running(exporter) {
         OTLPTracer(exporter: exporter).startSpan("s", context: .topLevel).end()
         let requests = try await collector.waitForRequests(3)
@@ -179,8 +184,8 @@ import Tracing
   }
 
   @Test func doesNotRetryARejectedBatch() async throws {
-    try await Collector.with({ _ in .status(.internalServerError) }) { collector in
-      let exporter = exporter(collector.endpoint)
+    try await ScriptedServer.responding({ _ in .init(status: 500) }) { collector in
+      let exporter = exporter(collector.tracesURL)
       let tracer = OTLPTracer(exporter: exporter)
       try await running(exporter) {
         tracer.startSpan("a", context: .topLevel).end()
@@ -190,13 +195,13 @@ import Tracing
       }
       #expect(exposed("otlp_spans_dropped_total{reason=\"rejected\"} 2"))
       #expect(lines.current.count == 1)
-      #expect(collector.requests.current.count == 2)
+      #expect(collector.requests.count == 2)
     }
   }
 
   @Test func aHangingCollectorTimesOutAndDoesNotBlockShutdown() async throws {
-    try await Collector.with({ _ in .silence }) { collector in
-      let exporter = exporter(collector.endpoint) {
+    try await ScriptedServer.with({ try await $0.waitForEnd() }) { collector in
+      let exporter = exporter(collector.tracesURL) {
         $0.timeout = .milliseconds(100)
         $0.flushTimeout = .milliseconds(100)
         $0.retries = 1
@@ -215,13 +220,13 @@ import Tracing
 
   @Test(arguments: [("x-key", "hunter2\r\nx-other: 1"), ("x key", "hunter2")])
   func anInvalidHeaderIsNeitherSentNorLogged(name: String, value: String) async throws {
-    try await Collector.with({ _ in .status(.ok) }) { collector in
-      let exporter = exporter(collector.endpoint) { $0.headers = [(name, Secret(value))] }
+    try await withCollector { collector in
+      let exporter = exporter(collector.tracesURL) { $0.headers = [(name, Secret(value))] }
       try await running(exporter) {
         OTLPTracer(exporter: exporter).startSpan("a", context: .topLevel).end()
         try await waitForLogLine()
       }
-      #expect(collector.requests.current.isEmpty)
+      #expect(collector.requests.isEmpty)
       #expect(!lines.current.joined().contains("hunter2"))
     }
   }
@@ -236,8 +241,8 @@ import Tracing
   }
 
   @Test func shutdownFlushesQueuedSpans() async throws {
-    try await Collector.with { collector in
-      let exporter = exporter(collector.endpoint) { $0.batchDelay = .seconds(3600) }
+    try await withCollector { collector in
+      let exporter = exporter(collector.tracesURL) { $0.batchDelay = .seconds(3600) }
       let tracer = OTLPTracer(exporter: exporter)
       try await running(exporter) { tracer.startSpan("a", context: .topLevel).end() }
       #expect(exposed("otlp_spans_exported_total 1"))
@@ -249,4 +254,8 @@ import Tracing
     try await running(exporter) {}
     #expect(lines.current.isEmpty)
   }
+}
+
+extension ScriptedServer {
+  fileprivate var tracesURL: String { "\(endpoint)/v1/traces" }
 }

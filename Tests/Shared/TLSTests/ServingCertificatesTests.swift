@@ -1,13 +1,15 @@
-import AsyncHTTPClient
 import Core
 import Glibc
+import HTTPClient
 import LocalServers
 import Logging
 import Metrics
 import NIOCore
+import NIOHTTP1
 import NIOSSL
 import ServiceKit
 import TLS
+import TestSupport
 import Testing
 
 @Suite(.timeLimit(.minutes(2))) struct ServingCertificatesTests {
@@ -35,34 +37,17 @@ import Testing
 
   /// One request on a connection of its own.
   private func get(
-    _ server: MonitorServer, trusting authority: TestCertificate,
-    as client: TestCertificate? = nil
+    _ server: MonitorServer, trusting authority: TestCertificates,
+    as client: TestCertificates? = nil
   ) async throws -> String {
-    var tls = TLSConfiguration.makeClientConfiguration()
-    tls.trustRoots = .certificates(
-      try NIOSSLCertificate.fromPEMBytes(Array(authority.certificate.utf8)))
-    if let client {
-      tls.certificateChain = try NIOSSLCertificate.fromPEMBytes(Array(client.certificate.utf8))
-        .map { .certificate($0) }
-      tls.privateKey = .privateKey(
-        try NIOSSLPrivateKey(bytes: Array(client.key.utf8), format: .pem))
-    }
-    var configuration = HTTPClient.Configuration(tlsConfiguration: tls)
-    configuration.timeout.connect = .seconds(120)
-    // A refused certificate stays refused.
-    configuration.connectionPool.retryConnectionEstablishment = false
-    let http = HTTPClient(
-      eventLoopGroup: HTTPClient.defaultEventLoopGroup, configuration: configuration)
-    do {
-      let port = server.address.port ?? 0
-      let response = try await http.execute(
-        HTTPClientRequest(url: "https://localhost:\(port)/"), timeout: .seconds(120))
-      let text = String(buffer: try await response.body.collect(upTo: 1024))
-      try await http.shutdown()
-      return text
-    } catch {
-      try await http.shutdown()
-      throw error
+    try await withUpstream(server.address.port ?? 0, tls: true, host: "localhost") {
+      $0.caCertificates = Array(authority.authority.utf8)
+      $0.identity = (client?.pair).map { pair in
+        HTTPClientIdentity(certificates: Array(pair.certificate.utf8), key: Array(pair.key.utf8))
+      }
+    } _: { upstream in
+      let response = try await upstream.send(HTTPUpstreamRequest(.GET, "/"))
+      return String(buffer: try await response.collect(upTo: 1024))
     }
   }
 
@@ -78,15 +63,10 @@ import Testing
   }
 
   @Test func newConnectionsGetTheNewCertificateAfterASwapOfTheDirectory() async throws {
-    try await withLocalProcesses { processes in
-      let directory = processes.directory
-      let old = try TestCertificate(name: "old", expiry: 4_000_000_000)
-      let new = try TestCertificate(name: "new", expiry: 4_000_000_060)
+    try await withTemporaryDirectory { directory in
       // The layout of a mounted Secret: tls.crt -> ..data/tls.crt, ..data -> a directory.
-      for (name, certificate) in [("..1", old), ("..2", new)] {
-        mkdir(directory + "/" + name, 0o700)
-        try certificate.write(to: directory + "/" + name)
-      }
+      let old = try TestCertificates(directory: directory + "/..1", expiry: 4_000_000_000)
+      let new = try TestCertificates(directory: directory + "/..2", expiry: 4_000_000_060)
       symlink("..1", directory + "/..data")
       symlink("..data/tls.crt", directory + "/tls.crt")
       symlink("..data/tls.key", directory + "/tls.key")
@@ -115,23 +95,21 @@ import Testing
   }
 
   @Test func aBadPairLeavesTheLastGoodOne() async throws {
-    try await withLocalProcesses { processes in
-      let directory = processes.directory
-      let old = try TestCertificate(name: "old")
-      let new = try TestCertificate(name: "new")
-      try old.write(to: directory)
+    try await withTemporaryDirectory { directory in
+      let old = try TestCertificates(directory: directory)
+      let new = try TestCertificates(directory: directory + "/new")
       let certificates = try load(directory)
       let server = try server(try certificates.handlerFactory(server: "test"))
       try await withTaskScope { scope in
         scope.run { try? await server.run() }
         scope.run { try? await certificates.run() }
-        try replaceFile(with: new.key, at: directory + "/tls.key")
+        try writeFile(new.pair.key, to: directory + "/tls.key")
         let first = try await logLine(0)
         #expect(first.contains("does not belong to"))
         let oldResponse = try await get(server, trusting: old)
         #expect(oldResponse == "secure\n")
         #expect(await certificates.healthCheck() == .healthy)
-        try replaceFile(with: new.certificate, at: directory + "/tls.crt")
+        try writeFile(new.pair.certificate, to: directory + "/tls.crt")
         let second = try await logLine(1)
         #expect(second.contains("Certificate reloaded"))
         let newResponse = try await get(server, trusting: new)
@@ -142,29 +120,24 @@ import Testing
   }
 
   @Test func readsFilesOnlyWhenTheyHaveChanged() async throws {
-    try await withLocalProcesses { processes in
-      let directory = processes.directory
-      let pair = try TestCertificate(name: "same")
-      try pair.write(to: directory)
+    try await withTemporaryDirectory { directory in
+      let files = try TestCertificates(directory: directory)
       let certificates = try load(directory)
       certificates.reloadIfChanged()
       #expect(exposes("certificate_reloads_total 0"))
-      try pair.write(to: directory)
+      try files.writePair()
       certificates.reloadIfChanged()
       #expect(exposes("certificate_reloads_total 1"))
     }
   }
 
   @Test func mutualTLSRequiresACertificateFromTheCA() async throws {
-    try await withLocalProcesses { processes in
-      let directory = processes.directory
-      let serving = try TestCertificate(name: "server")
-      let client = try TestCertificate(name: "client")
-      try serving.write(to: directory)
-      try replaceFile(with: client.certificate, at: directory + "/ca.crt")
+    try await withTemporaryDirectory { directory in
+      let serving = try TestCertificates(directory: directory)
+      let client = try TestCertificates(directory: directory + "/client")
       let certificates = try load(directory)
       let server = try server(
-        try certificates.handlerFactory(server: "test", clientCAFile: directory + "/ca.crt"))
+        try certificates.handlerFactory(server: "test", clientCAFile: client.authorityPath))
       try await withTaskScope { scope in
         scope.run { try? await server.run() }
         let servingResponse = try await get(server, trusting: serving, as: client)
@@ -187,17 +160,15 @@ import Testing
   }
 
   @Test func reportsInvalidFiles() async throws {
-    try await withLocalProcesses { processes in
-      let directory = processes.directory
-      let pair = try TestCertificate(name: "a")
-      try pair.write(to: directory)
-      try replaceFile(with: "nonsense", at: directory + "/tls.crt")
+    try await withTemporaryDirectory { directory in
+      let files = try TestCertificates(directory: directory)
+      try writeFile("nonsense", to: directory + "/tls.crt")
       let nonsense = #expect(throws: FatalError.self) { try load(directory) }
       #expect(nonsense?.message.contains("are not a certificate chain and") == true)
-      try replaceFile(with: try TestCertificate(name: "b").certificate, at: directory + "/tls.crt")
+      try writeFile(files.issue(commonName: "other").certificate, to: directory + "/tls.crt")
       let mismatch = #expect(throws: FatalError.self) { try load(directory) }
       #expect(mismatch?.message.contains("does not belong to the certificate") == true)
-      try pair.write(to: directory)
+      try files.writePair()
       let certificates = try load(directory)
       let missing = #expect(throws: FatalError.self) {
         try certificates.serverConfiguration(clientCAFile: directory + "/none")
@@ -211,9 +182,8 @@ import Testing
   }
 
   @Test func anExpiredCertificateIsUnhealthy() async throws {
-    try await withLocalProcesses { processes in
-      let directory = processes.directory
-      try TestCertificate(name: "expired", expiry: 1_500_000_000).write(to: directory)
+    try await withTemporaryDirectory { directory in
+      _ = try TestCertificates(directory: directory, expiry: 1_500_000_000)
       let certificates = try load(directory)
       #expect(certificates.expiry == 1_500_000_000)
       #expect(

@@ -95,11 +95,7 @@ package final class LocalProcess: Sendable {
     _ = try await waitForExit()
   }
 
-  /// Sends SIGKILL to the process and to all others in its session.
-  package func killSession() {
-    if let processIdentifier { Self.killSession(processIdentifier) }
-  }
-
+  /// Sends SIGKILL to every process in a session.
   private static func killSession(_ session: Int32) {
     var killed: Set<Int32> = []
     // Repeats, because a process may fork between the listing and the signal.

@@ -60,32 +60,10 @@ package func withLocalProcesses<Result: Sendable>(
 ) async throws -> Result {
   // The pipe to a watchdog that was killed must not kill us.
   signal(SIGPIPE, SIG_IGN)
-  let directory = try makeTemporaryDirectory()
+  let directory = try TemporaryDirectory.make()
   return try await Watchdog.run(guarding: directory) { watchdog in
     try await withTaskScope { scope in
       try await body(LocalProcesses(directory: directory, scope: scope, watchdog: watchdog))
     }
   }
-}
-
-/// Whether a file system has room for the files of many servers, and lets programs run. Memory
-/// outlives a killed server as a disk does, and dozens of servers that wait for the same disk with each
-/// write are slow.
-private func isRoomy(_ path: String) -> Bool {
-  var information = statvfs()
-  guard statvfs(path, &information) == 0, access(path, W_OK) == 0 else { return false }
-  // ST_NOEXEC (statvfs(3)), which the C library's module does not export.
-  let isExecutable = information.f_flag & 8 == 0
-  return isExecutable && information.f_bavail * information.f_frsize >= 8 << 30
-}
-
-private func makeTemporaryDirectory() throws -> String {
-  let parent =
-    isRoomy("/dev/shm") ? "/dev/shm" : getenv("TMPDIR").map { String(cString: $0) } ?? "/tmp"
-  var template = Array("\(parent)/hippocampus-XXXXXX".utf8CString)
-  guard mkdtemp(&template) != nil else {
-    throw LocalServersError(
-      .system, "cannot make a directory in \(parent): \(String(cString: strerror(errno)))")
-  }
-  return String(decoding: template.dropLast().map(UInt8.init(bitPattern:)), as: UTF8.self)
 }

@@ -1,6 +1,6 @@
 import Glibc
 
-/// Locations in the checkout that tests and the demo use.
+/// Locations in the checkout that tests use.
 package enum Repository {
   /// The advice to give when a test server is missing.
   static let installHint = "run `make dependencies`"

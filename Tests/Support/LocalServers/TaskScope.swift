@@ -22,7 +22,7 @@ package final class TaskScope: Sendable {
 package func withTaskScope<Result: Sendable>(
   _ body: (TaskScope) async throws -> Result
 ) async throws -> Result {
-  // Unbounded, as the only producer is the test or demo that owns the scope.
+  // Unbounded, as the only producer is the test that owns the scope.
   let (stream, jobs) = AsyncStream.makeStream(of: TaskScope.Job.self)
   return try await withThrowingTaskGroup(of: Void.self) { group in
     group.addTask {

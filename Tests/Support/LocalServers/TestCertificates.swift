@@ -1,36 +1,44 @@
 import Crypto
 import FoundationEssentials
-import Glibc
 import SwiftASN1
 import X509
 
-/// A certificate authority for tests, and a directory with what it issued last: `tls.crt`,
-/// `tls.key` and `ca.crt`, P-256, valid for `localhost`, `hook.default.svc`, `127.0.0.1` and `::1`.
+/// A certificate authority for tests, and a directory with `ca.crt`, `tls.crt` and `tls.key`.
+///
+/// Keys are P-256. Certificates are valid for `localhost`, `127.0.0.1`, `::1` and one other name.
 package struct TestCertificates: Sendable {
-  /// As `--certDir` takes it.
+  /// A certificate and its key, as PEM text.
+  package typealias Pair = (certificate: String, key: String)
+
   package let directory: String
   /// The authority's certificate as PEM text.
   package let authority: String
+  /// The contents of `tls.crt` and `tls.key`.
+  package private(set) var pair: Pair = ("", "")
 
-  private let serviceName: String
-  private let authorityKey: P256.Signing.PrivateKey
+  private let authorityKey = P256.Signing.PrivateKey()
   private let authorityName: DistinguishedName
+  private let serviceName: String
+  private let expiry: Date
 
-  /// Makes an authority and issues the first pair into `directory`, which must exist.
+  private static let validFrom = Date(timeIntervalSince1970: 1_000_000_000)
+
+  /// Makes an authority and a pair, and writes them into `directory`, which is created if needed.
   ///
-  /// Certificates are valid for `serviceName` in place of `hook.default.svc`, if it is given.
-  package init(directory: String, serviceName: String = "hook.default.svc") throws {
-    self.directory = directory
+  /// - Parameters:
+  ///   - serviceName: The other name for which certificates are valid.
+  ///   - expiry: The end of all certificates' validity, in seconds since 1970.
+  package init(
+    directory: String, serviceName: String = "hook.default.svc", expiry: Int = 4_000_000_000
+  ) throws {
     self.serviceName = serviceName
-    authorityKey = P256.Signing.PrivateKey()
-    authorityName = try DistinguishedName {
-      CommonName("test authority \(UInt32.random(in: 0 ... .max))")
-    }
+    self.directory = directory
+    self.expiry = Date(timeIntervalSince1970: Double(expiry))
+    authorityName = try DistinguishedName { CommonName("test authority \(UUID())") }
     let certificate = try Certificate(
       version: .v3, serialNumber: Certificate.SerialNumber(),
       publicKey: Certificate.PublicKey(authorityKey.publicKey),
-      notValidBefore: Date().addingTimeInterval(-3600),
-      notValidAfter: Date().addingTimeInterval(86_400 * 30),
+      notValidBefore: Self.validFrom, notValidAfter: self.expiry,
       issuer: authorityName, subject: authorityName,
       extensions: Certificate.Extensions {
         Critical(BasicConstraints.isCertificateAuthority(maxPathLength: nil))
@@ -38,36 +46,29 @@ package struct TestCertificates: Sendable {
       },
       issuerPrivateKey: Certificate.PrivateKey(authorityKey))
     authority = try certificate.serializeAsPEM().pemString
-    try Self.write(authority, to: authorityPath)
-    try reissue()
+    pair = try issue(commonName: "localhost")
+    try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+    try writeFile(authority, to: authorityPath)
+    try writePair()
   }
 
   package var certificatePath: String { "\(directory)/tls.crt" }
   package var keyPath: String { "\(directory)/tls.key" }
   package var authorityPath: String { "\(directory)/ca.crt" }
 
-  /// Replaces `tls.crt` and `tls.key`, each atomically, by a new pair of the same authority.
-  ///
-  /// - Returns: the new serial number, by which a test tells the certificates apart.
-  @discardableResult
-  package func reissue() throws -> [UInt8] {
-    let pair = try issue(commonName: "localhost")
-    try Self.write(pair.key, to: keyPath)
-    try Self.write(pair.certificate, to: certificatePath)
-    return pair.serialNumber
+  /// Writes ``pair`` to new files, which replace `tls.crt` and `tls.key`.
+  package func writePair() throws {
+    try writeFile(pair.key, to: keyPath)
+    try writeFile(pair.certificate, to: certificatePath)
   }
 
-  /// Issues a pair for server and client use without writing it: PEM texts.
-  package func issue(
-    commonName: String
-  ) throws -> (certificate: String, key: String, serialNumber: [UInt8]) {
+  /// Issues another pair for server and client use, without writing it.
+  package func issue(commonName: String) throws -> Pair {
     let key = P256.Signing.PrivateKey()
-    let serialNumber = Certificate.SerialNumber()
     let certificate = try Certificate(
-      version: .v3, serialNumber: serialNumber, publicKey: Certificate.PublicKey(key.publicKey),
-      notValidBefore: Date().addingTimeInterval(-3600),
-      notValidAfter: Date().addingTimeInterval(86_400 * 7),
-      issuer: authorityName,
+      version: .v3, serialNumber: Certificate.SerialNumber(),
+      publicKey: Certificate.PublicKey(key.publicKey),
+      notValidBefore: Self.validFrom, notValidAfter: expiry, issuer: authorityName,
       subject: DistinguishedName { CommonName(commonName) },
       extensions: Certificate.Extensions {
         Critical(BasicConstraints.notCertificateAuthority)
@@ -80,27 +81,17 @@ package struct TestCertificates: Sendable {
         ])
       },
       issuerPrivateKey: Certificate.PrivateKey(authorityKey))
-    return (
-      try certificate.serializeAsPEM().pemString, key.pemRepresentation,
-      Array(serialNumber.bytes)
-    )
+    return (try certificate.serializeAsPEM().pemString, key.pemRepresentation)
   }
 
   private static let loopbackV6: ArraySlice<UInt8> = [
     0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1,
   ]
+}
 
-  private static func write(_ text: String, to path: String) throws {
-    let temporary = "\(path).new"
-    let descriptor = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
-    guard descriptor >= 0 else { throw failure(path) }
-    let bytes = Array(text.utf8)
-    let written = Glibc.write(descriptor, bytes, bytes.count)
-    close(descriptor)
-    guard written == bytes.count, rename(temporary, path) == 0 else { throw failure(path) }
-  }
-
-  private static func failure(_ path: String) -> LocalServersError {
-    LocalServersError(.system, "cannot write \(path): \(String(cString: strerror(errno)))")
-  }
+/// Runs `body` with certificates in a temporary directory.
+package func withCertificates<Result>(
+  _ body: (TestCertificates) async throws -> Result
+) async throws -> Result {
+  try await withTemporaryDirectory { try await body(TestCertificates(directory: $0)) }
 }

@@ -1,7 +1,7 @@
-import AsyncHTTPClient
 import Core
 import Crypto
 import FoundationEssentials
+import HTTPClient
 package import JSON
 package import LocalServers
 import NIOCore
@@ -15,8 +15,7 @@ package struct RegistryServer: Sendable {
   /// The settings of a registry that requires the user `reader` with the password `secret`.
   package static func passwordSettings(in processes: LocalProcesses) throws -> JSONValue {
     let path = try processes.newDirectory("htpasswd") + "/users"
-    try "reader:$2b$04$Zm6vDkYG14m8iplTnOzi/uASnVs2Ia1IOCclCE/LxczngTKnmtyr.\n"
-      .write(toFile: path, atomically: true, encoding: .utf8)
+    try writeFile("reader:$2b$04$Zm6vDkYG14m8iplTnOzi/uASnVs2Ia1IOCclCE/LxczngTKnmtyr.\n", to: path)
     return ["htpasswd": ["realm": "test", "path": .string(path)]]
   }
 
@@ -69,8 +68,8 @@ package struct RegistryServer: Sendable {
       type: format == .oci
         ? "application/vnd.oci.image.config.v1+json"
         : "application/vnd.docker.container.image.v1+json")
-    let upload = try await send(.POST, "http://\(address)/v2/\(repository)/blobs/uploads/")
-    let location = upload.headers.first(name: "location") ?? ""
+    let upload = try await send(.POST, "/v2/\(repository)/blobs/uploads/")
+    let location = (upload.first(name: "location") ?? "").trimmingPrefix("http://\(address)")
     try await send(.PUT, "\(location)&digest=\(blob["digest"]?.string ?? "")", configuration)
     var descriptor = try await put(
       ["config": blob, "layers": []], in: repository, tag: tag,
@@ -101,7 +100,7 @@ package struct RegistryServer: Sendable {
     manifest["mediaType"] = .string(type)
     let descriptor = Self.descriptor(of: manifest, type: type)
     let name = tag ?? descriptor["digest"]?.string ?? ""
-    try await send(.PUT, "http://\(address)/v2/\(repository)/manifests/\(name)", manifest)
+    try await send(.PUT, "/v2/\(repository)/manifests/\(name)", manifest)
     return descriptor
   }
 
@@ -116,17 +115,20 @@ package struct RegistryServer: Sendable {
 
   private struct Refusal: Error { let response: String }
 
+  /// Sends a request that has to succeed, and returns the response's headers.
   @discardableResult
   private func send(
-    _ method: HTTPMethod, _ url: String, _ body: JSONValue? = nil
-  ) async throws -> CollectedResponse {
-    var request = HTTPClientRequest(url: url)
-    request.method = method
-    request.headers.add(
-      name: "content-type", value: body?["mediaType"]?.string ?? "application/octet-stream")
-    request.body = body.map { .bytes(ByteBuffer(bytes: $0.encoded)) }
-    let response = try await HTTPClient.shared.send(request)
-    guard response.status < 300 else { throw Refusal(response: response.text) }
-    return response
+    _ method: HTTPMethod, _ target: String, _ body: JSONValue? = nil
+  ) async throws -> HTTPHeaders {
+    let request = HTTPUpstreamRequest(
+      method, target,
+      headers: ["Content-Type": body?["mediaType"]?.string ?? "application/octet-stream"],
+      body: .bytes([ByteBuffer(bytes: body?.encoded ?? [])]))
+    return try await withUpstream(port) { upstream in
+      let response = try await upstream.send(request)
+      let text = String(buffer: try await response.collect(upTo: 1 << 20))
+      guard response.status < 300 else { throw Refusal(response: text) }
+      return response.headers
+    }
   }
 }

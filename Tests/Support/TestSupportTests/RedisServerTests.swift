@@ -1,17 +1,27 @@
 import LocalServers
+import TestSupport
 import Testing
 
 @Suite struct RedisServerTests {
+  /// Sends an inline command without the Redis client, and returns the first line of the reply.
+  private func request(_ server: RedisServer, _ command: String) async throws -> String {
+    let connection = try await RawConnection(port: server.port)
+    try await connection.write("\(command)\r\n")
+    let reply = try await connection.text(containing: "\r\n")
+    await connection.close()
+    return String(reply.dropLast())
+  }
+
   @Test func serversAreIndependentAndRespond() async throws {
-    try await withRedisServers(count: 3) { servers in
+    try await withRedisServers(count: 3) { servers async throws in
       #expect(Set(servers.map(\.port)).count == 3)
       for server in servers {
-        #expect(InlineConnection.request(server.port, "PING") == "+PONG")
-        #expect(InlineConnection.request(server.port, "SET name \(server.name)") == "+OK")
+        #expect(try await request(server, "PING") == "+PONG")
+        #expect(try await request(server, "SET name \(server.name)") == "+OK")
       }
       for server in servers {
         #expect(
-          InlineConnection.request(server.port, "STRLEN name") == ":\(server.name.utf8.count)")
+          try await request(server, "STRLEN name") == ":\(server.name.utf8.count)")
       }
     }
   }
@@ -20,22 +30,26 @@ import Testing
     try await withRedisServers(count: 1) { servers in
       let server = try #require(servers.first)
       try await server.pause()
-      #expect(InlineConnection.request(server.port, "PING", milliseconds: 100) == nil)
+      let connection = try await RawConnection(port: server.port)
+      try await connection.write("PING\r\n")
+      await #expect(throws: LocalServersError.self) {
+        try await withDeadline(.milliseconds(100), "a reply") { try await connection.read(1) }
+      }
       server.resume()
-      #expect(InlineConnection.request(server.port, "PING") == "+PONG")
+      #expect(try await connection.text(containing: "\r\n") == "+PONG\r\n")
     }
   }
 
   @Test func aKilledServerComesBackWithItsData() async throws {
     try await withRedisServers(count: 1, settings: .init(appendOnly: true)) { servers in
       let server = try #require(servers.first)
-      #expect(InlineConnection.request(server.port, "SET a b") == "+OK")
+      #expect(try await request(server, "SET a b") == "+OK")
       try await server.kill()
-      #expect(InlineConnection.request(server.port, "PING") == nil)
+      await #expect(throws: (any Error).self) { try await request(server, "PING") }
       try await server.restart()
-      #expect(InlineConnection.request(server.port, "EXISTS a") == ":1")
+      #expect(try await request(server, "EXISTS a") == ":1")
       try await server.restart(empty: true)
-      #expect(InlineConnection.request(server.port, "EXISTS a") == ":0")
+      #expect(try await request(server, "EXISTS a") == ":0")
     }
   }
 
@@ -53,15 +67,7 @@ import Testing
       let server = try await RedisServer.start(
         .init(certificates: certificates), in: processes)
       // It rejects plain-text clients.
-      #expect(InlineConnection.request(server.port, "PING") != "+PONG")
-    }
-  }
-
-  @Test func everyCertificateHasItsOwnSerialNumber() async throws {
-    try await withLocalProcesses { processes in
-      let certificates = try TestCertificates(directory: processes.newDirectory("tls"))
-      let serialNumbers = try (0..<3).map { _ in try certificates.reissue() }
-      #expect(Set(serialNumbers).count == 3)
+      #expect(await (try? request(server, "PING")) != "+PONG")
     }
   }
 }

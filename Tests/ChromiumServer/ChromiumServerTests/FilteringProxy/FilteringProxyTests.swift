@@ -11,7 +11,7 @@ import Testing
       let resolver = ScriptedResolver(["echo.test": [["127.0.0.2"]]])
       try await withProxy(resolver: resolver) { proxy, events in
         for kind in ["name", "address", "literal"] {
-          let client = try await SOCKSClient(proxy.port)
+          let client = try await RawConnection(port: proxy.port)
           let code =
             switch kind {
             case "name": try await client.connect(to: "echo.test", port: port)
@@ -20,11 +20,11 @@ import Testing
             }
           #expect(code == 0)
           try await client.write("hello")
-          #expect(try await client.text(5) == "hello")
+          #expect(try await client.read(5) == Array("hello".utf8))
           // After a half-close, the other direction still works.
           try await client.closeWriting()
-          #expect(String(decoding: try await client.rest(), as: UTF8.self) == "bye")
-          try await client.close()
+          #expect(try await client.textUntilClosed() == "bye")
+          await client.close()
         }
         #expect(resolver.queriedNames.current == ["echo.test"])
         #expect(events.current.count == 3)
@@ -36,13 +36,13 @@ import Testing
   @Test func bytesThatComeWithTheRequestAreNotLost() async throws {
     try await withEchoServer { port in
       try await withProxy { proxy, _ in
-        let client = try await SOCKSClient(proxy.port)
+        let client = try await RawConnection(port: proxy.port)
         try await client.write(
           [5, 1, 0] + [5, 1, 0, 1, 127, 0, 0, 2, UInt8(port >> 8), UInt8(port & 255)]
             + Array("early".utf8))
         #expect(try await client.read(12).last == 0)
-        #expect(try await client.text(5) == "early")
-        try await client.close()
+        #expect(try await client.read(5) == Array("early".utf8))
+        await client.close()
       }
     }
   }
@@ -51,12 +51,12 @@ import Testing
   func everySpellingOfLoopbackIsRefused(_ name: String) async throws {
     try await withEchoServer(host: "127.0.0.1") { port in
       try await withProxy { proxy, events in
-        let client = try await SOCKSClient(proxy.port)
+        let client = try await RawConnection(port: proxy.port)
         let code = try await client.connect(to: name, port: port)
         // Some systems do not know all of these names.
         #expect(code == 2 || (code == 4 && name.contains("local")))
-        #expect(try await client.rest().isEmpty)
-        try await client.close()
+        #expect(try await client.bytesUntilClosed().isEmpty)
+        await client.close()
         if code == 2 {
           guard case .refused(_, let reason) = events.current.first else {
             Issue.record("\(events.current)")
@@ -73,9 +73,9 @@ import Testing
       let resolver = ScriptedResolver(["rebind.test": [["127.0.0.2"], ["127.0.0.1"]]])
       try await withProxy(resolver: resolver) { proxy, events in
         for expected in [UInt8(0), 2, 2] {
-          let client = try await SOCKSClient(proxy.port)
+          let client = try await RawConnection(port: proxy.port)
           #expect(try await client.connect(to: "rebind.test", port: port) == expected)
-          try await client.close()
+          await client.close()
         }
         // One lookup per connection, which then uses the address that was checked.
         #expect(resolver.queriedNames.current.count == 3)
@@ -93,12 +93,12 @@ import Testing
         "mixed.test": [["127.0.0.1", "10.0.0.1", "127.0.0.2"]], "none.test": [[]],
       ])
       try await withProxy(resolver: resolver) { proxy, events in
-        let client = try await SOCKSClient(proxy.port)
+        let client = try await RawConnection(port: proxy.port)
         #expect(try await client.connect(to: "mixed.test", port: port) == 0)
-        try await client.close()
-        let second = try await SOCKSClient(proxy.port)
+        await client.close()
+        let second = try await RawConnection(port: proxy.port)
         #expect(try await second.connect(to: "none.test", port: port) == 4)
-        try await second.close()
+        await second.close()
       }
     }
   }
@@ -106,10 +106,10 @@ import Testing
   @Test func connectionFailuresAreReported() async throws {
     let free = try FreePort.next()
     try await withProxy { proxy, events in
-      let client = try await SOCKSClient(proxy.port)
+      let client = try await RawConnection(port: proxy.port)
       #expect(try await client.connect(1, [127, 0, 0, 2], port: free) == 5)
       #expect(events.current == [.failed("127.0.0.2:\(free)", reason: "connection refused")])
-      try await client.close()
+      await client.close()
     }
   }
 
@@ -117,14 +117,14 @@ import Testing
     let resolver = ScriptedResolver([:])
     try await withProxy(resolver: resolver, { $0.timeout = .milliseconds(300) }) { proxy, events in
       let port = proxy.port
-      let inactivity = try await SOCKSClient(port)
-      #expect(try await inactivity.rest().isEmpty)
-      try await inactivity.close()
+      let inactivity = try await RawConnection(port: port)
+      #expect(try await inactivity.bytesUntilClosed().isEmpty)
+      await inactivity.close()
       // The timeout also covers the handshake, so a stalled client is closed without a reply.
       let code: UInt8 = try await eventually("a request arrives before the timeout") {
-        let client = try await SOCKSClient(port)
+        let client = try await RawConnection(port: port)
         let code = try? await client.connect(to: "never.test", port: 80)
-        try await client.close()
+        await client.close()
         return code
       }
       #expect(code == 4)
@@ -140,36 +140,36 @@ import Testing
         (Array("GET / HTTP/1.1\r\n\r\n".utf8), [5, 1]), ([5, 1, 2], [5, 0xff]),
         ([5, 1, 0, 5, 2, 0, 1, 127, 0, 0, 2, 0, 80], [5, 0, 5, 7]),
       ] as [([UInt8], [UInt8])] {
-        let client = try await SOCKSClient(proxy.port)
+        let client = try await RawConnection(port: proxy.port)
         try await client.write(bytes)
-        #expect(Array(try await client.rest().prefix(response.count)) == response)
-        try await client.close()
+        #expect(Array(try await client.bytesUntilClosed().prefix(response.count)) == response)
+        await client.close()
       }
     }
   }
 
   @Test func connectionsBeyondTheLimitAreClosed() async throws {
     try await withProxy({ $0.maximumConnections = 2 }) { proxy, _ in
-      let first = try await SOCKSClient(proxy.port)
-      let second = try await SOCKSClient(proxy.port)
+      let first = try await RawConnection(port: proxy.port)
+      let second = try await RawConnection(port: proxy.port)
       for client in [first, second] {
         try await client.write([5, 1, 0])
         #expect(try await client.read(2) == [5, 0])
       }
-      let third = try await SOCKSClient(proxy.port)
-      #expect(try await third.rest().isEmpty)
-      for client in [first, third] { try await client.close() }
+      let third = try await RawConnection(port: proxy.port)
+      #expect(try await third.bytesUntilClosed().isEmpty)
+      for client in [first, third] { await client.close() }
       try await withDeadline(.seconds(120), "there is room again") {
         while true {
-          let next = try await SOCKSClient(proxy.port)
+          let next = try await RawConnection(port: proxy.port)
           // Closed at once while the first is still seen as open.
           try? await next.write([5, 1, 0])
           let response = try await next.read(2)
-          try? await next.close()
+          await next.close()
           if response == [5, 0] { return }
         }
       }
-      try await second.close()
+      await second.close()
     }
   }
 

@@ -31,12 +31,11 @@ import WebSocket
     try await withScriptedServer { peer in
       let head = try await peer.readHead()
       heads.update { $0.append(head) }
-      let host = ScriptedConnection.header("Host", of: head) ?? ""
+      let host = ScriptedRequest(head: head).header("Host") ?? ""
       let response =
         head.hasPrefix("GET /prefix/json/version?x=1 ")
         ? #"{"webSocketDebuggerUrl":"ws://\#(host)/prefix/devtools/browser/1"}"# : "{}"
-      try await peer.write(
-        "HTTP/1.1 200 OK\r\nContent-Length: \(response.utf8.count)\r\n\r\n\(response)")
+      try await peer.respond(.init(body: response))
       try await peer.waitForEnd()
     } _: { port in
       let endpoint = BrowserEndpoint("http://127.0.0.1:\(port)/prefix?x=1", token: "secret")
@@ -44,7 +43,7 @@ import WebSocket
       let url = try await endpoint.webSocketURL(timeout: .seconds(120), on: group)
       #expect(url.target == "/prefix/devtools/browser/1")
       let head = try #require(heads.current.first)
-      #expect(ScriptedConnection.header("Authorization", of: head) == "Bearer secret")
+      #expect(ScriptedRequest(head: head).header("Authorization") == "Bearer secret")
       func token(_ address: String, for text: String) throws -> String? {
         let endpoint = BrowserEndpoint(address, token: "secret")
         return endpoint.authorized(CDPConfiguration(), for: try #require(WebSocketURL(text)))

@@ -34,16 +34,13 @@ func withLocalPages<Result: Sendable>(
   _ body: @escaping @Sendable (_ address: String) async throws -> Result
 ) async throws -> Result {
   try await withScriptedServer { peer in
-    let head = try await peer.readHead()
-    let path = head.split(separator: " ").dropFirst().first.map(String.init) ?? "/"
-    let page = pages[path] ?? LocalPage("none", status: 404)
+    let page = pages[try await peer.readRequest().target] ?? LocalPage("none", status: 404)
     if page.isSilent { return try await peer.waitForEnd() }
     let type =
       page.headers.contains { $0.hasPrefix("Content-Type") } ? [] : ["Content-Type: text/html"]
-    let lines =
-      ["HTTP/1.1 \(page.status) X", "Content-Length: \(page.body.utf8.count)", "Connection: close"]
-      + type + page.headers
-    try await peer.write(lines.joined(separator: "\r\n") + "\r\n\r\n" + page.body)
+    try await peer.respond(
+      .init(
+        status: page.status, headers: ["Connection: close"] + type + page.headers, body: page.body))
     try await peer.waitForEnd()
   } _: { port in
     try await body("http://127.0.0.1:\(port)")

@@ -99,7 +99,7 @@ import Testing
         try await connection.event("", id: "one", retry: 0)
         throw ScriptEnd()
       case "GET":
-        try await connection.send("503 Service Unavailable", "")
+        try await connection.send(503, "")
         return true
       default: return false
       }
@@ -153,27 +153,27 @@ import Testing
   }
 
   @Test(arguments: [
-    ("200 OK", "application/json", "{", MCPError.Kind.malformed),
-    ("200 OK", "application/json", "[]", .malformed),
-    ("200 OK", "application/json", #"{"jsonrpc":"2.0","id":2}"#, .malformed),
-    ("200 OK", "application/json", #"{"id":2,"id":3,"result":{}}"#, .malformed),
-    ("200 OK", "text/html", "<p>", .malformed),
-    ("202 Accepted", "", "", .malformed),
-    ("200 OK", "text/event-stream", "data: {\n\n", .malformed),
-    ("200 OK", "text/event-stream", "", .interrupted),
+    (200, "application/json", "{", MCPError.Kind.malformed),
+    (200, "application/json", "[]", .malformed),
+    (200, "application/json", #"{"jsonrpc":"2.0","id":2}"#, .malformed),
+    (200, "application/json", #"{"id":2,"id":3,"result":{}}"#, .malformed),
+    (200, "text/html", "<p>", .malformed),
+    (202, "", "", .malformed),
+    (200, "text/event-stream", "data: {\n\n", .malformed),
+    (200, "text/event-stream", "", .interrupted),
     (
-      "200 OK", "application/json", #"{"id":2,"error":{"code":-32602,"message":"no\nsuch"}}"#,
+      200, "application/json", #"{"id":2,"error":{"code":-32602,"message":"no\nsuch"}}"#,
       .refused(code: -32602)
     ),
     (
-      "400 Bad Request", "application/json", #"{"id":null,"error":{"code":-32600,"message":"x"}}"#,
+      400, "application/json", #"{"id":null,"error":{"code":-32600,"message":"x"}}"#,
       .refused(code: -32600)
     ),
-    ("500 Oh", "text/html", "<p>", .status(500)),
-    ("405 No", "text/html", "<p>", .status(405)),
+    (500, "text/html", "<p>", .status(500)),
+    (405, "text/html", "<p>", .status(405)),
   ])
   func malformedResponsesGiveDescriptiveErrors(
-    _ status: String, _ type: String, _ body: String, _ kind: MCPError.Kind
+    _ status: Int, _ type: String, _ body: String, _ kind: MCPError.Kind
   ) async throws {
     try await ScriptedMCPServer.with { request, connection in
       guard request.name == "tools/call" else { return false }
@@ -198,7 +198,7 @@ import Testing
           try await connection.beginEvents()
           try await connection.event(text)
         } else {
-          try await connection.send("200 OK", #""\#(text)""#)
+          try await connection.send(200, #""\#(text)""#)
         }
         return true
       } _: { client, _ in

@@ -1,6 +1,7 @@
 import Core
 import JSON
 import ServiceKit
+import TestSupport
 import Testing
 
 @testable import WebTools
@@ -39,7 +40,7 @@ import Testing
       $0.headers = [("Authorization", .init("Bearer hush"))]
     } _: { request, connection in
       guard request.name == "tools/call" else { return false }
-      try await connection.send("401 Unauthorized", "")
+      try await connection.send(401, "")
       return true
     } _: { client, server in
       let error = try #require(await failure { _ = try await client.call("add", [:]) })
@@ -73,9 +74,9 @@ import Testing
 
   @Test func reopensAnEndedSessionOnce() async throws {
     for answer in [
-      ("404 Not Found", ""),
+      (404, ""),
       (
-        "400 Bad Request",
+        400,
         #"{"jsonrpc":"2.0","id":null,"error":{"code":-32000,"message":"Bad Request: No valid session ID"}}"#
       ),
     ] {
@@ -92,7 +93,7 @@ import Testing
     }
     try await ScriptedMCPServer.with { request, connection in
       guard request.name == "tools/call" else { return false }
-      try await connection.send("404 Not Found", "")
+      try await connection.send(404, "")
       return true
     } _: { client, server in
       #expect(await failure { _ = try await client.call("add", [:]) }?.kind == .sessionEnded)
@@ -125,7 +126,7 @@ import Testing
   @Test func aHandshakeThatFailedIsTriedAgainByTheNextCall() async throws {
     try await ScriptedMCPServer.with { request, connection in
       guard request.name == "initialize", request.id == 1 else { return false }
-      try await connection.send("503 Service Unavailable", "")
+      try await connection.send(503, "")
       return true
     } _: { client, _ in
       #expect(await failure { _ = try await client.call("add", [:]) }?.kind == .status(503))
@@ -135,8 +136,8 @@ import Testing
 
   @Test func followsARedirectToAnotherPathOfTheServer() async throws {
     try await ScriptedMCPServer.with { request, connection in
-      guard !request.head.hasPrefix("POST /mcp/ "), request.name != "DELETE" else { return false }
-      try await connection.send("307 Temporary Redirect", "", ["Location: /mcp/"])
+      guard request.http.line != "POST /mcp/", request.name != "DELETE" else { return false }
+      try await connection.send(307, "", ["Location: /mcp/"])
       return true
     } _: { client, server in
       #expect(await failure { _ = try await client.call("add", [:]) } == nil)
@@ -145,7 +146,7 @@ import Testing
     }
     try await ScriptedMCPServer.with { _, connection in
       try await connection.send(
-        "308 Permanent Redirect", "", ["Location: https://example.org/mcp?key=hush"])
+        308, "", ["Location: https://example.org/mcp?key=hush"])
       return true
     } _: { client, _ in
       let error = try #require(await failure { _ = try await client.call("add", [:]) })

@@ -213,7 +213,7 @@ extension LeaseTests {
         let proxy = replica.proxy
         let alive = try await store.permit(key, of: 2, as: holder)
         _ = try await store.permit(key, of: 2, as: .pod("dead", uid: "u2"))
-        proxy.setRule { $0.isWrite || !ofWritesOnly ? .reject(503) : .forward }
+        proxy.setRule { $0.isWrite || !ofWritesOnly ? .reject(503) : .none }
         let before = proxy.requests.count
         replica.clock.advance(by: store.staleAfter * 0.6)
         try await waitUntil("one probe has failed, and the next has started") {
@@ -221,7 +221,7 @@ extension LeaseTests {
         }
         replica.clock.advance(by: store.staleAfter * 0.6)
         if ofWritesOnly { #expect(try await store.counts(key).stale == 2) }
-        proxy.setRule { _ in .forward }
+        proxy.setRule { _ in .none }
         for _ in 0..<2 { #expect(try await store.reconcile(key, 2).numbers == [2, 0, 2]) }
         #expect(try await store.heartbeat(key, alive, as: holder) == .alive)
         replica.clock.advance(by: store.staleAfter / 8)

@@ -1,5 +1,5 @@
-import AsyncHTTPClient
 import Core
+import HTTPClient
 import JSON
 import Kubernetes
 import LocalServers
@@ -13,8 +13,8 @@ import Testing
 extension LeaseTests {
   /// Failures of the API server and of the connections to it.
   @Suite struct LeaseFaultTests {
-    @Test(arguments: [APIServerProxy.Action.timeOut, .reject(504)])
-    func aClaimWithAnUnknownOutcomeIsUndone(action: APIServerProxy.Action) async throws {
+    @Test(arguments: [FaultProxy.Fault.timeOut, .reject(504)])
+    func aClaimWithAnUnknownOutcomeIsUndone(action: FaultProxy.Fault) async throws {
       try await LeaseCluster.with { cluster in
         let replica = try await cluster.addReplica()
         let locks = replica.locks
@@ -34,7 +34,7 @@ extension LeaseTests {
           try await waitUntil("the Lease is rewritten") { version() != before }
           // The request may have been delayed instead of lost.
           let write = try #require(proxy.requests[sent...].filter { $0.isWrite }.first)
-          #expect(try await cluster.server.open(write).status == .conflict)
+          #expect(try await cluster.server.open(write).status == 409)
         }
         try await fail {
           _ = try await locks.take(key)
@@ -79,7 +79,7 @@ extension LeaseTests {
       try await LeaseCluster.with { cluster in
         let (one, other) = try await (cluster.addReplica(), cluster.addReplica())
         let waiter = Waiter(id: "w1")
-        one.proxy.setRule { $0.method == .PUT ? .timeOut : .forward }
+        one.proxy.setRule { $0.method == .PUT ? .timeOut : .none }
         _ = try await storeError { try await one.contend(as: waiter) }
         let record = try #require(try await other.contend(as: waiter).owner?.record)
         #expect(record.holder?.podUID == "w1")
@@ -100,7 +100,7 @@ extension LeaseTests {
         try await other.observe(key, for: ttl)
         let next = try #require(try await other.contend().grant)
         let updates = one.proxy.requests.filter { $0.method == .PUT }
-        for update in updates { #expect(try await cluster.server.open(update).status == .conflict) }
+        for update in updates { #expect(try await cluster.server.open(update).status == 409) }
         #expect(try await other.locks.isHeld(key, by: next.token))
 
         // Nor does it bring back a Lease that has been deleted.

@@ -1,4 +1,4 @@
-import Foundation
+import LocalServers
 import Logging
 import PodInjection
 import Redis
@@ -63,21 +63,20 @@ import Testing
     #expect(faults.first?.value == "/nowhere/p")
   }
 
-  @Test func aMountedSecretMayLackAnyFile() throws {
-    let folder = FileManager.default.temporaryDirectory.appending(path: UUID().uuidString)
-    try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
-    defer { try? FileManager.default.removeItem(at: folder) }
-    let arguments = ["--redis-credentials-directory", folder.path()]
-    let empty = try StoreOptions.read(arguments).redis.credentials
-    #expect(empty.password == nil)
-    #expect(empty.authorityFile == nil)
-    for name in ["username", "password", "ca.crt"] {
-      try Data("\(name) text\n".utf8).write(to: folder.appending(path: name))
+  @Test func aMountedSecretMayLackAnyFile() async throws {
+    try await withTemporaryDirectory { directory in
+      let arguments = ["--redis-credentials-directory", directory]
+      let empty = try StoreOptions.read(arguments).redis.credentials
+      #expect(empty.password == nil)
+      #expect(empty.authorityFile == nil)
+      for name in ["username", "password", "ca.crt"] {
+        try writeFile("\(name) text\n", to: "\(directory)/\(name)")
+      }
+      let full = try StoreOptions.read(arguments).redis.credentials
+      #expect(full.username == "username text" && full.password?.reveal == "password text")
+      #expect(full.authorityFile?.hasSuffix("/ca.crt") == true)
+      #expect(full.keyFile == nil)
     }
-    let full = try StoreOptions.read(arguments).redis.credentials
-    #expect(full.username == "username text" && full.password?.reveal == "password text")
-    #expect(full.authorityFile?.hasSuffix("/ca.crt") == true)
-    #expect(full.keyFile == nil)
   }
 
   @Test(arguments: [

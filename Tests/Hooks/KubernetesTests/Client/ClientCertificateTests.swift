@@ -2,7 +2,6 @@ import HTTPClient
 import LocalServers
 import NIOCore
 import NIOPosix
-import NIOSSL
 import TestSupport
 import Testing
 
@@ -12,34 +11,21 @@ import Testing
 struct ClientCertificateTests {
   @Test("The client presents its certificate when the server requests one")
   func mutualTLS() async throws {
-    try await withLocalProcesses { processes in
-      let files = try TestCertificates(directory: try processes.newDirectory("tls"))
-      var configuration = TLSConfiguration.makeServerConfiguration(
-        certificateChain: try NIOSSLCertificate.fromPEMFile(files.certificatePath).map {
-          .certificate($0)
-        }, privateKey: .privateKey(try NIOSSLPrivateKey(file: files.keyPath, format: .pem)))
-      configuration.trustRoots = .file(files.authorityPath)
-      configuration.certificateVerification = .noHostnameVerification
-      let context = try NIOSSLContext(configuration: configuration)
-      let transport = ScriptedTransport { channel in
-        try channel.pipeline.syncOperations.addHandler(NIOSSLServerHandler(context: context))
-      }
+    try await ScriptedServer.withTLS(requiresClientCertificate: true) { connection in
+      _ = try await connection.readRequest()
+      try await connection.respond(.init(body: "{}"))
+    } _: { server, files in
+      var clientConfiguration = KubernetesConfiguration(
+        server: HTTPOrigin(usesTLS: true, host: "127.0.0.1", port: server.port))
+      clientConfiguration.authorities = .bytes(Array(files.authority.utf8))
+      let refusal = await response(clientConfiguration)
+      #expect(refusal == nil)
       let identity = try files.issue(commonName: "me")
-      try await withScriptedServer(over: transport) { connection in
-        _ = try await connection.readHead()
-        try await connection.write("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}")
-      } _: { port in
-        var clientConfiguration = KubernetesConfiguration(
-          server: HTTPOrigin(usesTLS: true, host: "127.0.0.1", port: port))
-        clientConfiguration.authorities = .bytes(Array(files.authority.utf8))
-        let refusal = await response(clientConfiguration)
-        #expect(refusal == nil)
-        clientConfiguration.certificate = (
-          .bytes(Array(identity.certificate.utf8)), .bytes(Array(identity.key.utf8))
-        )
-        let response = await response(clientConfiguration)
-        #expect(response == Array("{}".utf8))
-      }
+      clientConfiguration.certificate = (
+        .bytes(Array(identity.certificate.utf8)), .bytes(Array(identity.key.utf8))
+      )
+      let response = await response(clientConfiguration)
+      #expect(response == Array("{}".utf8))
     }
   }
 

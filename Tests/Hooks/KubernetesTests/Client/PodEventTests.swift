@@ -36,7 +36,7 @@ struct PodEventTests {
       let requests = try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask { try await events.run() }
         defer { group.cancelAll() }
-        return try await api.requests(2)
+        return try await api.waitForRequests(2)
       }
       #expect(requests[1].line == "POST /apis/events.k8s.io/v1/namespaces/other/events")
     }
@@ -54,11 +54,11 @@ struct PodEventTests {
       let requests = try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask { try await events.run() }
         events.report(event)
-        _ = try await api.requests(1)
+        _ = try await api.waitForRequests(1)
         time.advance(by: .seconds(40))
         events.report(event)
         defer { group.cancelAll() }
-        return try await api.requests(2)
+        return try await api.waitForRequests(2)
       }
       #expect(requests[0].line == "POST /apis/events.k8s.io/v1/namespaces/shop/events")
       let body = try JSONValue(parsing: requests[0].body)

@@ -1,5 +1,4 @@
 import Core
-import Glibc
 import LocalServers
 import Logging
 import ObjectStore
@@ -30,18 +29,17 @@ import Testing
   }
 
   @Test func logLinesContainNoTokensOrValues() async throws {
-    let path = "/tmp/journal-tests-\(getpid())-\(UInt32.random(in: 0 ... .max)).json"
-    let file = try #require(fopen(path, "w"))
-    fputs(#"{"tokens": [{"token": "geheim", "rights": ["write"]}]}"#, file)
-    fclose(file)
-    defer { unlink(path) }
-    let logger = logger(.info)
-    let tokens = try TokenTable.file(at: path, logger: logger)
-    for token in ["geheim", "unbekannt"] {
-      _ = try await response(
-        to: "PUT /the-key HTTP/1.1\r\nhost: x\r\nconnection: close\r\ncontent-length: 7\r\n"
-          + "authorization: Bearer \(token)\r\n\r\nvaluable",
-        from: MemoryObjectStore(), logger: logger, logsEveryRequest: true, tokens: tokens)
+    try await withTemporaryDirectory { directory in
+      let path = directory + "/tokens.json"
+      try writeFile(#"{"tokens": [{"token": "geheim", "rights": ["write"]}]}"#, to: path)
+      let logger = logger(.info)
+      let tokens = try TokenTable.file(at: path, logger: logger)
+      for token in ["geheim", "unbekannt"] {
+        _ = try await response(
+          to: "PUT /the-key HTTP/1.1\r\nhost: x\r\nconnection: close\r\ncontent-length: 7\r\n"
+            + "authorization: Bearer \(token)\r\n\r\nvaluable",
+          from: MemoryObjectStore(), logger: logger, logsEveryRequest: true, tokens: tokens)
+      }
     }
     #expect(lines.current.contains("the-key"))
     #expect(lines.current.contains("200") && lines.current.contains("401"))

@@ -6,6 +6,7 @@ import NIOCore
 import NIOPosix
 import ObjectStore
 import ServiceKit
+import TestSupport
 
 @testable import KeyValueServer
 
@@ -34,17 +35,10 @@ func response(
   return try await withThrowingTaskGroup(of: Void.self) { tasks in
     tasks.addTask { try await server.run() }
     defer { tasks.cancelAll() }
-    let channel = try await ClientBootstrap(group: group).connect(host: "127.0.0.1", port: port) {
-      channel in
-      channel.eventLoop.makeCompletedFuture {
-        try NIOAsyncChannel<ByteBuffer, ByteBuffer>(wrappingChannelSynchronously: channel)
-      }
-    }
-    return try await channel.executeThenClose { inbound, outbound in
-      try await outbound.write(ByteBuffer(string: request))
-      var text = ""
-      for try await bytes in inbound { text += String(buffer: bytes) }
-      return text
-    }
+    let connection = try await RawConnection(port: port, keeping: .max)
+    try await connection.write(request)
+    let text = try await connection.textUntilClosed()
+    await connection.close()
+    return text
   }
 }

@@ -1,5 +1,6 @@
 import Core
 import Glibc
+import LocalServers
 import NIOCore
 import TestSupport
 import Testing

@@ -1,4 +1,5 @@
 import Glibc
+import LocalServers
 import NIOCore
 import Testing
 
@@ -10,7 +11,7 @@ struct ColdFileTests {
     "Uncached values are read correctly",
     arguments: [0, 10, 9_000, 60_000, 3_000_000])
   func cold(_ size: Int) async throws {
-    try await withTemporaryDirectory(in: diskParent) { directory in
+    try await withTemporaryDirectory(in: TemporaryDirectory.disk) { directory in
       let store = try fileStore(directory)
       let key = try ObjectKey("key")
       let info = try await store.write(
@@ -44,7 +45,7 @@ struct ColdFileTests {
   @Test(
     "Partly cached values are read correctly", arguments: [7_000, 2_000_000])
   func halfCold(_ size: Int) async throws {
-    try await withTemporaryDirectory(in: diskParent) { directory in
+    try await withTemporaryDirectory(in: TemporaryDirectory.disk) { directory in
       let store = try fileStore(directory)
       let key = try ObjectKey("key")
       _ = try await store.write(

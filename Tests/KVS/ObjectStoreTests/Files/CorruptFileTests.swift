@@ -1,4 +1,5 @@
 import Glibc
+import LocalServers
 import Testing
 
 @testable import ObjectStore

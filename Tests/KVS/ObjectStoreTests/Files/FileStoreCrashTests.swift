@@ -16,7 +16,7 @@ struct FileStoreCrashTests {
         for lane in 0..<Soak.size(2, soaking: 4) {
           group.addTask {
             // Cover both slow and fast syncs.
-            let parent = lane % 2 == 0 ? diskParent : processes.directory
+            let parent = lane % 2 == 0 ? TemporaryDirectory.disk : processes.directory
             try await withTemporaryDirectory(in: parent) { directory in
               try await kills(
                 Soak.size(15, soaking: 50), directory, FileStoreProcess(processes: processes),

@@ -1,4 +1,5 @@
 import Glibc
+import LocalServers
 import Logging
 import TestSupport
 import Testing

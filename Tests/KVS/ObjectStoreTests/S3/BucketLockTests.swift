@@ -16,8 +16,8 @@ struct BucketLockTests {
     let server = try await SharedS3Server.server()
     let bucket = try await server.newBucket()
     let capabilities = try await SharedS3Server.capabilities(.minio)
-    try await FaultProxy.with(server.port) { head, _ in
-      head.method == .DELETE && head.uri.hasSuffix("/key") ? .drop : .none
+    try await FaultProxy.with(server.port) { request in
+      request.method == .DELETE && request.target.hasSuffix("/key") ? .drop : .none
     } _: { proxy in
       let stores = try (0..<2).map { _ in
         try s3Store(proxy.endpoint, bucket: bucket, clock: clock) { $0.capabilities = capabilities }
@@ -28,14 +28,14 @@ struct BucketLockTests {
       clock.advance(by: .seconds(sweeper.bucket.configuration.sweepDelay))
       // The delete is dropped, so the writer must assume that it is still in flight.
       await sweeper.sweeper.sweepOnce()
-      #expect(proxy.requests.contains("DELETE /\(bucket)/key"))
-      let before = proxy.requests.count
+      #expect(proxy.requestLines.contains("DELETE /\(bucket)/key"))
+      let before = proxy.requestLines.count
       try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask { _ = try await writer.put("key", "new") }
         try await waitUntil("the writer has tried the lock repeatedly") {
-          proxy.requests.count >= before + 10
+          proxy.requestLines.count >= before + 10
         }
-        #expect(!proxy.requests.dropFirst(before).contains { $0.hasSuffix("/key") })
+        #expect(!proxy.requestLines.dropFirst(before).contains { $0.hasSuffix("/key") })
         clock.advance(by: .seconds(60))
         try await group.waitForAll()
       }
@@ -138,8 +138,8 @@ struct BucketLockTests {
     let capabilities = try await SharedS3Server.capabilities(.minio)
     try await s3Store(server.endpoint, bucket: bucket).put("key", "old")
     let hasDropped = Observed(false)
-    try await FaultProxy.with(server.port) { head, _ in
-      guard head.method == method, head.uri.hasSuffix("/key") else { return .none }
+    try await FaultProxy.with(server.port) { request in
+      guard request.method == method, request.target.hasSuffix("/key") else { return .none }
       return hasDropped.update { exchange(&$0, with: true) } ? .none : .drop
     } _: { proxy in
       let store = try s3Store(proxy.endpoint, bucket: bucket) { $0.capabilities = capabilities }
@@ -155,8 +155,8 @@ struct BucketLockTests {
     let bucket = try await server.newBucket()
     let capabilities = try await SharedS3Server.capabilities(.minio)
     let hasFailed = Observed(false)
-    try await FaultProxy.with(server.port) { head, _ in
-      guard head.method == .PUT, head.uri.hasSuffix("/key") else { return .none }
+    try await FaultProxy.with(server.port) { request in
+      guard request.method == .PUT, request.target.hasSuffix("/key") else { return .none }
       return hasFailed.update { exchange(&$0, with: true) } ? .none : .refuse(500, "InternalError")
     } _: { proxy in
       let store = try s3Store(proxy.endpoint, bucket: bucket) { $0.capabilities = capabilities }
@@ -168,10 +168,12 @@ struct BucketLockTests {
 
   @Test("On a server that checks preconditions, only copies and changes of one version take locks")
   func standardServer() async throws {
-    try await withFaultyStore { _, _ in
+    try await withFaultyStore { _ in
       .none
     } _: { store, _, proxy in
-      func locks() -> Int { proxy.requests.count { $0.hasPrefix("PUT") && $0.contains("/locks/") } }
+      func locks() -> Int {
+        proxy.requestLines.count { $0.hasPrefix("PUT") && $0.contains("/locks/") }
+      }
       let info = try await store.put("key", "value")
       #expect(locks() == 0)
       _ = try await store.write(
@@ -189,8 +191,8 @@ struct BucketLockTests {
     let bucket = try await server.newBucket()
     let capabilities = try await SharedS3Server.capabilities(.minio)
     let info = try await s3Store(server.endpoint, bucket: bucket).put("key", "old")
-    try await FaultProxy.with(server.port) { head, _ in
-      head.method == .PUT && head.uri.contains("/locks/")
+    try await FaultProxy.with(server.port) { request in
+      request.method == .PUT && request.target.contains("/locks/")
         ? .refuse(507, "XMinioStorageFull") : .none
     } _: { proxy in
       let store = try s3Store(proxy.endpoint, bucket: bucket) { $0.capabilities = capabilities }
@@ -205,13 +207,13 @@ struct BucketLockTests {
     let server = try await SharedS3Server.server()
     let bucket = try await server.newBucket()
     let capabilities = try await SharedS3Server.capabilities(.minio)
-    try await FaultProxy.with(server.port) { _, _ in
+    try await FaultProxy.with(server.port) { _ in
       .none
     } _: { proxy in
       let store = try s3Store(proxy.endpoint, bucket: bucket) { $0.capabilities = capabilities }
       try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask { _ = try? await store.put("key", "value") }
-        try await waitUntil("the lock is requested") { !proxy.requests.isEmpty }
+        try await waitUntil("the lock is requested") { !proxy.requestLines.isEmpty }
         group.cancelAll()
       }
       let request = ListRequest(prefix: S3Bucket.recordsDirectory)

@@ -1,5 +1,6 @@
 import LocalServers
 import NIOHTTP1
+import TestSupport
 import Testing
 
 @testable import ObjectStore
@@ -28,10 +29,11 @@ struct ProbeTests {
   func ignoredConditions(_ method: HTTPMethod, status: Int) async throws {
     let server = try await SharedS3Server.server()
     let bucket = try await server.newBucket()
-    try await FaultProxy.with(server.port) { head, _ in
+    try await FaultProxy.with(server.port) { request in
       let isConditional =
-        head.headers.contains(name: "if-match") || head.headers.contains(name: "if-none-match")
-      return isConditional && head.method == method ? .refuse(status, "") : .none
+        request.headers.contains(name: "if-match")
+        || request.headers.contains(name: "if-none-match")
+      return isConditional && request.method == method ? .refuse(status, "") : .none
     } _: { proxy in
       let store = try s3Store(proxy.endpoint, bucket: bucket) { $0.partBytes = 5 << 20 }
       let size = method == .PUT ? 10 : 6 << 20
@@ -53,8 +55,8 @@ struct ProbeTests {
     let server = try await SharedS3Server.server()
     let bucket = try await server.newBucket()
     try await s3Store(server.endpoint, bucket: bucket).put("key", "value")
-    try await FaultProxy.with(server.port) { head, _ in
-      head.method == .PUT ? .refuse(507, "XMinioStorageFull") : .none
+    try await FaultProxy.with(server.port) { request in
+      request.method == .PUT ? .refuse(507, "XMinioStorageFull") : .none
     } _: { proxy in
       let store = try s3Store(proxy.endpoint, bucket: bucket)
       try await store.check()

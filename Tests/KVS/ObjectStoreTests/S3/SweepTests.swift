@@ -39,7 +39,7 @@ struct SweepTests {
     let clock = ManualTime()
     let server = try await SharedS3Server.server()
     let bucket = try await server.newBucket()
-    try await FaultProxy.with(server.port) { _, _ in
+    try await FaultProxy.with(server.port) { _ in
       .none
     } _: { proxy in
       let store = try s3Store(proxy.endpoint, bucket: bucket, clock: clock) {
@@ -50,13 +50,13 @@ struct SweepTests {
         try await store.put("renewed", "value", expires: clock.objectTime + 3600)
         clock.advance(by: .seconds(1))
       }
-      let before = proxy.requests.count
+      let before = proxy.requestLines.count
       await store.sweeper.sweepOnce()
-      #expect(proxy.requests.count == before + 1)
+      #expect(proxy.requestLines.count == before + 1)
       #expect(try await store.bucket.listPage(ListRequest(), nil, limit: 100).entries.count <= 23)
       clock.advance(by: .seconds(5000))
       await store.sweeper.sweepOnce()
-      #expect(!proxy.requests.dropFirst(before).contains { $0.contains("kept") })
+      #expect(!proxy.requestLines.dropFirst(before).contains { $0.contains("kept") })
       #expect(try await store.bucket.listPage(ListRequest(), nil, limit: 100).entries.count == 20)
     }
   }
@@ -69,8 +69,8 @@ struct SweepTests {
     let direct = try s3Store(server.endpoint, bucket: bucket, clock: clock)
     // The new value is written between the sweep's lookup and its delete.
     let isWritten = Observed(false)
-    try await FaultProxy.with(server.port) { head, _ in
-      head.method == .DELETE && !isWritten.current ? .refuse(503, "SlowDown") : .none
+    try await FaultProxy.with(server.port) { request in
+      request.method == .DELETE && !isWritten.current ? .refuse(503, "SlowDown") : .none
     } _: { proxy in
       let store = try s3Store(proxy.endpoint, bucket: bucket, clock: clock) {
         $0.sweepDelay = 0
@@ -81,7 +81,7 @@ struct SweepTests {
       try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask { await store.sweeper.sweepOnce() }
         try await waitUntil("the sweep tries to delete") {
-          proxy.requests.contains { $0.hasPrefix("DELETE") }
+          proxy.requestLines.contains { $0.hasPrefix("DELETE") }
         }
         try await direct.put("key", "new")
         isWritten.update { $0 = true }

@@ -2,32 +2,8 @@ import Glibc
 import HTTPClient
 import NIOCore
 import NIOHTTP1
-import NIOPosix
 import Synchronization
 import Testing
-
-/// Runs `body` with a client of a server on this machine.
-func withUpstream<Result>(
-  _ port: Int, tls: Bool = false, host: String = "127.0.0.1",
-  on group: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton,
-  _ change: (inout HTTPUpstreamConfiguration) -> Void = { _ in },
-  _ body: (HTTPUpstream) async throws -> Result
-) async throws -> Result {
-  var configuration = HTTPUpstreamConfiguration(
-    origin: HTTPOrigin(usesTLS: tls, host: host, port: port))
-  // Long timeouts, so that a busy machine does not fail tests.
-  configuration.connectTimeout = .seconds(120)
-  configuration.responseTimeout = .seconds(120)
-  configuration.bodyIdleTimeout = .seconds(120)
-  configuration.waitTimeout = .seconds(120)
-  configuration.idleTimeout = .seconds(120)
-  configuration.drainTimeout = .seconds(120)
-  change(&configuration)
-  let upstream = try HTTPUpstream(
-    configuration: configuration, eventLoopGroup: group)
-  defer { upstream.shutDown() }
-  return try await body(upstream)
-}
 
 extension HTTPUpstream {
   /// Status and body.

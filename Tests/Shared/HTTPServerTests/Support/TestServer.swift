@@ -5,6 +5,7 @@ import NIOCore
 import NIOHTTP1
 import NIOPosix
 import ServiceLifecycle
+import TestSupport
 
 @testable import HTTPServer
 @testable import LocalServers
@@ -39,8 +40,8 @@ struct TestServer: Sendable {
   /// Begins a graceful shutdown.
   func stop() async { await group.triggerGracefulShutdown() }
 
-  func connect(isReading: Bool = true) async throws -> TestClient {
-    try await TestClient(port: port, isReading: isReading)
+  func connect(isReading: Bool = true) async throws -> RawConnection {
+    try await RawConnection(port: port, isReading: isReading)
   }
 
   /// Sends `text` on a new connection and returns everything received until it closes.

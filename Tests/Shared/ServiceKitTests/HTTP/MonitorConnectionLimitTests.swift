@@ -1,4 +1,5 @@
 import ServiceKit
+import TestSupport
 import Testing
 
 @Suite(.timeLimit(.minutes(2))) struct MonitorConnectionLimitTests {
@@ -21,8 +22,8 @@ import Testing
   private static func sendRequest(_ path: String, _ connection: RawConnection) async throws
     -> String
   {
-    try await connection.send("GET \(path) HTTP/1.1\r\n\r\n")
-    return try await connection.receive(until: "answered \(path)\n")
+    try await connection.write("GET \(path) HTTP/1.1\r\n\r\n")
+    return try await connection.text(containing: "answered \(path)\n")
   }
 
   /// Runs `body` while `count` connections are idle after one request each.
@@ -67,7 +68,7 @@ import Testing
       try await withThrowingTaskGroup(of: String.self) { silent in
         for _ in 0..<5 {
           silent.addTask {
-            try await RawConnection.with(address) { try await $0.receive() }
+            try await RawConnection.with(address) { try await $0.textUntilClosed() }
           }
         }
         // Three of the five are evicted, which shows that the other two fill the limit.
@@ -95,7 +96,7 @@ import Testing
           try await RawConnection.with(address) { try await Self.sendRequest("/slow", $0) }
         }
         _ = await requested.first(1)
-        let refused = try await RawConnection.with(address) { try await $0.receive() }
+        let refused = try await RawConnection.with(address) { try await $0.textUntilClosed() }
         #expect(refused == "")
         gate.continuation.finish()
         let response = try await busy.next()

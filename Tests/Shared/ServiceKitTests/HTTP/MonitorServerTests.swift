@@ -1,8 +1,10 @@
 import Glibc
+import LocalServers
 import NIOCore
 import NIOHTTP1
 import ServiceKit
 import ServiceLifecycle
+import TestSupport
 import Testing
 
 @Suite(.timeLimit(.minutes(2))) struct MonitorServerTests {
@@ -22,16 +24,16 @@ import Testing
   private func exchange(_ server: MonitorServer, _ request: String) async throws -> String {
     try await RawConnection.with(server.address) { connection in
       // The server may close the connection before it has the whole request.
-      try? await connection.send(request)
-      return try await connection.receive()
+      try? await connection.write(request)
+      return try await connection.textUntilClosed()
     }
   }
 
   /// Sends the request before the server starts, so that it arrives before any timeout begins.
   private func exchangeAtStart(_ server: MonitorServer, _ request: String) async throws -> String {
     try await RawConnection.with(server.address) { connection in
-      try await connection.send(request)
-      return try await withServices(server) { try await connection.receive() }
+      try await connection.write(request)
+      return try await withServices(server) { try await connection.textUntilClosed() }
     }
   }
 
@@ -52,10 +54,10 @@ import Testing
     let server = try server()
     try await withServices(server) {
       try await RawConnection.with(server.address) { connection in
-        try await connection.send("GET /1 HTTP/1.1\r\n\r\n")
-        #expect(try await connection.receive(until: "GET /1\n").contains("200 OK"))
-        try await connection.send("GET /2 HTTP/1.1\r\n\r\nGET /3 HTTP/1.1\r\n\r\n")
-        let both = try await connection.receive(until: "GET /3\n")
+        try await connection.write("GET /1 HTTP/1.1\r\n\r\n")
+        #expect(try await connection.text(containing: "GET /1\n").contains("200 OK"))
+        try await connection.write("GET /2 HTTP/1.1\r\n\r\nGET /3 HTTP/1.1\r\n\r\n")
+        let both = try await connection.text(containing: "GET /3\n")
         #expect(both.contains("GET /2\nHTTP/1.1 200 OK"))
       }
     }
@@ -268,8 +270,8 @@ import Testing
         for path in ["/slow", "/fast"] {
           clients.addTask {
             try await RawConnection.with(address) { connection in
-              try await connection.send("GET \(path) HTTP/1.1\r\n\r\n")
-              return try await connection.receive()
+              try await connection.write("GET \(path) HTTP/1.1\r\n\r\n")
+              return try await connection.textUntilClosed()
             }
           }
         }

@@ -1,4 +1,5 @@
 import ArgumentParser
+import LocalServers
 import ServiceKit
 import Testing
 
@@ -127,7 +128,7 @@ private struct Options: ParsableArguments {
   @Test func secretsComeFromTheEnvironmentOrAFile() async throws {
     try await withTemporaryDirectory { directory in
       let file = directory + "/s"
-      try write("from-file\n", to: file)
+      try writeFile("from-file\n", to: file)
       let variable = ["PASSWORD": "from-variable"]
       #expect(try parse(environment: variable).password?.reveal == "from-variable")
       #expect(try parse(environment: ["PASSWORD_FILE": file]).password?.reveal == "from-file")
@@ -140,7 +141,7 @@ private struct Options: ParsableArguments {
   @Test func errorsDoNotRevealSecrets() async throws {
     try await withTemporaryDirectory { directory in
       let empty = directory + "/empty"
-      try write("\n", to: empty)
+      try writeFile("\n", to: empty)
       let source = "--password-file (from the environment variable PASSWORD_FILE)"
       #expect(
         errors(environment: ["PASSWORD": "hunter2", "PASSWORD_FILE": empty])

@@ -1,4 +1,5 @@
 import Glibc
+import Testing
 
 @testable import ServiceKit
 
@@ -13,10 +14,11 @@ final class Pipe: Sendable {
   /// - Parameter capacity: In bytes; a power of two of at least a page.
   init(capacity: Int32? = nil) throws {
     var ends: [Int32] = [-1, -1]
-    guard pipe(&ends) == 0 else { throw FileFailure(path: "pipe", code: errno) }
+    try #require(pipe(&ends) == 0)
     (reader, writer) = (ends[0], ends[1])
-    if let capacity, fcntl(writer, Self.setSize, capacity) < 0 {
-      throw FileFailure(path: "pipe", code: errno)
+    if let capacity {
+      let size = fcntl(writer, Self.setSize, capacity)
+      try #require(size >= 0)
     }
   }
 

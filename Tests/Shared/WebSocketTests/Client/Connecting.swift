@@ -50,7 +50,7 @@ func withChannel(
 @Sendable func greet(_ peer: ScriptedConnection) async throws {
   try await peer.acceptWebSocket()
   try await peer.write("hello")
-  _ = try await peer.readMore()
+  _ = try await peer.readSome()
 }
 
 /// Writes to the server, and returns all that it sends from the handshake until it closes.

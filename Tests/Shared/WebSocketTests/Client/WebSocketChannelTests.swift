@@ -11,14 +11,14 @@ import Testing
     configuration.subprotocols = ["a", "b"]
     try await withChannel(configuration) { peer in
       let head = try await peer.readHead()
-      let key = ScriptedConnection.header("Sec-WebSocket-Key", of: head) ?? ""
+      let key = ScriptedRequest(head: head).header("Sec-WebSocket-Key") ?? ""
       // Data arrives in the same write as the response.
       try await peer.write(
         "HTTP/1.1 101 X\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
           + "Sec-WebSocket-Accept: \(WebSocketKey.accept(key))\r\n"
           + "Sec-WebSocket-Protocol: b\r\n\r\nfirst, ")
       try await peer.write("second")
-      _ = try await peer.readMore()
+      _ = try await peer.readSome()
     } _: { opened in
       #expect(opened.subprotocol == "b")
       let text = try await readAll(from: opened)
@@ -33,15 +33,15 @@ import Testing
     try await withChannel(configuration) { peer in
       let head = try await peer.acceptWebSocket(["Sec-WebSocket-Protocol: other"])
       try await peer.write(head)
-      _ = try await peer.readMore()
+      _ = try await peer.readSome()
     } _: { opened in
       #expect(opened.subprotocol == "other")
       let head = try await readAll(from: opened)
       #expect(head.hasPrefix("GET / HTTP/1.1\r\n"))
-      #expect(ScriptedConnection.header("Authorization", of: head) == "Bearer secret")
-      #expect(ScriptedConnection.header("X-Two", of: head) == "2")
-      #expect(ScriptedConnection.header("Sec-WebSocket-Protocol", of: head) == "realtime, other")
-      #expect(ScriptedConnection.header("Sec-WebSocket-Version", of: head) == "13")
+      #expect(ScriptedRequest(head: head).header("Authorization") == "Bearer secret")
+      #expect(ScriptedRequest(head: head).header("X-Two") == "2")
+      #expect(ScriptedRequest(head: head).header("Sec-WebSocket-Protocol") == "realtime, other")
+      #expect(ScriptedRequest(head: head).header("Sec-WebSocket-Version") == "13")
     }
   }
 

@@ -1,60 +1,42 @@
 import HTTPClient
 import LocalServers
 import NIOCore
-import NIOSSL
 import TestSupport
 import Testing
 
 @testable import WebSocket
 
 @Suite struct WebSocketTLSTests {
-  private func transport(_ certificates: TestCertificates) throws -> ScriptedTransport {
-    let context = try NIOSSLContext(
-      configuration: .makeServerConfiguration(
-        certificateChain: try NIOSSLCertificate.fromPEMFile(certificates.certificatePath).map {
-          .certificate($0)
-        }, privateKey: .privateKey(try NIOSSLPrivateKey(file: certificates.keyPath, format: .pem))
-      ))
-    return ScriptedTransport { channel in
-      try channel.pipeline.syncOperations.addHandler(NIOSSLServerHandler(context: context))
-    }
-  }
-
   @Test func theServerCertificateIsVerified() async throws {
-    try await withLocalProcesses { processes in
-      let certificates = try TestCertificates(directory: processes.newDirectory("tls"))
-      let other = try TestCertificates(directory: processes.newDirectory("other"))
-      try await withScriptedServer(over: transport(certificates), greet) { port in
-        for host in ["localhost", "127.0.0.1"] {
-          let opened = try await openChannel(
-            to: WebSocketURL(usesTLS: true, host: host, port: port), .trusting(certificates))
-          let text = try await readAll(from: opened)
-          #expect(text == "hello")
-        }
-        let error = await webSocketError {
-          _ = try await openChannel(
-            to: WebSocketURL(usesTLS: true, host: "localhost", port: port), .trusting(other))
-        }
-        #expect(error?.kind == .notConnected)
-        #expect(error?.description.contains("TLS") == true)
+    try await ScriptedServer.withTLS(greet) { server, certificates in
+      let port = server.port
+      for host in ["localhost", "127.0.0.1"] {
+        let opened = try await openChannel(
+          to: WebSocketURL(usesTLS: true, host: host, port: port), .trusting(certificates))
+        let text = try await readAll(from: opened)
+        #expect(text == "hello")
       }
+      let other = try TestCertificates(directory: certificates.directory + "/other")
+      let error = await webSocketError {
+        _ = try await openChannel(
+          to: WebSocketURL(usesTLS: true, host: "localhost", port: port), .trusting(other))
+      }
+      #expect(error?.kind == .notConnected)
+      #expect(error?.description.contains("TLS") == true)
     }
   }
 
   @Test func aServerWithTLSIsReachedThroughATunnel() async throws {
-    try await withLocalProcesses { processes in
-      let certificates = try TestCertificates(directory: processes.newDirectory("tls"))
-      try await withScriptedServer(over: transport(certificates), greet) { port in
-        try await ConnectProxy.with { proxy in
-          var configuration = try WebSocketConfiguration.trusting(certificates)
-          configuration.proxy = HTTPProxy("http://127.0.0.1:\(proxy.port)")
-          let opened = try await openChannel(
-            to: WebSocketURL(usesTLS: true, host: "localhost", port: port), configuration)
-          let text = try await readAll(from: opened)
-          #expect(text == "hello")
-          #expect(proxy.requests.count == 1)
-          #expect(proxy.requests.first?.hasPrefix("CONNECT localhost:\(port) ") == true)
-        }
+    try await ScriptedServer.withTLS(greet) { server, certificates in
+      try await ConnectProxy.with { proxy in
+        var configuration = try WebSocketConfiguration.trusting(certificates)
+        configuration.proxy = HTTPProxy("http://127.0.0.1:\(proxy.port)")
+        let opened = try await openChannel(
+          to: WebSocketURL(usesTLS: true, host: "localhost", port: server.port), configuration)
+        let text = try await readAll(from: opened)
+        #expect(text == "hello")
+        #expect(proxy.requests.count == 1)
+        #expect(proxy.requests.first?.hasPrefix("CONNECT localhost:\(server.port) ") == true)
       }
     }
   }

@@ -1,37 +1,33 @@
+import Core
 import NIOCore
 import NIOPosix
-import Synchronization
 
 /// An HTTP proxy on this machine that opens tunnels (RFC 9110, section 9.3.6).
 package final class ConnectProxy: Sendable {
   package let port: Int
-  private let heads: Heads
+  private let heads: Observed<[String]>
 
-  private final class Heads: Sendable {
-    let all = Mutex<[String]>([])
-  }
-
-  private init(_ port: Int, _ heads: Heads) {
+  private init(_ port: Int, _ heads: Observed<[String]>) {
     self.port = port
     self.heads = heads
   }
 
   /// The heads of all requests, in the order in which they came.
-  package var requests: [String] { heads.all.withLock { $0 } }
+  package var requests: [String] { heads.current }
 
   /// Runs `body` with a proxy whose tunnels lead to ports of this machine, whatever host is asked for.
   ///
   /// - Parameters:
-  ///   - answer: what it says before it relays; it ends the connection unless that is a success.
+  ///   - response: What it says before it relays; it ends the connection unless that is a success.
   ///   - destination: The port of every tunnel, instead of the one that is asked for.
   package static func with<Result: Sendable>(
     response: String = "HTTP/1.1 200 Connection established\r\n\r\n", destination: Int? = nil,
     _ body: (ConnectProxy) async throws -> Result
   ) async throws -> Result {
-    let heads = Heads()
+    let heads = Observed<[String]>([])
     return try await withScriptedServer { peer in
       let head = try await peer.readHead()
-      heads.all.withLock { $0.append(head) }
+      heads.update { $0.append(head) }
       try await peer.write(response)
       let port = head.prefix { $0 != "\r" }.split(separator: " ").dropFirst().first?
         .split(separator: ":").last.flatMap { Int($0) }
@@ -57,10 +53,7 @@ package final class ConnectProxy: Sendable {
           for try await bytes in inbound { try await client.writeAndFlush(bytes) }
           try await client.close()
         }
-        while try await peer.readMore() {
-          try await outbound.write(peer.received)
-          peer.received.clear()
-        }
+        while let bytes = try await peer.readSome() { try await outbound.write(bytes) }
         group.cancelAll()
       }
     }

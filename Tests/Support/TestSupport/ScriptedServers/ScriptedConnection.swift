@@ -1,46 +1,57 @@
+import Core
 package import NIOCore
+import NIOHTTP1
 package import WebSocket
 
 /// The server side of a connection, driven by a test script. Confined to the script's task.
 package final class ScriptedConnection {
-  package struct Ended: Error {}
+  /// The connection has ended, or is to end.
+  package struct Ended: Error {
+    package init() {}
+  }
 
   package let channel: any Channel
+  /// The position among the server's connections, from 1.
+  package let number: Int
   private var inbound: NIOAsyncChannelInboundStream<ByteBuffer>.AsyncIterator
-  private let outbound: NIOAsyncChannelOutboundWriter<ByteBuffer>
-  var received = ByteBuffer()
+  private var received = ByteBuffer()
+  private let log: Observed<[ScriptedRequest]>
+  private var lastMethod: HTTPMethod?
 
   init(
     _ channel: any Channel, _ inbound: NIOAsyncChannelInboundStream<ByteBuffer>.AsyncIterator,
-    _ outbound: NIOAsyncChannelOutboundWriter<ByteBuffer>
+    number: Int, log: Observed<[ScriptedRequest]>
   ) {
     self.channel = channel
     self.inbound = inbound
-    self.outbound = outbound
+    self.number = number
+    self.log = log
   }
 
-  /// Sends bytes; returns when the socket has room for more.
-  package func write(_ bytes: ByteBuffer) async throws { try await outbound.write(bytes) }
+  /// Returns when the bytes are written to the socket. Cancellation closes the connection.
+  package func write(_ bytes: ByteBuffer) async throws {
+    let channel = channel
+    try await withTaskCancellationHandler {
+      try await channel.writeAndFlush(bytes).get()
+    } onCancel: {
+      channel.close(promise: nil)
+    }
+  }
 
   package func write(_ text: String) async throws { try await write(ByteBuffer(string: text)) }
 
   /// Receives more; false at the end.
-  package func readMore() async throws -> Bool {
+  private func readMore() async throws -> Bool {
     guard var part = try await inbound.next(isolation: nil) else { return false }
     received.writeBuffer(&part)
     return true
   }
 
-  /// The lines up to an empty one.
-  package func readHead() async throws -> String {
-    while true {
-      let text = String(buffer: received)
-      if let end = text.firstRange(of: "\r\n\r\n") {
-        received.moveReaderIndex(forwardBy: text[..<end.upperBound].utf8.count)
-        return String(text[..<end.lowerBound])
-      }
-      guard try await readMore() else { throw Ended() }
-    }
+  /// At least one byte; nil at the end.
+  package func readSome() async throws -> ByteBuffer? {
+    if received.readableBytes == 0, try await !readMore() { return nil }
+    defer { received = ByteBuffer() }
+    return received
   }
 
   /// The next bytes.
@@ -56,6 +67,60 @@ package final class ScriptedConnection {
     while try await readMore() { received.clear() }
   }
 
+  package func reset() async throws { try await channel.reset() }
+
+  // MARK: HTTP
+
+  /// The lines up to an empty one; nil if the client disconnects first.
+  package func nextHead() async throws -> String? {
+    while true {
+      if let end = received.readableBytesView.firstRange(of: Array("\r\n\r\n".utf8)) {
+        let head = received.readString(length: end.lowerBound - received.readerIndex)
+        received.moveReaderIndex(forwardBy: end.count)
+        received.discardReadBytes()
+        return head
+      }
+      guard try await readMore() else { return nil }
+    }
+  }
+
+  /// The lines up to an empty one.
+  package func readHead() async throws -> String {
+    guard let head = try await nextHead() else { throw Ended() }
+    return head
+  }
+
+  /// Reads a request whose body, if any, has a `Content-Length`, and adds it to the server's list.
+  package func readRequest() async throws -> ScriptedRequest {
+    var request = ScriptedRequest(head: try await readHead())
+    let length = request.header("Content-Length").flatMap { Int($0) } ?? 0
+    request.body = Array(buffer: try await readBytes(length))
+    lastMethod = request.method
+    return log.update { [request] requests in
+      var numbered = request
+      numbered.index = requests.count
+      requests.append(numbered)
+      return numbered
+    }
+  }
+
+  /// Responds to the last request. If that was a `HEAD`, the body is left out.
+  package func respond(_ response: ScriptedResponse) async throws {
+    let length = "Content-Length: \(response.body.utf8.count)"
+    let body = lastMethod == .HEAD ? "" : response.body
+    try await write(Self.head(response.status, [length] + response.headers) + body)
+  }
+
+  /// Sends the head of a successful response. Its body follows as `ByteBuffer.chunk`s.
+  package func beginChunks(_ headers: [String] = []) async throws {
+    try await write(Self.head(200, ["Transfer-Encoding: chunked"] + headers))
+  }
+
+  static func head(_ status: Int, _ headers: [String]) -> String {
+    let reason = HTTPResponseStatus(statusCode: status).reasonPhrase
+    return (["HTTP/1.1 \(status) \(reason)"] + headers).joined(separator: "\r\n") + "\r\n\r\n"
+  }
+
   // MARK: WebSocket
 
   /// A frame that a client has sent.
@@ -65,28 +130,16 @@ package final class ScriptedConnection {
     package let payload: ByteBuffer
   }
 
-  /// Returns the value of a header in a request head.
-  package static func header(_ name: String, of head: String) -> String? {
-    for line in head.split(separator: "\r\n").dropFirst() {
-      guard let colon = line.firstIndex(of: ":") else { continue }
-      if line[..<colon].lowercased() == name.lowercased() {
-        return String(line[line.index(after: colon)...].drop { $0 == " " })
-      }
-    }
-    return nil
-  }
-
   /// Accepts the WebSocket handshake, adding the header `lines`. Returns the request head.
   @discardableResult
   package func acceptWebSocket(_ lines: [String] = []) async throws -> String {
     let head = try await readHead()
-    let key = Self.header("Sec-WebSocket-Key", of: head) ?? ""
-    let answer =
-      [
-        "HTTP/1.1 101 Switching Protocols", "Upgrade: websocket", "Connection: Upgrade",
-        "Sec-WebSocket-Accept: \(WebSocketKey.accept(key))",
-      ] + lines
-    try await write(answer.joined(separator: "\r\n") + "\r\n\r\n")
+    let key = ScriptedRequest(head: head).header("Sec-WebSocket-Key") ?? ""
+    let upgrade = [
+      "Upgrade: websocket", "Connection: Upgrade",
+      "Sec-WebSocket-Accept: \(WebSocketKey.accept(key))",
+    ]
+    try await write(Self.head(101, upgrade + lines))
     return head
   }
 
@@ -136,5 +189,15 @@ package final class ScriptedConnection {
       }
     }
     return nil
+  }
+}
+
+extension ByteBuffer {
+  /// Frames `bytes` as one chunk of an HTTP body. An empty chunk ends the body.
+  package static func chunk(_ bytes: some Collection<UInt8>) -> ByteBuffer {
+    var chunk = ByteBuffer(string: String(bytes.count, radix: 16) + "\r\n")
+    chunk.writeBytes(bytes)
+    chunk.writeString("\r\n")
+    return chunk
   }
 }

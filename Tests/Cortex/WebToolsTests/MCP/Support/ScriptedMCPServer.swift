@@ -2,6 +2,7 @@ import Core
 import HTTPClient
 import JSON
 import NIOCore
+import NIOHTTP1
 import NIOPosix
 import TestSupport
 
@@ -64,17 +65,16 @@ final class ScriptedMCPServer: Sendable {
 }
 
 struct MCPTestRequest: Sendable {
-  let head: String
+  let http: ScriptedRequest
   let message: JSONValue
 
   /// The JSON-RPC method, the HTTP method if there is no message, or `reply` for a response.
   var name: String {
-    message["method"]?.string
-      ?? (message.object == nil ? String(head.prefix { $0 != " " }) : "reply")
+    message["method"]?.string ?? (message.object == nil ? http.method.rawValue : "reply")
   }
 
   var id: Int { message["id"]?.integer ?? -1 }
-  func header(_ name: String) -> String? { ScriptedConnection.header(name, of: head) }
+  func header(_ name: String) -> String? { http.header(name) }
 }
 
 /// An HTTP connection, owned by its script.
@@ -84,10 +84,9 @@ final class MCPTestConnection {
   init(_ peer: ScriptedConnection) { self.peer = peer }
 
   func request() async throws -> MCPTestRequest {
-    let head = try await peer.readHead()
-    let length = ScriptedConnection.header("Content-Length", of: head).flatMap { Int($0) } ?? 0
-    let body = Array(buffer: try await peer.readBytes(length))
-    return MCPTestRequest(head: head, message: body.isEmpty ? .null : try JSONValue(parsing: body))
+    let http = try await peer.readRequest()
+    return MCPTestRequest(
+      http: http, message: http.body.isEmpty ? .null : try JSONValue(parsing: http.body))
   }
 
   /// Responds as a stateful server with one tool.
@@ -106,23 +105,21 @@ final class MCPTestConnection {
         #"{"tools":[{"name":"add","description":"Adds.","inputSchema":{"type":"object"}}]}"#)
     case "tools/call":
       try await result(request, #"{"content":[{"type":"text","text":"3"}]}"#)
-    case "GET": try await send("405 Method Not Allowed", "")
-    case "DELETE": try await send("200 OK", "")
-    default: try await send("202 Accepted", "")
+    case "GET": try await send(405, "")
+    case "DELETE": try await send(200, "")
+    default: try await send(202, "")
     }
   }
 
   func send(
-    _ status: String, _ body: String, type: String = "application/json", _ lines: [String] = []
+    _ status: Int, _ body: String, type: String = "application/json", _ lines: [String] = []
   ) async throws {
-    let head = [
-      "HTTP/1.1 \(status)", "Content-Type: \(type)", "Content-Length: \(body.utf8.count)",
-    ]
-    try await peer.write((head + lines).joined(separator: "\r\n") + "\r\n\r\n" + body)
+    try await peer.respond(
+      .init(status: status, headers: ["Content-Type: \(type)"] + lines, body: body))
   }
 
   func result(_ request: MCPTestRequest, _ result: String, _ lines: [String] = []) async throws {
-    try await send("200 OK", Self.result(request.id, result), lines)
+    try await send(200, Self.result(request.id, result), lines)
   }
 
   static func result(_ id: Int, _ result: String) -> String {
@@ -132,8 +129,7 @@ final class MCPTestConnection {
   // MARK: Streams
 
   func beginEvents() async throws {
-    try await peer.write(
-      "HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\nTransfer-Encoding: chunked\r\n\r\n")
+    try await peer.beginChunks(["Content-Type: text/event-stream"])
   }
 
   func event(_ data: String, id: String? = nil, retry: Int? = nil) async throws {
@@ -141,10 +137,10 @@ final class MCPTestConnection {
     if let id { text += "id: \(id)\n" }
     if let retry { text += "retry: \(retry)\n" }
     text += "data: \(data)\n\n"
-    try await peer.write("\(String(text.utf8.count, radix: 16))\r\n\(text)\r\n")
+    try await peer.write(.chunk(text.utf8))
   }
 
-  func endEvents() async throws { try await peer.write("0\r\n\r\n") }
+  func endEvents() async throws { try await peer.write(.chunk([])) }
 }
 
 /// Collects the strings passed to a closure.

@@ -1,4 +1,4 @@
-import AsyncHTTPClient
+import HTTPClient
 import JSON
 import LocalServers
 import NIOCore
@@ -26,19 +26,18 @@ struct APIServer: Sendable {
   static var shared: APIServer { get throws { try #require(current) } }
 
   let process: KubernetesServer
-  fileprivate let client: HTTPClient
+  fileprivate let client: HTTPUpstream
 
   /// Sends a request and returns the response with its body unread. A PATCH is a merge patch.
-  func open(_ request: Request) async throws -> HTTPClientResponse {
-    var sent = HTTPClientRequest(url: "https://127.0.0.1:\(process.port)\(request.target)")
-    sent.method = request.method
+  func open(_ request: Request) async throws -> HTTPUpstreamResponse {
+    var sent = HTTPUpstreamRequest(request.method, request.target)
     sent.headers = [
       "Authorization": "Bearer \(process.token)",
       "Content-Type": "application/\(request.method == .PATCH ? "merge-patch+json" : "json")",
     ]
     if let user = request.user { sent.headers.add(name: "Impersonate-User", value: user) }
-    if !request.body.isEmpty { sent.body = .bytes(ByteBuffer(bytes: request.body)) }
-    return try await client.execute(sent, timeout: .seconds(600))
+    if !request.body.isEmpty { sent.body = .bytes([ByteBuffer(bytes: request.body)]) }
+    return try await client.send(sent)
   }
 
   /// Sends a request that has to succeed, and returns the object in the response.
@@ -48,8 +47,8 @@ struct APIServer: Sendable {
   ) async throws -> JSONValue {
     let response = try await open(
       Request(method: method, target: target, body: body?.encoded ?? []))
-    let text = String(buffer: try await response.body.collect(upTo: 16 << 20))
-    try #require(response.status.code < 300, "\(method) \(target): \(text)")
+    let text = String(buffer: try await response.collect(upTo: 16 << 20))
+    try #require(response.status < 300, "\(method) \(target): \(text)")
     return try JSONValue(parsing: text)
   }
 
@@ -67,12 +66,18 @@ struct SharedAPIServer: SuiteTrait, TestScoping {
     for test: Test, testCase: Test.Case?,
     performing function: @Sendable @concurrent () async throws -> Void
   ) async throws {
-    var configuration = HTTPClient.Configuration(certificateVerification: .none)
-    configuration.connectionPool.retryConnectionEstablishment = false
-    configuration.timeout.connect = .seconds(120)
+    var tls = TLSConfiguration.makeClientConfiguration()
+    tls.certificateVerification = .none
+    tls.trustRoots = .certificates([])
+    let context = try NIOSSLContext(configuration: tls)
     try await withLocalProcesses { processes in
       let process = try await processes.startKubernetesServer()
-      try await HTTPClient.withHTTPClient(configuration: configuration) { client in
+      try await withUpstream(process.port, tls: true) {
+        $0.tlsContext = context
+        // Each watch occupies a connection, and may be silent for the whole suite.
+        $0.maximumConnections = 1024
+        $0.bodyIdleTimeout = .seconds(3600)
+      } _: { client in
         try await APIServer.$current.withValue(APIServer(process: process, client: client)) {
           try await function()
         }

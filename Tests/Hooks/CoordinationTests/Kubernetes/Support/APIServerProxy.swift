@@ -1,26 +1,16 @@
-import AsyncHTTPClient
 import Core
+import HTTPClient
 import NIOCore
 import NIOHTTP1
 import TestSupport
 
 /// An HTTP proxy that injects faults between one store and the API server.
 final class APIServerProxy: Sendable {
-  enum Action: Sendable, Hashable {
-    case forward
-    /// Responds with this status. The API server does not see the request.
-    case reject(Int)
-    /// Responds with 504 although the API server has handled the request.
-    case timeOut
-    /// Closes the connection after the API server has responded.
-    case dropResponse
-  }
-
   /// Decides what happens to a request. It may suspend to delay the request.
-  typealias Rule = @Sendable (APIServer.Request) async throws -> Action
+  typealias Rule = @Sendable (APIServer.Request) async throws -> FaultProxy.Fault
 
   private struct State {
-    var rule: Rule = { _ in .forward }
+    var rule: Rule = { _ in .none }
     var requests: [APIServer.Request] = []
     var areEventsHeld = false
     /// Each increment ends the open watches.
@@ -42,14 +32,14 @@ final class APIServerProxy: Sendable {
 
   func setRule(_ rule: @escaping Rule) { state.update { $0.rule = rule } }
 
-  /// Applies `action` to the next `count` writes, and forwards everything else.
-  func failWrites(_ count: Int = 1, with action: Action) {
+  /// Applies `fault` to the next `count` writes, and forwards everything else.
+  func failWrites(_ count: Int = 1, with fault: FaultProxy.Fault) {
     let remaining = Observed(count)
     setRule { request in
-      guard request.isWrite else { return .forward }
+      guard request.isWrite else { return .none }
       return remaining.update { remaining in
         remaining -= 1
-        return remaining >= 0 ? action : .forward
+        return remaining >= 0 ? fault : .none
       }
     }
   }
@@ -67,75 +57,56 @@ final class APIServerProxy: Sendable {
 
   func serve(_ connection: ScriptedConnection) async throws {
     while true {
-      let request = try await read(from: connection)
+      let received = try await connection.readRequest()
+      let request = APIServer.Request(
+        method: received.method, target: received.target, body: received.body, user: user)
       state.update { $0.requests.append(request) }
-      switch try await state.current.rule(request) {
-      case .timeOut:
-        _ = try await server.open(request)
-        try await respond(504, ByteBuffer(string: Self.status(504)), on: connection)
-      case .dropResponse:
-        _ = try await server.open(request)
-        return
-      case .reject(let status):
-        try await respond(status, ByteBuffer(string: Self.status(status)), on: connection)
-      case .forward:
-        let generation = state.current.watchGeneration
-        let response = try await server.open(request)
-        if request.isWatch, response.status == .ok {
-          return try await relay(response.body, of: generation, to: connection.channel)
-        }
-        let body = try await response.body.collect(upTo: 16 << 20)
-        try await respond(Int(response.status.code), body, on: connection)
+      let fault = try await state.current.rule(request)
+      guard request.isWatch, fault == .none else {
+        try await FaultProxy.inject(fault, on: connection) { try await server.open(request) }
+        continue
       }
+      let generation = state.current.watchGeneration
+      let response = try await server.open(request)
+      if response.status == 200 {
+        try await connection.beginChunks()
+        return try await relay(response, of: generation, to: connection.channel)
+      }
+      try await FaultProxy.inject(.none, on: connection) { response }
     }
   }
 
-  private func read(from connection: ScriptedConnection) async throws -> APIServer.Request {
-    let head = try await connection.readHead()
-    let words = head.split(separator: " ", maxSplits: 2).map(String.init)
-    let length = ScriptedConnection.header("Content-Length", of: head).flatMap { Int($0) }
-    return APIServer.Request(
-      method: HTTPMethod(rawValue: words[0]), target: words[1],
-      body: Array(try await connection.readBytes(length ?? 0).readableBytesView), user: user)
-  }
-
-  private func respond(
-    _ status: Int, _ body: ByteBuffer, on connection: ScriptedConnection
-  ) async throws {
-    try await connection.write(
-      "HTTP/1.1 \(status) \r\nContent-Length: \(body.readableBytes)\r\n\r\n" + String(buffer: body))
-  }
-
   private func relay(
-    _ events: HTTPClientResponse.Body, of generation: Int, to channel: any Channel
+    _ events: HTTPUpstreamResponse, of generation: Int, to channel: any Channel
   ) async throws {
-    try await channel.writeAndFlush(
-      ByteBuffer(string: "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n"))
     try await withThrowingTaskGroup(of: Void.self) { [state] group in
       defer { group.cancelAll() }
       group.addTask {
-        for try await bytes in events {
+        while let bytes = try await events.next() {
           try await state.first { !$0.areEventsHeld && $0.watchGeneration == generation ? () : nil }
-          try await channel.writeAndFlush(Self.chunk(bytes))
+          try await channel.writeAndFlush(ByteBuffer.chunk(bytes.readableBytesView))
         }
       }
       group.addTask {
         try await state.first { $0.watchGeneration > generation ? () : nil }
-        try await channel.writeAndFlush(
-          Self.chunk(ByteBuffer(string: #"{"type":"ERROR","object":\#(Self.status(410))}"# + "\n")))
+        let event = #"{"type":"ERROR","object":\#(failureStatus(410).body)}"# + "\n"
+        try await channel.writeAndFlush(ByteBuffer.chunk(event.utf8))
       }
       try await group.next()
     }
   }
+}
 
-  private static func chunk(_ bytes: ByteBuffer) -> ByteBuffer {
-    var chunk = ByteBuffer(string: String(bytes.readableBytes, radix: 16) + "\r\n")
-    chunk.writeImmutableBuffer(bytes)
-    chunk.writeString("\r\n")
-    return chunk
-  }
+extension FaultProxy.Fault {
+  /// Responds with this status. The API server does not see the request.
+  static func reject(_ status: Int) -> Self { .respond(failureStatus(status)) }
 
-  private static func status(_ code: Int) -> String {
-    #"{"kind":"Status","status":"Failure","message":"an injected failure","code":\#(code)}"#
-  }
+  /// Responds with 504 although the API server has handled the request.
+  static let timeOut = Self.replaceResponse(failureStatus(504))
+}
+
+private func failureStatus(_ code: Int) -> ScriptedResponse {
+  ScriptedResponse(
+    status: code,
+    body: #"{"kind":"Status","status":"Failure","message":"an injected failure","code":\#(code)}"#)
 }

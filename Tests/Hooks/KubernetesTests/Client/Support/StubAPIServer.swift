@@ -1,4 +1,3 @@
-import Core
 import HTTPClient
 import Kubernetes
 import NIOCore
@@ -6,7 +5,7 @@ import NIOPosix
 import TestSupport
 
 /// An API server that returns prepared responses in order.
-final class StubAPIServer: Sendable {
+enum StubAPIServer {
   enum Response: Sendable {
     case json(Int, String)
     /// A watch that sends these lines and ends.
@@ -19,39 +18,22 @@ final class StubAPIServer: Sendable {
     static func json(_ text: String) -> Response { .json(200, text) }
   }
 
-  private struct End: Error {}
-
-  struct Request: Sendable {
-    let head: String
-    let body: String
-
-    /// `GET /path`
-    var line: String { String(head.prefix { $0 != "\r\n" }).replacing(" HTTP/1.1", with: "") }
-  }
-
-  private let state: Observed<(responses: ArraySlice<Response>, requests: [Request])>
-
-  private init(_ responses: [Response]) { state = Observed((responses[...], [])) }
-
-  var requests: [Request] { state.current.requests }
-
-  /// Waits until that many requests have arrived.
-  func requests(_ count: Int) async throws -> [Request] {
-    try await state.first { $0.requests.count >= count ? $0.requests : nil }
-  }
-
   /// Runs `body` with a client of a server that gives these responses.
   static func with<Result: Sendable>(
     _ responses: [Response], token: KubernetesConfiguration.Source? = nil,
     readFile: @escaping FileReader = { _ in [] },
-    _ body: (KubernetesClient, StubAPIServer) async throws -> Result
+    _ body: (KubernetesClient, ScriptedServer) async throws -> Result
   ) async throws -> Result {
-    let api = StubAPIServer(responses)
-    return try await withScriptedServer { connection in
-      while true { try await api.serve(connection) }
-    } _: { port in
+    try await ScriptedServer.with { connection in
+      while true {
+        let index = try await connection.readRequest().index
+        // A request without a prepared response gets none.
+        guard index < responses.count else { return try await connection.waitForEnd() }
+        try await send(responses[index], on: connection)
+      }
+    } _: { api in
       var configuration = KubernetesConfiguration(
-        server: HTTPOrigin(usesTLS: false, host: "127.0.0.1", port: port))
+        server: HTTPOrigin(usesTLS: false, host: "127.0.0.1", port: api.port))
       configuration.token = token
       let client = KubernetesClient(
         configuration, eventLoopGroup: MultiThreadedEventLoopGroup.singleton, readFile: readFile)
@@ -59,37 +41,27 @@ final class StubAPIServer: Sendable {
     }
   }
 
-  private func serve(_ connection: ScriptedConnection) async throws {
-    let head = try await connection.readHead()
-    let length = ScriptedConnection.header("content-length", of: head).flatMap { Int($0) } ?? 0
-    let body = String(buffer: try await connection.readBytes(length))
-    let response = state.update { state in
-      state.requests.append(Request(head: head, body: body))
-      return state.responses.popFirst()
-    }
+  private static func send(_ response: Response, on connection: ScriptedConnection) async throws {
     switch response {
     case .json(let status, let text):
-      try await connection.write(
-        "HTTP/1.1 \(status) Status\r\nContent-Length: \(text.utf8.count)\r\n\r\n\(text)")
-    case .watch(let lines): try await connection.write(Self.chunks(lines) + "0\r\n\r\n")
+      try await connection.respond(.init(status: status, body: text))
+    case .watch(let lines):
+      try await sendEvents(lines, on: connection)
+      try await connection.write(.chunk([]))
     case .open(let lines):
-      try await connection.write(Self.chunks(lines))
+      try await sendEvents(lines, on: connection)
       try await connection.waitForEnd()
-    case .nothing: throw End()
-    // There are more requests than prepared responses.
-    case nil: try await connection.waitForEnd()
+    case .nothing: throw ScriptedConnection.Ended()
     }
   }
 
   /// Splits the body in the middle of lines, as real servers do.
-  private static func chunks(_ lines: [String]) -> String {
+  private static func sendEvents(_ lines: [String], on connection: ScriptedConnection) async throws
+  {
     let bytes = Array(lines.map { $0 + "\n" }.joined().utf8)
-    var text = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n"
+    try await connection.beginChunks()
     for start in stride(from: 0, to: bytes.count, by: 100) {
-      let part = bytes[start..<min(start + 100, bytes.count)]
-      text += String(part.count, radix: 16) + "\r\n" + String(decoding: part, as: UTF8.self)
-      text += "\r\n"
+      try await connection.write(.chunk(bytes[start...].prefix(100)))
     }
-    return text
   }
 }

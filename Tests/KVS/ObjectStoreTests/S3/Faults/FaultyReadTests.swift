@@ -1,6 +1,7 @@
 import LocalServers
 import NIOCore
 import NIOHTTP1
+import TestSupport
 import Testing
 
 @testable import ObjectStore
@@ -18,8 +19,8 @@ struct FaultyReadTests {
       .respondWith("what?\r\n"),
     ])
   func recovers(_ fault: Fault) async throws {
-    try await withFaultyStore { head, number in
-      head.method == .GET && number < 2 ? fault : .none
+    try await withFaultyStore { request in
+      request.method == .GET && request.index < 2 ? fault : .none
     } _: { store, direct, _ in
       try await direct.put("key", Self.value, type: "text/x")
       let info = try #require(try await direct.get("key").value?.info)
@@ -32,20 +33,20 @@ struct FaultyReadTests {
 
   @Test("A read resumes any number of times while it makes progress")
   func progress() async throws {
-    try await withFaultyStore { head, _ in
-      head.method == .GET ? .cut(20_000) : .none
+    try await withFaultyStore { request in
+      request.method == .GET ? .cut(20_000) : .none
     } _: { store, direct, proxy in
       try await direct.put("key", Self.value)
       #expect(try await store.text("key") == Self.value)
-      #expect(proxy.requests.count > store.bucket.configuration.maximumResumes)
+      #expect(proxy.requestLines.count > store.bucket.configuration.maximumResumes)
     }
   }
 
   @Test("A rejected HEAD is repeated as a GET to find the reason")
   func refusedHead() async throws {
     for (code, kind) in [("ExpiredToken", "the credentials"), ("What", "What")] {
-      try await withFaultyStore { head, _ in
-        head.uri.contains("list-type") ? .none : .refuse(400, code)
+      try await withFaultyStore { request in
+        request.target.contains("list-type") ? .none : .refuse(400, code)
       } _: { store, _, _ in
         do {
           _ = try await store.head(try ObjectKey("key"), ReadRequest())
@@ -59,14 +60,13 @@ struct FaultyReadTests {
 
   @Test("A stalled read resumes at its offset")
   func stalls() async throws {
-    try await withFaultyStore(bodyIdleTimeout: .milliseconds(200)) {
-      head, number in
-      number == 0 ? .stall(100_000) : .none
+    try await withFaultyStore(bodyIdleTimeout: .milliseconds(200)) { request in
+      request.index == 0 ? .stall(100_000) : .none
     } _: { store, direct, proxy in
       try await direct.put("key", Self.value)
       #expect(try await store.text("key") == Self.value)
       // The short timeout may also interrupt a request that resumes.
-      #expect(proxy.requests.count >= 2)
+      #expect(proxy.requestLines.count >= 2)
     }
   }
 
@@ -105,20 +105,20 @@ struct FaultyReadTests {
       (.refuse(400, "KeyTooLongError"), .invalidKey),
       (.refuse(501, "NotImplemented"), .unsupported),
     ] {
-      try await withFaultyStore { head, _ in
-        head.method == .GET && !head.uri.contains("list-type") ? fault : .none
+      try await withFaultyStore { request in
+        request.method == .GET && !request.target.contains("list-type") ? fault : .none
       } _: { store, direct, proxy in
         try await direct.put("key", Self.value)
         #expect(try await failure { _ = try await store.get("key") } == kind)
-        #expect(proxy.requests.count < 20)
+        #expect(proxy.requestLines.count < 20)
       }
     }
   }
 
   @Test("A value that is replaced while it is read is never mixed")
   func replaced() async throws {
-    try await withFaultyStore { head, number in
-      number == 0 ? .cut(100_000) : .none
+    try await withFaultyStore { request in
+      request.index == 0 ? .cut(100_000) : .none
     } _: { store, direct, _ in
       try await direct.put("key", Self.value)
       var text = ""
@@ -139,8 +139,8 @@ struct FaultyReadTests {
   @Test("A 403 means a missing key only if listing is not allowed")
   func missingWithoutList() async throws {
     for (isListAllowed, status) in [(true, 403), (false, 403), (false, 404)] {
-      try await withFaultyStore { head, _ in
-        if head.uri.contains("list-type") {
+      try await withFaultyStore { request in
+        if request.target.contains("list-type") {
           return isListAllowed ? .none : .refuse(403, "AccessDenied")
         }
         return .refuse(status, status == 403 ? "AccessDenied" : "NoSuchKey")

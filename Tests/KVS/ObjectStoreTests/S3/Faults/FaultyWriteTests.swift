@@ -11,8 +11,9 @@ struct FaultyWriteTests {
   /// Returns a plan that injects a fault into the first request that commits a value.
   private static func first(_ fault: Fault, _ method: HTTPMethod = .PUT) -> FaultProxy.Plan {
     let isDone = Mutex(false)
-    return { head, _ in
-      guard head.method == method, !head.uri.contains("uploads"), !head.uri.contains("partNumber")
+    return { request in
+      guard request.method == method, !request.target.contains("uploads"),
+        !request.target.contains("partNumber")
       else { return .none }
       return isDone.withLock { isDone in
         defer { isDone = true }
@@ -48,7 +49,7 @@ struct FaultyWriteTests {
       try await withFaultyStore(Self.first(fault)) { store, direct, proxy in
         try await store.put("key", "value", if: condition)
         #expect(try await direct.text("key") == "value")
-        #expect(proxy.requests.count { $0.hasPrefix("PUT") } == 2)
+        #expect(proxy.requestLines.count { $0.hasPrefix("PUT") } == 2)
       }
     }
   }
@@ -92,14 +93,14 @@ struct FaultyWriteTests {
 
   @Test("Without read permission, creating an existing key fails without retries")
   func createWithoutReading() async throws {
-    try await withFaultyStore { head, _ in
-      head.method == .PUT ? .none : .refuse(403, "AccessDenied")
+    try await withFaultyStore { request in
+      request.method == .PUT ? .none : .refuse(403, "AccessDenied")
     } _: { store, direct, proxy in
       try await direct.put("key", "theirs")
       #expect(
         try await failure { try await store.put("key", "mine", if: .isMissing) } == .conditionFailed
       )
-      #expect(proxy.requests.count < 5)
+      #expect(proxy.requestLines.count < 5)
     }
   }
 
@@ -139,16 +140,16 @@ struct FaultyWriteTests {
   func multipart(_ fault: Fault) async throws {
     let parts = Mutex(0)
     let completing = Self.first(fault, .POST)
-    try await withFaultyStore(partBytes: 5 << 20) { head, number in
-      if head.uri.contains("partNumber=2") {
+    try await withFaultyStore(partBytes: 5 << 20) { request in
+      if request.target.contains("partNumber=2") {
         return parts.withLock { count in
           count += 1
           // Only slow operations can fail after sending a 200.
-          if case .refuse(200, _) = fault { return .none }
+          if fault == .refuse(200, "InternalError") { return .none }
           return count == 1 ? fault : .none
         }
       }
-      return completing(head, number)
+      return completing(request)
     } _: { store, direct, _ in
       let size = Soak.size(6 << 20, soaking: 12 << 20)
       let info = try await store.write(
@@ -172,8 +173,8 @@ struct FaultyWriteTests {
   @Test("A discarded upload fails and can be retried")
   func discardedUpload() async throws {
     let answers = Mutex([(409, "ConditionalRequestConflict"), (404, "NoSuchUpload")])
-    try await withFaultyStore(partBytes: 5 << 20) { head, _ in
-      guard head.method == .POST, !head.uri.contains("uploads") else { return .none }
+    try await withFaultyStore(partBytes: 5 << 20) { request in
+      guard request.method == .POST, !request.target.contains("uploads") else { return .none }
       return answers.withLock { answers in
         guard let (status, code) = answers.first else { return .none }
         answers.removeFirst()
@@ -195,15 +196,15 @@ struct FaultyWriteTests {
     let server = try await SharedS3Server.server()
     let fails: [(Fault, Int)] = [(.refuse(403, "AccessDenied"), 12 << 20), (.none, 9 << 20)]
     for (fault, announced) in fails {
-      try await withFaultyStore(partBytes: 5 << 20) { head, _ in
-        head.uri.contains("partNumber=2") ? fault : .none
+      try await withFaultyStore(partBytes: 5 << 20) { request in
+        request.target.contains("partNumber=2") ? fault : .none
       } _: { store, direct, proxy in
         try await direct.put("key", "old")
         let kind = try await store.failure(
           writing: "key", WriteRequest(length: announced), from: PatternSource(size: 12 << 20))
         #expect(kind == (announced == 12 << 20 ? .denied : .sourceFailed))
         #expect(try await direct.text("key") == "old")
-        let bucket = String(try #require(proxy.requests.first).split(separator: "/")[1])
+        let bucket = String(try #require(proxy.requestLines.first).split(separator: "/")[1])
         let uploads = try await server.boto3(
           "print(len(s3.list_multipart_uploads(Bucket=sys.argv[1]).get('Uploads', [])))", bucket)
         #expect(uploads == ["0"])
@@ -214,8 +215,8 @@ struct FaultyWriteTests {
   @Test("An upload that is cancelled while it starts is aborted")
   func cancelledAtStart() async throws {
     let writing = Mutex<Task<ObjectStoreError.Kind?, any Error>?>(nil)
-    try await withFaultyStore(partBytes: 5 << 20) { head, _ in
-      if head.uri.contains("uploads") { writing.withLock { $0 }?.cancel() }
+    try await withFaultyStore(partBytes: 5 << 20) { request in
+      if request.target.contains("uploads") { writing.withLock { $0 }?.cancel() }
       return .none
     } _: { (store, direct, proxy) async throws in
       let task = writing.withLock { writing in
@@ -227,7 +228,7 @@ struct FaultyWriteTests {
         return task
       }
       #expect(try await task.value == .cancelled)
-      #expect(proxy.requests.last?.hasPrefix("DELETE") == true, "\(proxy.requests)")
+      #expect(proxy.requestLines.last?.hasPrefix("DELETE") == true, "\(proxy.requestLines)")
       #expect(try await direct.get("key") == .missing)
     }
   }

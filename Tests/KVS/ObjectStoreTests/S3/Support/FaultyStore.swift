@@ -1,6 +1,27 @@
 import LocalServers
-import NIOHTTP1
 import ObjectStore
+import TestSupport
+
+typealias Fault = FaultProxy.Fault
+
+extension Fault {
+  /// Responds with an S3 error, without forwarding the request.
+  static func refuse(_ status: Int, _ code: String) -> Fault { .respond(error(status, code)) }
+
+  /// Forwards the request, and then responds with an S3 error.
+  static func refuseAfter(_ status: Int, _ code: String) -> Fault {
+    .replaceResponse(error(status, code))
+  }
+
+  private static func error(_ status: Int, _ code: String) -> ScriptedResponse {
+    .init(status: status, body: "<Error><Code>\(code)</Code><Message>as planned</Message></Error>")
+  }
+}
+
+extension ScriptedServer {
+  /// `METHOD target` of all requests.
+  var requestLines: [String] { requests.map(\.line) }
+}
 
 /// Runs `body` with a store behind a fault proxy, and a direct store on the same bucket.
 ///
@@ -8,7 +29,7 @@ import ObjectStore
 func withFaultyStore<Result: Sendable>(
   partBytes: Int? = nil, bodyIdleTimeout: Duration? = nil,
   _ plan: @escaping FaultProxy.Plan,
-  _ body: (S3ObjectStore, S3ObjectStore, FaultProxy) async throws -> Result
+  _ body: (S3ObjectStore, S3ObjectStore, ScriptedServer) async throws -> Result
 ) async throws -> Result {
   let server = try await SharedS3Server.server()
   let bucket = try await server.newBucket()

@@ -1,25 +1,17 @@
-import LocalServers
 import NIOCore
 import NIOSSL
-
-extension ScriptedServer {
-  /// Runs `body` with a TLS server and the file of its CA certificate.
-  static func withTLS(
-    _ script: @escaping Script, _ body: (ScriptedServer, TestCertificates) async throws -> Void
-  ) async throws {
-    try await withLocalProcesses { processes in
-      let certificates = try TestCertificates(directory: try processes.newDirectory("tls"))
-      let chain = try NIOSSLCertificate.fromPEMFile(certificates.certificatePath)
-      let context = try NIOSSLContext(
-        configuration: .makeServerConfiguration(
-          certificateChain: chain.map { .certificate($0) },
-          privateKey: .privateKey(try NIOSSLPrivateKey(file: certificates.keyPath, format: .pem))))
-      try await with(tls: context, script) { server in try await body(server, certificates) }
-    }
-  }
-}
+import TestSupport
 
 extension ScriptedConnection {
+  /// Sends FIN without TLS's `close_notify`.
+  func cut() async throws {
+    let channel = channel
+    try await channel.eventLoop.submit {
+      try channel.pipeline.syncOperations.context(handlerType: NIOSSLServerHandler.self)
+        .close(promise: nil)
+    }.get()
+  }
+
   /// Discards the client's further input below TLS, so that its `close_notify` is ignored.
   ///
   /// - Returns: A signal that fires when the client sends something or closes.
