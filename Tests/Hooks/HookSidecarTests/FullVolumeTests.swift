@@ -1,6 +1,5 @@
 import Coordination
 import GrantFile
-import ServiceLifecycle
 import TestSupport
 import Testing
 
@@ -11,7 +10,7 @@ import Testing
   @Test func aLockIsPublishedAndSavedAtItsNextRenewal() async throws {
     let fixture = try await LockSidecarFixture.claimed()
     fixture.supervisors.isFull = true
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.settle()
       #expect(fixture.supervisors.grant == nil)
       fixture.supervisors.isFull = false
@@ -19,31 +18,28 @@ import Testing
       #expect(fixture.supervisors.grant?.fencingToken == 1)
       let record = try #require(try await fixture.owner()?.record)
       #expect(fixture.supervisors.history == .acquired(record))
-      await group.triggerGracefulShutdown()
     }
   }
 
   @Test func aPermitIsPublishedAtItsNextHeartbeat() async throws {
     let fixture = try await PermitSidecarFixture.claimed()
     fixture.supervisors.isFull = true
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.settle()
       #expect(fixture.supervisors.grant == nil)
       fixture.supervisors.isFull = false
       await fixture.time.step()
       #expect(fixture.supervisors.grant == PermitSidecarFixture.unlimitedGrant)
-      await group.triggerGracefulShutdown()
     }
   }
 
   @Test func theGrantOfALostPermitIsRemovedIfItCannotBeEnded() async throws {
     let fixture = try await PermitSidecarFixture.claimed(length: 1)
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       _ = try await fixture.expirePermit(length: 1, isTaken: true)
       fixture.supervisors.isFull = true
       await fixture.time.step()
       #expect(!fixture.isHeld && fixture.supervisors.grant == nil)
-      await group.triggerGracefulShutdown()
     }
   }
 }

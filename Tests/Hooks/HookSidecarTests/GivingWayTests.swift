@@ -2,7 +2,6 @@ import Coordination
 import Core
 import PodContract
 import ServiceKit
-import ServiceLifecycle
 import TestSupport
 import Testing
 
@@ -47,7 +46,7 @@ import Testing
     fixture.store.before { operation in
       if operation == .release { #expect(fixture.supervisors.grant == nil) }
     }
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       for pause in [30, 60, 120] {
         try await fixture.sidecar.status.waitForGate()
         try await expectReleaseAfter15Seconds(fixture)
@@ -63,13 +62,12 @@ import Testing
           await fixture.time.step()
         }
       }
-      await group.triggerGracefulShutdown()
     }
   }
 
   @Test func theBackoffEndsIfTheWaiterIsDead() async throws {
     let fixture = LockSidecarFixture(podInfo: podInfo)
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       try await expectReleaseAfter15Seconds(fixture)
       try await fixture.store.memory.leaveWaitQueue(
         LockSidecarFixture.key, Waiter(id: "standby"), deadline: .zero)
@@ -77,7 +75,6 @@ import Testing
       await fixture.time.step()
       try await waitUntil("the sidecar has the lock again") { fixture.isHeld }
       #expect(fixture.time.now - start == .seconds(5))
-      await group.triggerGracefulShutdown()
     }
   }
 
@@ -88,23 +85,21 @@ import Testing
     let fixture = LockSidecarFixture(podInfo: podInfo)
     if reason == .theImageIsSlow { podInfo.update { $0[.condition] = "" } }
     fixture.supervisors.hasRunningApplication = reason == .aContainerRuns
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       try await expectHolding(fixture, for: 100, isAwaited: reason != .nobodyWaits)
       #expect(fixture.supervisors.revocations == 0)
       fixture.supervisors.hasRunningApplication = false
-      await group.triggerGracefulShutdown()
     }
   }
 
   @Test func aRunOfTheApplicationRestartsTheWait() async throws {
     let fixture = LockSidecarFixture(podInfo: podInfo)
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       try await expectHolding(fixture, for: 14)
       fixture.supervisors.hasRunningApplication = true
       try await expectHolding(fixture, for: 1)
       fixture.supervisors.hasRunningApplication = false
       try await expectReleaseAfter15Seconds(fixture)
-      await group.triggerGracefulShutdown()
     }
   }
 
@@ -114,11 +109,10 @@ import Testing
     podInfo.update { $0[.guarded] = "" }
     let copy = LockSidecarFixture(
       token: claimed.configuration.token, uid: "uid-copy", podInfo: podInfo, beside: claimed)
-    try await copy.run { group async throws in
+    try await copy.whileRunning { () async throws in
       try await waitUntil("the sidecar says why") {
         copy.logs.lines.contains { $0.contains("lacks the hook's annotations") }
       }
-      await group.triggerGracefulShutdown()
     }
     #expect(copy.store.calls.isEmpty && copy.supervisors.published.isEmpty)
   }
@@ -128,10 +122,9 @@ import Testing
     await before.crash()
     podInfo.update { $0[.guarded] = "" }
     let fixture = LockSidecarFixture(podInfo: podInfo, beside: before)
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       try await fixture.sidecar.status.waitForGate()
       #expect(fixture.supervisors.revocations == 0)
-      await group.triggerGracefulShutdown()
     }
   }
 }

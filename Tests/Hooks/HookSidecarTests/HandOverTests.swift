@@ -2,7 +2,6 @@ import Coordination
 import Core
 import GrantFile
 import PodContract
-import ServiceLifecycle
 import TestSupport
 import Testing
 
@@ -17,7 +16,7 @@ import Testing
     }
     // The application may read `/lock` as soon as it starts.
     fixture.supervisors.beforePublishing { #expect(fixture.isHeld && !fixture.isReady) }
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.settle()
       #expect(fixture.store.calls == [.inspect, .extend])
       #expect(fixture.isReady && fixture.supervisors.published.count == 1)
@@ -28,26 +27,24 @@ import Testing
       #expect(holder?.podUID == LockSidecarFixture.uid && holder?.node == "node-1")
       // The owner and start time are kept from admission.
       #expect(holder?.owner == "ReplicaSet/app" && holder?.since == LockSidecarFixture.today - 5)
-      await group.triggerGracefulShutdown()
     }
   }
 
   @Test func expiredClaimIsReacquired() async throws {
     let fixture = try await LockSidecarFixture.claimed()
     fixture.time.advance(by: .seconds(120))
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.settle()
       #expect(fixture.isReady)
       #expect(try await fixture.owner()?.record.token != fixture.configuration.token)
       #expect(fixture.sidecar.status.grant(at: fixture.time.now)?.fencingToken == 2)
-      await group.triggerGracefulShutdown()
     }
   }
 
   @Test func whileAnotherHoldsItTheSidecarWaits() async throws {
     let fixture = LockSidecarFixture()
     let other = try await fixture.occupy(ttl: .seconds(4))
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.settle()
       #expect(!fixture.isHeld)
       for _ in 0..<3 {
@@ -64,7 +61,6 @@ import Testing
       await fixture.time.settle()
       #expect(fixture.isReady)
       #expect(fixture.sidecar.status.grant(at: fixture.time.now)?.fencingToken == 2)
-      await group.triggerGracefulShutdown()
     }
   }
 
@@ -73,18 +69,16 @@ import Testing
     let original = try await LockSidecarFixture.claimed()
     let copy = LockSidecarFixture(
       token: original.configuration.token, uid: "uid-copy", beside: original)
-    try await original.run { group async throws in
+    try await original.whileRunning { () async throws in
       await original.time.settle()
-      try await copy.run { copyGroup async throws in
+      try await copy.whileRunning { () async throws in
         await original.time.settle(2)
         #expect(original.isReady && !copy.isHeld)
         #expect(try await original.owner()?.record.holder?.podUID == LockSidecarFixture.uid)
-        await copyGroup.triggerGracefulShutdown()
       }
       // On shutdown, it does not release a lock that it never held.
       #expect(original.isReady)
       #expect(try await original.owner()?.record.holder?.podUID == LockSidecarFixture.uid)
-      await group.triggerGracefulShutdown()
     }
   }
 
@@ -92,7 +86,7 @@ import Testing
   func gateStaysClosedUntilTheStoreResponds(operation: ScriptedStore.Operation) async throws {
     let fixture = try await LockSidecarFixture.claimed()
     fixture.store.fail(operation)
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       for _ in 0..<4 {
         await fixture.time.step()
         #expect(!fixture.isReady && fixture.supervisors.published.isEmpty)
@@ -101,7 +95,6 @@ import Testing
       await fixture.time.step()
       #expect(fixture.isReady)
       #expect(try await fixture.owner()?.record.token == fixture.configuration.token)
-      await group.triggerGracefulShutdown()
     }
   }
 
@@ -109,7 +102,7 @@ import Testing
   @Test func acquisitionWithALostResponseIsReplaced() async throws {
     let fixture = LockSidecarFixture()
     fixture.store.loseResponses(to: .acquire)
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.settle()
       #expect(!fixture.isHeld)
       let token = try #require(try await fixture.owner()?.record.token)
@@ -118,17 +111,13 @@ import Testing
       #expect(fixture.isReady)
       #expect(try await fixture.owner()?.record.token != token)
       #expect(fixture.sidecar.status.grant(at: fixture.time.now)?.fencingToken == 2)
-      await group.triggerGracefulShutdown()
     }
     #expect(try await fixture.owner() == nil)
   }
 
   @Test func theTokenIsInNoLogLine() async throws {
     let fixture = try await LockSidecarFixture.claimed()
-    try await fixture.run { group async throws in
-      await fixture.time.step(3)
-      await group.triggerGracefulShutdown()
-    }
+    try await fixture.whileRunning { await fixture.time.step(3) }
     let lines = fixture.logs.lines
     #expect(lines.contains { $0.hasPrefix("notice: lock taken over") && $0.contains("key=demo/k") })
     #expect(lines.contains { $0.hasPrefix("notice: lock released") && $0.contains("pod=app-0") })

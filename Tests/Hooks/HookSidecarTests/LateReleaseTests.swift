@@ -30,7 +30,7 @@ import Testing
     if reboots { first.supervisors.reboot() }
 
     let second = LockSidecarFixture(token: token, beside: first)
-    try await second.run { group async throws in
+    try await second.whileRunning { () async throws in
       // Only after a reboot is a claim taken over whose release was requested.
       let takesOver = reboots && !wasTakenOver
       if !takesOver { await second.time.step() }
@@ -39,7 +39,6 @@ import Testing
         LockSidecarFixture.key, token: late.token, podUID: late.podUID, deadline: .zero)
       #expect(!isReleased && second.supervisors.grant?.fencingToken == (takesOver ? 1 : 2))
       #expect(try await second.owner()?.record.holder?.podUID == LockSidecarFixture.uid)
-      await group.triggerGracefulShutdown()
     }
   }
 
@@ -47,15 +46,13 @@ import Testing
   @Test func aSidecarLeavesTheLockOfAnotherSidecarInItsPodAlone() async throws {
     let first = try await LockSidecarFixture.claimed()
     let second = LockSidecarFixture(token: Token("other"), time: first.time, store: first.store)
-    try await first.run { group async throws in
+    try await first.whileRunning { () async throws in
       await first.time.settle()
-      try await second.run { secondGroup async throws in
+      try await second.whileRunning { () async throws in
         await first.time.settle(2)
         #expect(!second.isHeld)
-        await secondGroup.triggerGracefulShutdown()
       }
       #expect(try await first.owner()?.record.token == first.configuration.token)
-      await group.triggerGracefulShutdown()
     }
   }
 }

@@ -1,7 +1,6 @@
 import Coordination
 import Core
 import GrantFile
-import ServiceLifecycle
 import TestSupport
 import Testing
 
@@ -12,7 +11,7 @@ import Testing
   /// 60 s after the last successful renewal, minus the 5 s margin.
   @Test func lockIsLostBeforeTheGrantExpires() async throws {
     let fixture = try await LockSidecarFixture.claimed()
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.settle()
       let giveUp = fixture.time.now + .seconds(55)
       fixture.store.fail(.extend)
@@ -30,13 +29,12 @@ import Testing
       // The application uses the margin to stop, so the grant and the lock stay.
       #expect(fixture.supervisors.grant?.deadlines?.stop == giveUp)
       #expect(try await fixture.owner()?.timeLeft == .seconds(5))
-      await group.triggerGracefulShutdown()
     }
   }
 
   @Test func aFrozenSidecarGivesUpWithoutTryingToRenew() async throws {
     let fixture = try await LockSidecarFixture.claimed()
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.settle()
       fixture.store.fail(.extend)
       fixture.time.advance(by: .seconds(3600))
@@ -45,13 +43,12 @@ import Testing
       #expect(fixture.logs.lines.contains { $0.contains("reason=expiring") })
       #expect(!fixture.logs.lines.contains { $0.contains("lock could not be renewed") })
       #expect(fixture.supervisors.published.count == 1)
-      await group.triggerGracefulShutdown()
     }
   }
 
   @Test func anotherHolderRevokesTheGrantAndTheSidecarWaitsAgain() async throws {
     let fixture = try await LockSidecarFixture.claimed()
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.settle()
       let other = try await fixture.occupy(ttl: .seconds(30))
       for _ in 0..<3 {
@@ -64,14 +61,13 @@ import Testing
       fixture.time.advance(by: .seconds(30))
       await fixture.time.settle()
       #expect(fixture.isReady && fixture.supervisors.grant?.fencingToken == 3)
-      await group.triggerGracefulShutdown()
     }
     #expect(try await fixture.owner() == nil)
   }
 
   @Test func aDeletedLockEndsTheTerm() async throws {
     let fixture = try await LockSidecarFixture.claimed()
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.settle()
       let first = try #require(fixture.supervisors.grant)
       fixture.store.memory.releaseInBackground(
@@ -80,13 +76,12 @@ import Testing
       let second = try #require(fixture.supervisors.grant)
       #expect(fixture.supervisors.revocations == 1)
       #expect(second.term != first.term && second.fencingToken == 2)
-      await group.triggerGracefulShutdown()
     }
   }
 
   @Test func theSameLockIsResumedIfTheStoreReturnsWithinTheMargin() async throws {
     let fixture = try await LockSidecarFixture.claimed()
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.settle()
       fixture.store.fail(.extend)
       fixture.time.advance(by: .seconds(55))
@@ -96,14 +91,13 @@ import Testing
       await fixture.time.step()
       #expect(fixture.isReady)
       #expect(fixture.sidecar.status.grant(at: fixture.time.now)?.fencingToken == 1)
-      await group.triggerGracefulShutdown()
     }
   }
 
   @Test func withoutTheStoreTheGrantLapsesAndALaterLockIsANewTerm() async throws {
     let fixture = try await LockSidecarFixture.claimed(
       expiration: .seconds(15), margin: .seconds(3))
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.settle()
       let first = try #require(fixture.supervisors.grant)
       fixture.store.fail(.extend)
@@ -113,7 +107,6 @@ import Testing
       await fixture.time.step()
       let second = try #require(fixture.supervisors.grant)
       #expect(second.term != first.term && second.fencingToken == 2 && fixture.isReady)
-      await group.triggerGracefulShutdown()
     }
   }
 }

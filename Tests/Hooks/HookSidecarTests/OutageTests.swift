@@ -1,6 +1,5 @@
 import Coordination
 import Core
-import ServiceLifecycle
 import TestSupport
 import Testing
 
@@ -27,7 +26,7 @@ import Testing
       token: grant.token, expiration: .seconds(expiration), margin: .seconds(3),
       compensatesForDrift: true, time: time, store: store)
     let outage = Duration.seconds(expiration - min(expiration / 3, 10) - 3)
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await time.settle()
       // Each round has another jitter.
       for _ in 0..<5 {
@@ -43,7 +42,6 @@ import Testing
         }
         #expect(fixture.isReady && time.now >= end)
       }
-      await group.triggerGracefulShutdown()
     }
   }
 }

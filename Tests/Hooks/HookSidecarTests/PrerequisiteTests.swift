@@ -1,7 +1,6 @@
 import Coordination
 import Core
 import GrantFile
-import ServiceLifecycle
 import TestSupport
 import Testing
 
@@ -12,7 +11,7 @@ import Testing
 @Suite(.timeLimit(.minutes(2))) struct PrerequisiteTests {
   @Test func theLockIsHeldOnlyWhileThePrerequisitesAre() async throws {
     let fixture = LockSidecarFixture(prerequisites: ["other"])
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.settle(2)
       fixture.supervisors.hasPrerequisites = false
       // The first check, and then just under the timeout.
@@ -31,7 +30,6 @@ import Testing
       fixture.time.advance(by: .milliseconds(100))
       try await fixture.supervisors.waitForPublications(count + 1)
       #expect(fixture.supervisors.grant?.fencingToken == 2)
-      await group.triggerGracefulShutdown()
     }
   }
 
@@ -42,10 +40,9 @@ import Testing
       token: claimed.configuration.token, prerequisites: ["other"],
       beside: claimed)
     fixture.supervisors.hasPrerequisites = false
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.step(30)
       #expect(try await fixture.owner() == nil && fixture.supervisors.published.isEmpty)
-      await group.triggerGracefulShutdown()
     }
   }
 }

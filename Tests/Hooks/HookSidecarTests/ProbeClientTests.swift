@@ -4,6 +4,7 @@ import NIOCore
 import NIOHTTP1
 import ServiceKit
 import ServiceLifecycle
+import TestSupport
 import Testing
 
 @testable import HookSidecar
@@ -50,24 +51,12 @@ import Testing
     await #expect(throws: (any Error).self) { try await check.fetch() }
   }
 
-  /// As with a frozen sidecar, the kernel accepts the connection but no response comes.
+  /// As with a frozen sidecar, the connection is accepted but no response comes.
   @Test func failsWithoutAResponse() async throws {
-    let silent = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
-    defer { close(silent) }
-    var name = sockaddr_in()
-    name.sin_family = sa_family_t(AF_INET)
-    name.sin_addr.s_addr = UInt32(0x7f00_0001).bigEndian
-    var length = socklen_t(MemoryLayout<sockaddr_in>.size)
-    let isListening = withUnsafeMutablePointer(to: &name) { pointer in
-      pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-        bind(silent, $0, length) == 0 && listen(silent, 8) == 0
-          && getsockname(silent, $0, &length) == 0
-      }
+    try await withScriptedServer({ try await $0.waitForEnd() }) { port in
+      let check = ProbeClient(
+        address: .tcp(host: "127.0.0.1", port: port), path: "/", timeout: .milliseconds(200))
+      _ = await #expect(throws: (any Error).self) { try await check.fetch() }
     }
-    try #require(isListening)
-    let check = ProbeClient(
-      address: .tcp(host: "127.0.0.1", port: Int(UInt16(bigEndian: name.sin_port))), path: "/",
-      timeout: .milliseconds(200))
-    await #expect(throws: (any Error).self) { try await check.fetch() }
   }
 }

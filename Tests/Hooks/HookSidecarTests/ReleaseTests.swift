@@ -11,10 +11,7 @@ import Testing
 @Suite(.timeLimit(.minutes(2))) struct ReleaseTests {
   @Test func withoutARunningApplicationTheLockIsReleasedAtOnce() async throws {
     let fixture = try await LockSidecarFixture.claimed()
-    try await fixture.run { group async throws in
-      await fixture.time.settle()
-      await group.triggerGracefulShutdown()
-    }
+    try await fixture.whileRunning { await fixture.time.settle() }
     #expect(fixture.time.now == .seconds(1000))
     #expect(!fixture.isHeld)
     #expect(try await fixture.owner() == nil)
@@ -49,16 +46,15 @@ import Testing
       await fixture.time.settle()
       fixture.time.advance(to: .seconds(1010))
     }
+    // The next sidecar of this Pod, if there is one, must acquire before it opens its gate.
+    #expect(fixture.supervisors.grant == nil)
     #expect(try await fixture.owner() != nil)
   }
 
   @Test func waiterDoesNotReleaseOtherHolders() async throws {
     let fixture = LockSidecarFixture()
     let other = try await fixture.occupy()
-    try await fixture.run { group async throws in
-      await fixture.time.settle()
-      await group.triggerGracefulShutdown()
-    }
+    try await fixture.whileRunning { await fixture.time.settle() }
     #expect(try await fixture.owner()?.record.token == other)
     #expect(fixture.supervisors.published.isEmpty)
   }
@@ -67,10 +63,7 @@ import Testing
   @Test func claimThatWasNeverTakenOverIsReleased() async throws {
     let fixture = try await LockSidecarFixture.claimed()
     fixture.store.fail(.inspect)
-    try await fixture.run { group async throws in
-      await fixture.time.settle()
-      await group.triggerGracefulShutdown()
-    }
+    try await fixture.whileRunning { await fixture.time.settle() }
     #expect(try await fixture.owner() == nil)
   }
 

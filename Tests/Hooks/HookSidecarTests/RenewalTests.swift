@@ -2,7 +2,6 @@ import Coordination
 import Core
 import GrantFile
 import PodContract
-import ServiceLifecycle
 import TestSupport
 import Testing
 
@@ -16,7 +15,7 @@ import Testing
   ) async throws {
     let fixture = try await LockSidecarFixture.claimed(
       expiration: .seconds(expiration), margin: .milliseconds(expiration * 100))
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.settle()
       for _ in 0..<5 {
         let pause = try #require(fixture.time.nextAlarm) - fixture.time.now
@@ -27,13 +26,12 @@ import Testing
       }
       #expect(fixture.store.calls.filter { $0 == .extend }.count == 6)
       #expect(fixture.sidecar.status.grant(at: fixture.time.now)?.fencingToken == 1)
-      await group.triggerGracefulShutdown()
     }
   }
 
   @Test func afterAFailureTheNextTryComesAfterATenthOfTheInterval() async throws {
     let fixture = try await LockSidecarFixture.claimed()
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.settle()
       fixture.store.fail(.extend)
       for _ in 0..<5 {
@@ -47,28 +45,26 @@ import Testing
       #expect(try await fixture.owner()?.timeLeft == .seconds(60))
       let pause = try #require(fixture.time.nextAlarm) - fixture.time.now
       #expect(pause >= .milliseconds(7760))
-      await group.triggerGracefulShutdown()
     }
   }
 
   /// A renewal whose response was lost is repeated.
   @Test func renewalWithALostResponseIsRetried() async throws {
     let fixture = try await LockSidecarFixture.claimed()
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.settle()
       fixture.store.loseResponses(to: .extend)
       await fixture.time.step(2)
       fixture.store.recover()
       await fixture.time.step()
       #expect(fixture.isReady)
-      await group.triggerGracefulShutdown()
     }
   }
 
   @Test func eachRenewalMovesTheDeadlinesWithinOneTerm() async throws {
     let fixture = try await LockSidecarFixture.claimed(
       expiration: .seconds(15), margin: .seconds(3))
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.settle()
       let first = try #require(fixture.supervisors.grant)
       #expect(first.deadlines == .init(stop: .seconds(1012), kill: .seconds(1014)))
@@ -77,7 +73,6 @@ import Testing
       let second = try #require(fixture.supervisors.grant)
       #expect(second.term == first.term)
       #expect(second.deadlines?.kill == fixture.time.now + .seconds(14))
-      await group.triggerGracefulShutdown()
     }
   }
 }

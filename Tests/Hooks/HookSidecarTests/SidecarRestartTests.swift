@@ -27,7 +27,7 @@ import Testing
     #expect(token != fixture.configuration.token)
     let first = try #require(fixture.supervisors.grant)
     fixture.time.advance(by: .seconds(50))
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.settle()
       #expect(fixture.isReady)
       #expect(try await fixture.owner()?.record.token == token)
@@ -35,7 +35,6 @@ import Testing
       #expect(fixture.sidecar.status.grant(at: fixture.time.now)?.fencingToken == 1)
       #expect(fixture.supervisors.grant?.term == first.term && fixture.supervisors.revocations == 0)
       #expect(fixture.supervisors.grant?.deadlines?.stop == .seconds(1105))
-      await group.triggerGracefulShutdown()
     }
     #expect(try await fixture.owner() == nil)
   }
@@ -46,7 +45,7 @@ import Testing
     let first = try #require(fixture.supervisors.grant)
     fixture.time.advance(by: .seconds(60))
     if isTaken { try await fixture.occupy(ttl: .seconds(5)) }
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.settle()
       #expect(fixture.logs.lines.contains { $0.contains("reason=absent") })
       #expect(fixture.isHeld == !isTaken)
@@ -54,17 +53,15 @@ import Testing
       fixture.time.advance(by: .seconds(5))
       await fixture.time.settle()
       #expect(fixture.isReady && fixture.supervisors.grant?.term != first.term)
-      await group.triggerGracefulShutdown()
     }
   }
 
   @Test func revokesAGrantThatTheStoreNoLongerHas() async throws {
     let fixture = try await crashed()
     try await fixture.occupy()
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.settle()
       #expect(fixture.supervisors.grant == nil)
-      await group.triggerGracefulShutdown()
     }
   }
 
@@ -72,24 +69,22 @@ import Testing
     let fixture = try await crashed()
     let first = try #require(fixture.supervisors.grant)
     fixture.store.fail(.inspect, .extend, .acquire)
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       while !fixture.logs.lines.contains(where: { $0.contains("reason=absent") }) {
         await fixture.time.step()
       }
       #expect(fixture.time.now == first.deadlines?.stop && fixture.supervisors.grant == first)
       fixture.store.recover()
-      await group.triggerGracefulShutdown()
     }
   }
 
   @Test func withoutAPreviousGrantNothingIsLostWhileTheStoreIsDown() async throws {
     let fixture = try await LockSidecarFixture.claimed()
     fixture.store.fail(.inspect)
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.step(200)
       #expect(!fixture.logs.lines.contains { $0.contains("lock lost") })
       fixture.store.recover()
-      await group.triggerGracefulShutdown()
     }
   }
 
@@ -109,8 +104,7 @@ import Testing
   }
 
   @Test func theFilesKeepDeadlinesAcrossProcesses() async throws {
-    try await withLocalProcesses { processes in
-      let path = try processes.newDirectory("grant")
+    try await withTemporaryDirectory { path in
       func files(_ now: Duration) -> SupervisorFiles {
         SupervisorFiles(
           directory: SupervisorDirectory(path: path), time: ManualTime(now),

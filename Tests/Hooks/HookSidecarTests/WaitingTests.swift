@@ -17,7 +17,7 @@ import Testing
     let second = LockSidecarFixture(token: Token("second"), uid: "uid-2", beside: first)
     try await first.run { firstGroup async throws in
       await first.time.settle()
-      try await second.run { secondGroup async throws in
+      try await second.whileRunning { () async throws in
         await first.time.settle(2)
         let waiters = try await first.store.inspect(
           LockSidecarFixture.key, deadline: .zero
@@ -33,7 +33,6 @@ import Testing
         await firstGroup.triggerGracefulShutdown()
         try await second.sidecar.status.waitForGate()
         #expect(second.isReady)
-        await secondGroup.triggerGracefulShutdown()
       }
     }
     #expect(try await first.owner() == nil)
@@ -43,14 +42,13 @@ import Testing
     let time = ManualTime()
     let fixture = LockSidecarFixture(time: time)
     fixture.store.fail(.acquire)
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await time.settle()
       fixture.store.recover()
       time.advance(by: .seconds(20))
       try await fixture.sidecar.status.waitForGate()
       let holder = try await fixture.owner()?.record.holder
       #expect(holder?.since == time.unixSeconds)
-      await group.triggerGracefulShutdown()
     }
   }
 
@@ -59,7 +57,7 @@ import Testing
     let fixture = PermitSidecarFixture(
       length: 1, time: time)
     let others = try await fixture.queue.occupy(length: 1)
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await time.settle()
       time.advance(by: .seconds(20))
       await time.settle()
@@ -67,17 +65,13 @@ import Testing
       try await fixture.sidecar.status.waitForGate()
       let holder = try await fixture.own().first?.holder
       #expect(holder?.since == time.unixSeconds)
-      await group.triggerGracefulShutdown()
     }
   }
 
   @Test func stoppedWaiterLeavesTheWaitQueue() async throws {
     let fixture = LockSidecarFixture()
     try await fixture.occupy(ttl: .seconds(300))
-    try await fixture.run { group async throws in
-      await fixture.time.settle()
-      await group.triggerGracefulShutdown()
-    }
+    try await fixture.whileRunning { await fixture.time.settle() }
     let snapshot = try await fixture.store.inspect(
       LockSidecarFixture.key, deadline: .zero)
     #expect(snapshot.waiters.isEmpty && snapshot.owner != nil)
@@ -86,14 +80,13 @@ import Testing
   @Test func aTerminatingWaiterLeavesTheFreeLockAlone() async throws {
     let fixture = LockSidecarFixture()
     try await fixture.occupy(ttl: .seconds(5))
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.settle()
       fixture.supervisors.isTerminating = true
       await fixture.time.step(3)
       let lock = try await fixture.store.inspect(
         LockSidecarFixture.key, deadline: fixture.time.now + .seconds(1))
       #expect(lock.owner == nil && lock.waiters.isEmpty && fixture.supervisors.published.isEmpty)
-      await group.triggerGracefulShutdown()
     }
   }
 

@@ -1,5 +1,4 @@
 import Coordination
-import ServiceLifecycle
 import TestSupport
 import Testing
 
@@ -20,15 +19,13 @@ import Testing
     let original = try await PermitSidecarFixture.claimed(length: 1)
     let copy = PermitSidecarFixture(
       token: original.configuration.token, length: 1, uid: "uid-copy", beside: original)
-    try await original.run { group async throws in
+    try await original.whileRunning { () async throws in
       await original.time.settle()
-      try await copy.run { copyGroup async throws in
+      try await copy.whileRunning { () async throws in
         await original.time.settle(2)
         #expect(!copy.isHeld && !copy.sidecar.status.isGateOpen)
-        await copyGroup.triggerGracefulShutdown()
       }
       try await expectUntouched(original)
-      await group.triggerGracefulShutdown()
     }
     #expect(try await original.queue.numbers().inFlight == 0)
   }
@@ -37,18 +34,16 @@ import Testing
     let original = try await PermitSidecarFixture.claimed(length: 2)
     let copy = PermitSidecarFixture(
       token: original.configuration.token, length: 2, uid: "uid-copy", beside: original)
-    try await original.run { group async throws in
+    try await original.whileRunning { () async throws in
       await original.time.settle()
-      try await copy.run { copyGroup async throws in
+      try await copy.whileRunning { () async throws in
         await original.time.settle(2)
         #expect(copy.isReady)
         #expect(try await copy.own().map(\.token) != [original.configuration.token])
         try await expectUntouched(original)
-        await copyGroup.triggerGracefulShutdown()
       }
       #expect(try await copy.own() == [])
       try await expectUntouched(original)
-      await group.triggerGracefulShutdown()
     }
     let numbers = try await original.queue.numbers()
     #expect(numbers.inFlight == 0 && numbers.free == 2)
@@ -59,17 +54,15 @@ import Testing
     let first = try await PermitSidecarFixture.claimed(length: 2)
     let second = PermitSidecarFixture(
       token: first.configuration.token, length: 2, uid: "uid-copy", beside: first)
-    try await second.run { group async throws in
+    try await second.whileRunning { () async throws in
       await first.time.settle()
       #expect(try await second.own().map(\.token) == [first.configuration.token])
-      try await first.run { firstGroup async throws in
+      try await first.whileRunning { () async throws in
         await first.time.settle(2)
         #expect(first.isReady && second.isReady)
         #expect(try await first.own().count == 1)
-        await firstGroup.triggerGracefulShutdown()
       }
       #expect(try await second.own().map(\.token) == [first.configuration.token])
-      await group.triggerGracefulShutdown()
     }
   }
 }

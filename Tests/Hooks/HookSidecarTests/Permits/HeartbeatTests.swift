@@ -1,7 +1,6 @@
 import Coordination
 import Core
 import GrantFile
-import ServiceLifecycle
 import TestSupport
 import Testing
 
@@ -11,7 +10,7 @@ import Testing
 @Suite(.timeLimit(.minutes(2))) struct HeartbeatTests {
   @Test func followsTheIntervalWithJitter() async throws {
     let fixture = try await PermitSidecarFixture.claimed()
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.settle()
       var pauses: Set<Duration> = []
       for _ in 0..<20 {
@@ -25,7 +24,6 @@ import Testing
       #expect(pauses.count > 1)
       #expect(fixture.queue.calls.count { $0 == .heartbeat } == 21)
       #expect(fixture.exposes("permit_heartbeats_total 20"))
-      await group.triggerGracefulShutdown()
     }
   }
 
@@ -40,7 +38,7 @@ import Testing
   /// Permits fail open: an unavailable store never stops the application.
   @Test func applicationKeepsRunningWithoutTheStore() async throws {
     let fixture = try await PermitSidecarFixture.claimed()
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.settle()
       fixture.queue.fail(.heartbeat)
       await fixture.time.step()
@@ -64,13 +62,12 @@ import Testing
       #expect(try await fixture.own().first?.heartbeatAge == .zero)
       let pause = try #require(fixture.time.nextAlarm) - fixture.time.now
       #expect(pause >= .seconds(27))
-      await group.triggerGracefulShutdown()
     }
   }
 
   @Test func heartbeatWithALostResponseIsRetried() async throws {
     let fixture = try await PermitSidecarFixture.claimed()
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.settle()
       fixture.queue.loseResponses(to: .heartbeat)
       await fixture.time.step(2)
@@ -78,33 +75,30 @@ import Testing
       await fixture.time.step()
       #expect(fixture.isReady)
       #expect(try await fixture.own().count == 1)
-      await group.triggerGracefulShutdown()
     }
   }
 
   /// Its permit is still in flight, so the heartbeat succeeds.
   @Test func frozenSidecarContinuesIfItsPermitWasNotReclaimed() async throws {
     let fixture = try await PermitSidecarFixture.claimed()
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.settle()
       fixture.time.advance(by: .seconds(3600))
       await fixture.time.settle()
       #expect(fixture.isReady)
       #expect(try await fixture.own().map(\.token) == [fixture.configuration.token])
       #expect(try await fixture.own().first?.heartbeatAge == .zero)
-      await group.triggerGracefulShutdown()
     }
   }
 
   @Test func nothingButItsOwnPermitIsTouched() async throws {
     let fixture = try await PermitSidecarFixture.claimed(length: 3)
     let others = try await fixture.queue.occupy(length: 3)
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.step(3)
       let silent = try await fixture.queue.inFlight().filter { others.contains($0.token) }
       let expected = fixture.time.now - .seconds(1000)
       #expect(silent.map(\.heartbeatAge) == [expected, expected])
-      await group.triggerGracefulShutdown()
     }
   }
 }

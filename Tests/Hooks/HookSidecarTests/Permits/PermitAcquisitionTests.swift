@@ -68,12 +68,11 @@ import Testing
   @Test func aPermitThatArrivesInTimeIsReleased() async throws {
     let fixture = PermitSidecarFixture()
     fixture.queue.hold(.pop)
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.queue.called(.pop)
       fixture.queue.unblock()
       await fixture.time.settle()
       #expect(fixture.isReady)
-      await group.triggerGracefulShutdown()
     }
     try await expectNothingIsTaken(fixture)
   }
@@ -84,43 +83,40 @@ import Testing
   @Test func storedLengthTakesPrecedence() async throws {
     let fixture = PermitSidecarFixture(length: 5)
     try await fixture.queue.occupy(length: 2)
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.settle()
       #expect(!fixture.isHeld)
       #expect(try await fixture.queue.numbers().length == 2)
-      await group.triggerGracefulShutdown()
     }
   }
 
   @Test func ownLengthAppliesIfNoneIsStored() async throws {
     let fixture = PermitSidecarFixture(length: 5)
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.settle()
       #expect(fixture.isReady)
       let numbers = try await fixture.queue.numbers()
       #expect(numbers.length == 5 && numbers.free == 4)
-      await group.triggerGracefulShutdown()
     }
   }
 
   @Test func raisedLengthAdmitsAWaiter() async throws {
     let fixture = PermitSidecarFixture(length: 1)
     try await fixture.queue.occupy(length: 1)
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.step(2)
       #expect(!fixture.isHeld)
       try await fixture.queue.settleNow(length: 3)
       await fixture.time.step()
       #expect(fixture.isReady)
       #expect(try await fixture.queue.numbers().length == 3)
-      await group.triggerGracefulShutdown()
     }
   }
 
   @Test func aLengthThatIsLoweredWhileItWaitsIsNotUndone() async throws {
     let fixture = PermitSidecarFixture(length: 3)
     let others = try await fixture.queue.occupy(length: 3)
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.settle()
       try await fixture.queue.settleNow(length: 1)
       for number in 1...2 { fixture.queue.releaseOccupied(others[number - 1], of: number) }
@@ -131,7 +127,6 @@ import Testing
       fixture.queue.releaseOccupied(others[2], of: 3)
       await fixture.time.step()
       #expect(fixture.isReady)
-      await group.triggerGracefulShutdown()
     }
   }
 

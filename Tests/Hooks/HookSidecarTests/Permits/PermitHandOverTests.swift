@@ -2,7 +2,6 @@ import Coordination
 import Core
 import GrantFile
 import PodContract
-import ServiceLifecycle
 import TestSupport
 import Testing
 
@@ -15,7 +14,7 @@ import Testing
     fixture.queue.before { operation in
       if operation == .heartbeat { #expect(!fixture.isHeld && !fixture.sidecar.status.isGateOpen) }
     }
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.settle()
       #expect(fixture.isReady)
       #expect(fixture.queue.calls == [.permit, .heartbeat])
@@ -30,7 +29,6 @@ import Testing
       holder.claimID = permit.token.publicID
       #expect(permit.holder == holder)
       #expect(fixture.supervisors.grant == PermitSidecarFixture.unlimitedGrant)
-      await group.triggerGracefulShutdown()
     }
   }
 
@@ -38,11 +36,10 @@ import Testing
   @Test func unreclaimedClaimIsStillValid() async throws {
     let fixture = try await PermitSidecarFixture.claimed()
     fixture.time.advance(by: .seconds(500))
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.settle()
       #expect(fixture.isReady)
       #expect(try await fixture.own().map(\.token) == [fixture.configuration.token])
-      await group.triggerGracefulShutdown()
     }
   }
 
@@ -50,13 +47,12 @@ import Testing
     let fixture = try await PermitSidecarFixture.claimed(length: 1)
     fixture.time.advance(by: .seconds(121))
     try await fixture.queue.settleNow(length: 1)
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.settle()
       #expect(fixture.isReady)
       let own = try await fixture.own()
       #expect(own.count == 1 && own[0].token != fixture.configuration.token)
       #expect(own[0].holder?.since == fixture.time.unixSeconds && own[0].holder?.node == "node-1")
-      await group.triggerGracefulShutdown()
     }
     #expect(try await fixture.queue.numbers().inFlight == 0)
   }
@@ -66,7 +62,7 @@ import Testing
     let fixture = try await PermitSidecarFixture.claimed(length: 1)
     fixture.time.advance(by: .seconds(121))
     let others = try await fixture.queue.occupy(length: 1)
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.settle()
       for _ in 0..<5 {
         let pause = try #require(fixture.time.nextAlarm) - fixture.time.now
@@ -82,7 +78,6 @@ import Testing
       fixture.queue.releaseOccupied(others[0], of: 1)
       await fixture.time.step()
       #expect(fixture.isReady)
-      await group.triggerGracefulShutdown()
     }
     #expect(try await fixture.queue.numbers().inFlight == 0)
   }
@@ -90,14 +85,13 @@ import Testing
   @Test func aPermitOfADeadHolderIsTakenWhenItIsStale() async throws {
     let fixture = PermitSidecarFixture(length: 1)
     try await fixture.queue.occupy(length: 1)
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.settle()
       #expect(!fixture.isHeld)
       fixture.time.advance(by: .seconds(121))
       await fixture.time.settle()
       #expect(fixture.isReady)
       #expect(try await fixture.queue.numbers().reclaimed == 1)
-      await group.triggerGracefulShutdown()
     }
   }
 
@@ -107,7 +101,7 @@ import Testing
     let others = try await fixture.queue.occupy(length: 1)
     if operation != .counts { fixture.queue.releaseOccupied(others[0], of: 1) }
     fixture.queue.fail(operation)
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       for _ in 0..<4 {
         await fixture.time.step()
         #expect(!fixture.isHeld && !fixture.sidecar.status.isGateOpen)
@@ -117,31 +111,28 @@ import Testing
       await fixture.time.step()
       #expect(fixture.isReady)
       #expect(try await fixture.own().count == 1)
-      await group.triggerGracefulShutdown()
     }
   }
 
   @Test func takeOverWithALostResponseIsRetried() async throws {
     let fixture = try await PermitSidecarFixture.claimed(length: 1)
     fixture.queue.loseResponses(to: .heartbeat)
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.step()
       #expect(!fixture.isHeld)
       fixture.queue.recover()
       await fixture.time.step()
       #expect(fixture.isReady)
       #expect(try await fixture.own().map(\.token) == [fixture.configuration.token])
-      await group.triggerGracefulShutdown()
     }
   }
 
   @Test func noTokenIsInALogLine() async throws {
     let fixture = try await PermitSidecarFixture.claimed()
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.step(2)
       try await fixture.expirePermit(isTaken: false)
       await fixture.time.step()
-      await group.triggerGracefulShutdown()
     }
     let lines = fixture.logs.lines
     for text in [

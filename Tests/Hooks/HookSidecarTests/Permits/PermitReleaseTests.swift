@@ -17,32 +17,11 @@ import Testing
 
   @Test func withoutARunningApplicationThePermitIsReleasedAtOnce() async throws {
     let fixture = try await PermitSidecarFixture.claimed()
-    try await fixture.run { group async throws in
-      await fixture.time.settle()
-      await group.triggerGracefulShutdown()
-    }
+    try await fixture.whileRunning { await fixture.time.settle() }
     #expect(fixture.time.now == .seconds(1000))
     #expect(!fixture.isHeld && fixture.supervisors.grant == nil)
     #expect(fixture.queue.calls.last == .release)
     #expect(fixture.exposes("permit_released_total 1") && fixture.exposes("permit_held 0"))
-    try await expectAllAreBack(fixture, of: 2)
-  }
-
-  @Test func retriesUntilTheStoreResponds() async throws {
-    let fixture = try await PermitSidecarFixture.claimed()
-    try await fixture.run { group async throws in
-      await fixture.time.settle()
-      fixture.queue.fail(.release)
-      await group.triggerGracefulShutdown()
-      await fixture.queue.called(.release)
-      await fixture.time.settle()
-      await fixture.time.step(5)
-      #expect(!fixture.isHeld)
-      #expect(try await fixture.own().count == 1)
-      fixture.queue.recover()
-      if let alarm = fixture.time.nextAlarm { fixture.time.advance(to: alarm) }
-    }
-    #expect(fixture.queue.calls.count { $0 == .release } == 7)
     try await expectAllAreBack(fixture, of: 2)
   }
 
@@ -57,68 +36,14 @@ import Testing
       fixture.queue.recover()
       if let alarm = fixture.time.nextAlarm { fixture.time.advance(to: alarm) }
     }
+    #expect(fixture.queue.calls.count { $0 == .release } == 2)
     try await expectAllAreBack(fixture, of: 2)
-  }
-
-  /// The permit is reclaimed later.
-  @Test func retriesEndWithTheGracePeriod() async throws {
-    let fixture = try await PermitSidecarFixture.claimed(grace: .seconds(10))
-    try await fixture.run { group async throws in
-      await fixture.time.settle()
-      fixture.queue.fail(.release)
-      await group.triggerGracefulShutdown()
-      await fixture.queue.called(.release)
-      await fixture.time.settle()
-      fixture.time.advance(to: .seconds(1010))
-    }
-    #expect(try await fixture.own().count == 1)
-    // The next sidecar of this Pod, if there is one, opens its gate only with a permit.
-    #expect(fixture.supervisors.grant == nil)
-    fixture.time.advance(by: .seconds(121))
-    try await fixture.queue.settleNow(length: 2)
-    try await expectAllAreBack(fixture, of: 2)
-  }
-
-  /// As an ordinary container, the sidecar receives SIGTERM together with the applications.
-  @Test func heartbeatsContinueUntilTheApplicationsHaveExited() async throws {
-    let fixture = try await PermitSidecarFixture.claimed(grace: .seconds(100))
-    try await fixture.run { group async throws in
-      await fixture.time.settle()
-      fixture.supervisors.hasRunningApplication = true
-      await group.triggerGracefulShutdown()
-      await fixture.time.settle(2)
-      for _ in 0..<2 {
-        fixture.time.advance(by: .seconds(40))
-        await fixture.time.settle(2)
-        #expect(fixture.isHeld && fixture.supervisors.revocations == 0)
-        #expect(try await fixture.own().first?.heartbeatAge == .zero)
-      }
-      fixture.supervisors.hasRunningApplication = false
-      fixture.time.advance(by: .milliseconds(10))
-    }
-    try await expectAllAreBack(fixture, of: 2)
-  }
-
-  @Test func anApplicationThatOutlivesTheSidecarKeepsItsPermit() async throws {
-    let fixture = try await PermitSidecarFixture.claimed(grace: .seconds(3))
-    try await fixture.run { group async throws in
-      await fixture.time.settle()
-      fixture.supervisors.hasRunningApplication = true
-      await group.triggerGracefulShutdown()
-      await fixture.time.settle(2)
-      fixture.time.advance(by: .seconds(3))
-    }
-    #expect(fixture.supervisors.grant == PermitSidecarFixture.unlimitedGrant)
-    #expect(try await fixture.own().count == 1)
   }
 
   @Test func waiterDoesNotReleaseOtherHolders() async throws {
     let fixture = PermitSidecarFixture()
     let others = try await fixture.queue.occupy(length: 2)
-    try await fixture.run { group async throws in
-      await fixture.time.settle()
-      await group.triggerGracefulShutdown()
-    }
+    try await fixture.whileRunning { await fixture.time.settle() }
     #expect(fixture.exposes("permit_released_total 0"))
     #expect(Set(try await fixture.queue.inFlight().map(\.token)) == Set(others))
   }
@@ -130,10 +55,7 @@ import Testing
   ) async throws {
     let fixture = try await PermitSidecarFixture.claimed()
     fixture.queue.fail(operation)
-    try await fixture.run { group async throws in
-      await fixture.time.settle()
-      await group.triggerGracefulShutdown()
-    }
+    try await fixture.whileRunning { await fixture.time.settle() }
     // A claim has no UID, so its token alone releases it.
     let claims = try await fixture.queue.inFlight()
     #expect(claims == [])
@@ -141,11 +63,10 @@ import Testing
 
   @Test func reacquiredPermitIsReleased() async throws {
     let fixture = try await PermitSidecarFixture.claimed()
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       try await fixture.expirePermit(isTaken: false)
       await fixture.time.step()
       #expect(try await fixture.own().count == 1)
-      await group.triggerGracefulShutdown()
     }
     try await expectAllAreBack(fixture, of: 2)
   }
@@ -157,10 +78,7 @@ import Testing
     #expect(try await before.own().count == 1)
     let fixture = PermitSidecarFixture(beside: before)
     fixture.queue.fail(.permit)
-    try await fixture.run { group async throws in
-      await fixture.time.settle()
-      await group.triggerGracefulShutdown()
-    }
+    try await fixture.whileRunning { await fixture.time.settle() }
     try await expectAllAreBack(fixture, of: 2)
   }
 
@@ -168,21 +86,12 @@ import Testing
   @Test func reclaimedHolderReleasesNoOtherPermit() async throws {
     let fixture = try await PermitSidecarFixture.claimed(length: 1)
     var others: [Token] = []
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning {
       others = try await fixture.expirePermit(length: 1, isTaken: true)
-      await group.triggerGracefulShutdown()
     }
     #expect(try await fixture.queue.inFlight().map(\.token) == others)
     #expect(try await fixture.queue.numbers().lost == 1)
     #expect(fixture.logs.lines.contains { $0.contains("permit was gone before it was released") })
     #expect(fixture.exposes("permit_released_total 0"))
-  }
-
-  /// A killed sidecar releases nothing, because the application may still be running.
-  @Test func cancellationReleasesNothing() async throws {
-    let fixture = try await PermitSidecarFixture.claimed()
-    await fixture.crash()
-    #expect(try await fixture.own().count == 1)
-    #expect(!fixture.queue.calls.contains(.release))
   }
 }

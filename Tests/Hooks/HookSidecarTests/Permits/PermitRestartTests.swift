@@ -1,7 +1,6 @@
 import Coordination
 import GrantFile
 import PodContract
-import ServiceLifecycle
 import TestSupport
 import Testing
 
@@ -24,7 +23,7 @@ import Testing
     #expect(before.supervisors.grant == PermitSidecarFixture.unlimitedGrant)
     before.time.advance(by: .seconds(90))
     let fixture = successor(of: before, length: 1)
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.settle()
       #expect(fixture.isReady)
       let own = try await fixture.own()
@@ -32,7 +31,6 @@ import Testing
       #expect(own.first?.heartbeatAge == .zero)
       #expect(fixture.exposes("permit_sidecar_crashes_total 1"))
       #expect(fixture.exposes("permit_lost_total 0"))
-      await group.triggerGracefulShutdown()
     }
     #expect(try await fixture.queue.numbers().inFlight == 0)
   }
@@ -45,7 +43,7 @@ import Testing
     let token = try #require(try await before.own().first?.token)
     #expect(token != before.configuration.token)
     let fixture = successor(of: before, length: 1)
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.settle()
       #expect(fixture.isReady)
       #expect(try await fixture.own().map(\.token) == [token])
@@ -54,7 +52,6 @@ import Testing
       #expect(fixture.locks.calls.count { $0 == .acquire } == 1)
       await fixture.time.step(2)
       #expect(try await fixture.own().first?.heartbeatAge == .zero)
-      await group.triggerGracefulShutdown()
     }
     #expect(try await fixture.queue.numbers().inFlight == 0)
   }
@@ -67,11 +64,10 @@ import Testing
     let token = try #require(try await before.own().first?.token)
     before.supervisors.reboot()
     let fixture = successor(of: before, length: 1)
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       try await fixture.sidecar.status.waitForGate()
       let own = try await fixture.own()
       #expect(own.count == 1 && own[0].token != token)
-      await group.triggerGracefulShutdown()
     }
   }
 
@@ -87,10 +83,9 @@ import Testing
       let permit = try await before.own().first { $0.holder?.claimID == id }
       let token: Token = try #require(permit?.token)
       fixture.supervisors.publish(PermitSidecarFixture.unlimitedGrant)
-      try await fixture.run { group async throws in
+      try await fixture.whileRunning { () async throws in
         await fixture.time.settle()
         #expect(fixture.isReady && fixture.sidecar.status.lastToken == token)
-        await group.triggerGracefulShutdown()
       }
       #expect(try await !before.own().contains { $0.token == token })
     }
@@ -103,13 +98,12 @@ import Testing
     before.time.advance(by: .seconds(121))
     try await before.queue.settleNow(length: 2)
     let fixture = successor(of: before)
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.settle()
       #expect(fixture.isReady)
       let own = try await fixture.own()
       #expect(own.count == 1 && own[0].token != before.configuration.token)
       #expect(fixture.exposes("permit_lost_total 1"))
-      await group.triggerGracefulShutdown()
     }
   }
 
@@ -119,14 +113,13 @@ import Testing
     before.time.advance(by: .seconds(121))
     let others = try await before.queue.occupy(length: 1)
     let fixture = successor(of: before, length: 1)
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.settle()
       #expect(!fixture.isHeld && fixture.supervisors.grant?.deadlines?.stop == fixture.time.now)
       #expect(try await fixture.queue.inFlight().map(\.token) == others)
       fixture.queue.releaseOccupied(others[0], of: 1)
       try await fixture.supervisors.waitForGrant(PermitSidecarFixture.unlimitedGrant)
       #expect(fixture.isReady)
-      await group.triggerGracefulShutdown()
     }
   }
 
@@ -136,7 +129,7 @@ import Testing
     await before.crash()
     let fixture = successor(of: before)
     fixture.queue.fail(.permit, .heartbeat)
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.step(300)
       // The permit counts as held until the store reports a loss.
       #expect(fixture.isReady && fixture.exposes("permit_held 1"))
@@ -145,7 +138,6 @@ import Testing
       await fixture.time.step()
       #expect(fixture.isReady)
       #expect(try await fixture.own().map(\.token) == [before.configuration.token])
-      await group.triggerGracefulShutdown()
     }
   }
 }

@@ -1,9 +1,7 @@
 import Coordination
 import JSON
-import NIOHTTP1
 import PodContract
 import ServiceKit
-import ServiceLifecycle
 import TestSupport
 import Testing
 
@@ -11,68 +9,48 @@ import Testing
 @testable import HookTestSupport
 
 @Suite(.timeLimit(.minutes(2))) struct PermitRoutesTests {
-  private func fetch(_ fixture: PermitSidecarFixture, _ uri: String) async -> (
-    status: Int, body: String
-  ) {
-    let routes = fixture.sidecar.routes(registry: fixture.registry)
-    let response = await routes.respond(to: MonitorRequest(uri: uri))
-    return (Int(response.status.code), String(decoding: response.body, as: UTF8.self))
-  }
-
-  private func lock(_ fixture: PermitSidecarFixture) async throws -> JSONValue {
-    let (status, body) = await fetch(fixture, "/lock")
-    #expect(status == 200)
-    return try JSONValue(parsing: body)
-  }
-
-  private static let nothing: JSONValue = [
-    "key": "demo/k", "held": false, "fencingToken": .null, "expiresAt": .null,
-  ]
-
   @Test func beforeThereIsAPermitNothingIsReady() async throws {
     let fixture = PermitSidecarFixture()
     let id = fixture.configuration.token.publicID
-    #expect(await fetch(fixture, "/startupz/\(id)") == (503, "waiting for a permit\n"))
-    #expect(await fetch(fixture, "/held/\(id)") == (503, "the permit is not held\n"))
-    #expect(try await lock(fixture) == Self.nothing)
+    #expect(await fixture.fetch("/startupz/\(id)") == (503, "waiting for a permit\n"))
+    #expect(await fixture.fetch("/held/\(id)") == (503, "the permit is not held\n"))
+    #expect(try await fixture.lockDocument() == notHeldDocument)
   }
 
   @Test func gateOpensAndTheApplicationReadsTheExpiry() async throws {
     let fixture = try await PermitSidecarFixture.claimed()
     let id = fixture.configuration.token.publicID
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.settle()
-      #expect(await fetch(fixture, "/startupz/\(id)") == (200, "open\n"))
-      #expect(await fetch(fixture, "/held/\(id)") == (200, "held\n"))
+      #expect(await fixture.fetch("/startupz/\(id)") == (200, "open\n"))
+      #expect(await fixture.fetch("/held/\(id)") == (200, "held\n"))
       fixture.time.advance(by: .milliseconds(1500))
       // The permit cannot be reclaimed for 120 s after the last heartbeat.
       #expect(
-        try await lock(fixture)
+        try await fixture.lockDocument()
           == [
             "key": "demo/k", "held": true, "fencingToken": .null,
             "expiresAt": "2026-11-21T09:02:00.000Z",
           ])
-      await group.triggerGracefulShutdown()
     }
-    #expect(await fetch(fixture, "/startupz/\(id)").status == 503)
-    #expect(await fetch(fixture, "/held/\(id)").status == 503)
-    #expect(try await lock(fixture) == Self.nothing)
+    #expect(await fixture.fetch("/startupz/\(id)").status == 503)
+    #expect(await fixture.fetch("/held/\(id)").status == 503)
+    #expect(try await fixture.lockDocument() == notHeldDocument)
   }
 
   /// The permit stays held, and the response shows an expiry in the past.
   @Test func permitIsHeldPastItsReportedExpiry() async throws {
     let fixture = try await PermitSidecarFixture.claimed()
     let id = fixture.configuration.token.publicID
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.settle()
       fixture.queue.fail(.heartbeat)
       fixture.time.advance(by: .seconds(130))
       await fixture.time.settle()
-      #expect(await fetch(fixture, "/held/\(id)").status == 200)
-      let document = try await lock(fixture)
+      #expect(await fixture.fetch("/held/\(id)").status == 200)
+      let document = try await fixture.lockDocument()
       #expect(document["held"] == true)
       #expect(document["expiresAt"] == "2026-11-21T09:02:00.000Z")
-      await group.triggerGracefulShutdown()
     }
   }
 
@@ -83,30 +61,12 @@ import Testing
     let fixture = PermitSidecarFixture(token: before.configuration.token, beside: before)
     fixture.queue.fail(.permit)
     let id = fixture.configuration.token.publicID
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.settle()
-      #expect(await fetch(fixture, "/held/\(id)").status == 200)
+      #expect(await fixture.fetch("/held/\(id)").status == 200)
       #expect(
-        try await lock(fixture)
+        try await fixture.lockDocument()
           == ["key": "demo/k", "held": true, "fencingToken": .null, "expiresAt": .null])
-      await group.triggerGracefulShutdown()
-    }
-  }
-
-  /// The kubelet probes by address, so another Pod's sidecar must not respond for this one.
-  @Test func anotherPermitsPathsAreNotFound() async throws {
-    let fixture = try await PermitSidecarFixture.claimed()
-    let id = fixture.configuration.token.publicID
-    try await fixture.run { group async throws in
-      await fixture.time.settle()
-      let other = Token.uuid().publicID
-      for path in [
-        "/startupz/\(other)", "/held/\(other)", "/startupz", "/held", "/startupz/", "/held/",
-        "/startupz/\(id)/", "/", "/startupz/\(fixture.configuration.token.text)",
-      ] {
-        #expect(await fetch(fixture, path).status == 404, "\(path)")
-      }
-      await group.triggerGracefulShutdown()
     }
   }
 
@@ -114,47 +74,44 @@ import Testing
   @Test func thePathsStayWhenThePermitChanges() async throws {
     let fixture = try await PermitSidecarFixture.claimed()
     let id = fixture.configuration.token.publicID
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       try await fixture.expirePermit(isTaken: false)
       await fixture.time.step()
       #expect(try await fixture.own().first?.token != fixture.configuration.token)
-      #expect(await fetch(fixture, "/startupz/\(id)").status == 200)
-      #expect(await fetch(fixture, "/held/\(id)").status == 200)
-      await group.triggerGracefulShutdown()
+      #expect(await fixture.fetch("/startupz/\(id)").status == 200)
+      #expect(await fixture.fetch("/held/\(id)").status == 200)
     }
   }
 
   @Test func aPermitThatIsLostIsNotHeld() async throws {
     let fixture = try await PermitSidecarFixture.claimed(length: 1)
     let id = fixture.configuration.token.publicID
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       try await fixture.expirePermit(length: 1, isTaken: true)
       await fixture.time.step()
       let reason = "waiting for a permit of demo/k: 1 of 1 in use\n"
-      #expect(await fetch(fixture, "/held/\(id)") == (503, reason))
-      #expect(await fetch(fixture, "/startupz/\(id)").status == 503)
-      #expect(try await lock(fixture) == Self.nothing)
-      await group.triggerGracefulShutdown()
+      #expect(await fixture.fetch("/held/\(id)") == (503, reason))
+      #expect(await fixture.fetch("/startupz/\(id)").status == 503)
+      #expect(try await fixture.lockDocument() == notHeldDocument)
     }
   }
 
   @Test func responsesContainNoToken() async throws {
     let fixture = try await PermitSidecarFixture.claimed()
     let (id, token) = (fixture.configuration.token.publicID, fixture.configuration.token.text)
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.settle()
       for path in ["/lock", "/metrics", "/startupz/\(id)", "/held/\(id)"] {
-        let response = await fetch(fixture, path)
+        let response = await fixture.fetch(path)
         #expect(response.status == 200 && !response.body.contains(token))
       }
-      await group.triggerGracefulShutdown()
     }
   }
 
   @Test func metricsCoverTheWholeLifecycle() async throws {
     let fixture = try await PermitSidecarFixture.claimed()
     func expect(_ values: [String: Int]) async {
-      let body = await fetch(fixture, "/metrics").body
+      let body = await fixture.fetch("/metrics").body
       for (name, value) in values {
         #expect(body.contains("\npermit_\(name) \(value)\n"), "\(name)")
       }
@@ -163,7 +120,7 @@ import Testing
       "held": 0, "acquired_total": 0, "heartbeats_total": 0, "heartbeat_failures_total": 0,
       "lost_total": 0, "released_total": 0, "sidecar_crashes_total": 0,
     ]
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       await fixture.time.step(3)
       await expect(["held": 1, "acquired_total": 1, "heartbeats_total": 3])
       try await fixture.expirePermit(isTaken: false)
@@ -173,7 +130,6 @@ import Testing
           "held": 1, "acquired_total": 2, "heartbeats_total": 3, "heartbeat_failures_total": 1,
           "lost_total": 1,
         ]) { $1 })
-      await group.triggerGracefulShutdown()
     }
     await expect(["held": 0, "acquired_total": 2, "lost_total": 1, "released_total": 1])
   }

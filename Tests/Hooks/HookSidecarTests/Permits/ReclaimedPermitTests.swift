@@ -19,7 +19,7 @@ import Testing
       }
     }
     fixture.locks.before { #expect(fixture.isReady, "\($0)") }
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       try await fixture.expirePermit(isTaken: false)
       #expect(fixture.isReady)
       #expect(try await fixture.own() == [])
@@ -35,14 +35,13 @@ import Testing
         fixture.supervisors.published.allSatisfy { $0 == PermitSidecarFixture.unlimitedGrant })
       #expect(fixture.supervisors.revocations == 0)
       fixture.queue.before { _ in }
-      await group.triggerGracefulShutdown()
     }
     #expect(try await fixture.queue.numbers().inFlight == 0)
   }
 
   @Test func overlapIsLoggedAndCounted() async throws {
     let fixture = try await PermitSidecarFixture.claimed(length: 1)
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       let others = try await fixture.expirePermit(length: 1, isTaken: true)
       let retakenAt = fixture.time.now
       fixture.queue.releaseOccupied(others[0], of: 1)
@@ -55,13 +54,12 @@ import Testing
         fixture.logs.lines.contains {
           $0.hasPrefix("warning: permit was reclaimed") && $0.contains("overLengthSeconds=3.0")
         })
-      await group.triggerGracefulShutdown()
     }
   }
 
   @Test func withoutAFreePermitTheGrantEndsUntilOneIsFree() async throws {
     let fixture = try await PermitSidecarFixture.claimed(length: 1)
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       let others = try await fixture.expirePermit(length: 1, isTaken: true)
       #expect(fixture.isReady && fixture.supervisors.grant == PermitSidecarFixture.unlimitedGrant)
       await fixture.time.step()
@@ -79,7 +77,6 @@ import Testing
       fixture.queue.releaseOccupied(others[0], of: 1)
       try await fixture.supervisors.waitForGrant(PermitSidecarFixture.unlimitedGrant)
       #expect(try await fixture.own().count == 1 && fixture.isReady)
-      await group.triggerGracefulShutdown()
     }
     #expect(try await fixture.queue.numbers().inFlight == 0)
   }
@@ -94,13 +91,12 @@ import Testing
     }
     let next = PermitSidecarFixture(
       token: fixture.configuration.token, length: 1, beside: fixture)
-    try await next.run { group async throws in
+    try await next.whileRunning { () async throws in
       await next.time.settle()
       #expect(!next.isHeld && !next.sidecar.status.isGateOpen)
       next.queue.releaseOccupied(others[0], of: 1)
       try await next.sidecar.status.waitForGate()
       #expect(next.isReady)
-      await group.triggerGracefulShutdown()
     }
   }
 
@@ -110,7 +106,7 @@ import Testing
     operation: ScriptedQueue.Operation
   ) async throws {
     let fixture = try await PermitSidecarFixture.claimed()
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       try await fixture.expirePermit(isTaken: false)
       fixture.queue.fail(operation)
       for _ in 0..<50 {
@@ -121,14 +117,13 @@ import Testing
       await fixture.time.step()
       #expect(fixture.isReady)
       #expect(try await fixture.own().count == 1)
-      await group.triggerGracefulShutdown()
     }
   }
 
   @Test func applicationKeepsRunningWhileTheQueueLockIsUnavailable() async throws {
     let fixture = try await PermitSidecarFixture.claimed()
     fixture.locks.fail(.acquire)
-    try await fixture.run { group async throws in
+    try await fixture.whileRunning { () async throws in
       try await fixture.expirePermit(isTaken: false)
       for _ in 0..<20 {
         await fixture.time.step()
@@ -137,7 +132,6 @@ import Testing
       fixture.locks.recover()
       await fixture.time.step()
       #expect(try await fixture.own().count == 1)
-      await group.triggerGracefulShutdown()
     }
   }
 }

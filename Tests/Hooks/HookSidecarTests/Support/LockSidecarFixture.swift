@@ -2,7 +2,7 @@ import Coordination
 import Core
 import Logging
 import PodContract
-import ServiceLifecycle
+import ServiceKit
 import TestSupport
 import Testing
 
@@ -10,7 +10,7 @@ import Testing
 @testable import HookTestSupport
 
 /// A lock sidecar with an in-memory store, in-memory supervisors and a clock that starts at 1000 s.
-struct LockSidecarFixture {
+struct LockSidecarFixture: SidecarFixture {
   static let key = NamespacedKey(namespace: "demo", key: "k")
   static let today = 1_795_251_600
   static let uid = "uid-0"
@@ -19,6 +19,8 @@ struct LockSidecarFixture {
   let store: ScriptedStore
   let logs = LogCapture()
   let supervisors: MemorySupervisors
+  /// Stays empty, because no test reads the metrics of a lock.
+  let registry = PrometheusRegistry()
   let configuration: SidecarConfiguration
   let sidecar: LockSidecar
 
@@ -71,19 +73,9 @@ struct LockSidecarFixture {
       grace: grace, time: time, store: store)
   }
 
-  /// Runs the sidecar until `body` has returned and the shutdown that it triggered has ended.
-  func run(_ body: (ServiceGroup) async throws -> Void) async throws {
-    let outcome = try await ServiceOutcome.of(sidecar, during: body)
-    #expect(outcome == .returned)
-  }
-
-  /// Runs the sidecar until it sleeps, then cancels it without a release.
-  func crash() async { await sidecar.crash { await time.settle() } }
-
   // MARK: - Observations
 
-  var isHeld: Bool { sidecar.status.grant(at: time.now) != nil }
-  var isReady: Bool { isHeld && sidecar.status.isGateOpen }
+  var status: SidecarStatus { sidecar.status }
 
   func owner() async throws -> LockOwnership? { try await store.owner(Self.key) }
 

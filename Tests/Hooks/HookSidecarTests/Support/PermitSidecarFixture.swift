@@ -5,7 +5,6 @@ import GrantFile
 import Logging
 import PodContract
 import ServiceKit
-import ServiceLifecycle
 import TestSupport
 import Testing
 
@@ -13,7 +12,7 @@ import Testing
 @testable import HookTestSupport
 
 /// A permit sidecar with in-memory stores and a manual clock.
-struct PermitSidecarFixture: CustomTestStringConvertible {
+struct PermitSidecarFixture: SidecarFixture, CustomTestStringConvertible {
   static let key = LockSidecarFixture.key
   static let uid = LockSidecarFixture.uid
   /// What the sidecar publishes while it holds a permit.
@@ -32,8 +31,7 @@ struct PermitSidecarFixture: CustomTestStringConvertible {
   ///   - token: The claim; `nil` uses a token that the store does not know.
   ///   - other: A fixture whose stores and clock to share, and also its Pod if the UID is the same.
   init(
-    token: Token? = nil, length: Int = 2,
-    grace: Duration = .seconds(10), uid: String = Self.uid,
+    token: Token? = nil, length: Int = 2, uid: String = Self.uid,
     beside other: PermitSidecarFixture? = nil,
     time: ManualTime = ManualTime(unixSeconds: LockSidecarFixture.today),
     queue: ScriptedQueue? = nil
@@ -43,7 +41,7 @@ struct PermitSidecarFixture: CustomTestStringConvertible {
     locks = other?.locks ?? ScriptedStore(time: self.time)
     configuration = SidecarConfiguration(
       key: Self.key, token: token ?? Token("never-taken"),
-      gracePeriod: grace, sharedDirectory: "",
+      gracePeriod: .seconds(10), sharedDirectory: "",
       holder: Holder(pod: "app-0", podUID: uid, node: "node-1", since: LockSidecarFixture.today))
     let capture = logs
     let samePod = other?.configuration.podUID == uid ? other : nil
@@ -65,10 +63,7 @@ struct PermitSidecarFixture: CustomTestStringConvertible {
   }
 
   /// A sidecar whose claim the webhook has just taken.
-  static func claimed(
-    length: Int = 2,
-    grace: Duration = .seconds(10)
-  ) async throws -> PermitSidecarFixture {
+  static func claimed(length: Int = 2) async throws -> PermitSidecarFixture {
     let time = ManualTime(unixSeconds: LockSidecarFixture.today)
     let queue = ScriptedQueue(time: time)
     let holder = Holder(pod: "app-0", owner: "ReplicaSet/app", since: LockSidecarFixture.today - 5)
@@ -76,27 +71,14 @@ struct PermitSidecarFixture: CustomTestStringConvertible {
     let permit = try await queue.memory.pop(
       key, length: length, ahead: nil, as: holder, lifetime: .seconds(120), deadline: .zero)
     let token: Token = try #require(permit)
-    return PermitSidecarFixture(
-      token: token, length: length,
-      grace: grace, time: time,
-      queue: queue)
+    return PermitSidecarFixture(token: token, length: length, time: time, queue: queue)
   }
-
-  /// Runs the sidecar until `body` has returned and the shutdown that it triggered has ended.
-  func run(_ body: (ServiceGroup) async throws -> Void) async throws {
-    let outcome = try await ServiceOutcome.of(sidecar, during: body)
-    #expect(outcome == .returned)
-  }
-
-  /// Runs the sidecar until it sleeps, then cancels it without a release.
-  func crash() async { await sidecar.crash { await time.settle() } }
 
   // MARK: - Observations
 
   var testDescription: String { "the sidecar of \(configuration.podUID)" }
 
-  var isHeld: Bool { sidecar.status.grant(at: time.now) != nil }
-  var isReady: Bool { isHeld && sidecar.status.isGateOpen }
+  var status: SidecarStatus { sidecar.status }
 
   /// The permits that are bound to this Pod.
   func own() async throws -> [Permit] {

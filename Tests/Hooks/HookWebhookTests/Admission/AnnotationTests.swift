@@ -13,11 +13,7 @@ import Testing
     _ pod: JSONValue, _ message: String, _ outcome: AdmissionOutcome
   ) async throws {
     let webhookFixture = AdmissionFixture()
-    let verdict = try await webhookFixture.create(pod)
-    #expect(verdict.response.denial?.code == 403)
-    #expect(verdict.response.denial?.message.hasPrefix(message) == true)
-    #expect(verdict.response.patch == nil)
-    #expect(verdict.outcome == outcome && verdict.claim == nil)
+    try await webhookFixture.expectDenial(of: pod, message, outcome)
     #expect(webhookFixture.store.calls == [])
   }
 

@@ -10,6 +10,7 @@ import Testing
 @testable import PodInjection
 
 @Suite struct TakenLockTests {
+  /// The message is compared in full, because it must not contain the token.
   @Test func refusalShowsHolderAgeAndTimeLeft() async throws {
     let webhookFixture = AdmissionFixture()
     try await webhookFixture.occupy()
@@ -56,13 +57,6 @@ import Testing
       .message
     #expect(message?.contains("policy: wait") == isHinted)
     #expect(message?.contains("belong to web,") == isHinted)
-  }
-
-  @Test func refusalDoesNotContainTheToken() async throws {
-    let webhookFixture = AdmissionFixture()
-    let token = try await webhookFixture.occupy()
-    let message = try await webhookFixture.create(Pods.pod()).response.denial?.message ?? ""
-    #expect(!message.contains(token.text))
   }
 
   @Test func otherKeysAndNamespacesAreFree() async throws {

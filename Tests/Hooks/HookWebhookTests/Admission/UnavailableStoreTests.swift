@@ -65,16 +65,7 @@ import Testing
   /// A Pod that turns out to be unreadable after the lock was taken must not keep it.
   @Test func unreadablePodLeaksNoClaim() async throws {
     let webhookFixture = AdmissionFixture()
-    let text = """
-      {"kind":"AdmissionReview","apiVersion":"admission.k8s.io/v1","request":{"uid":"u",
-      "kind":{"group":"","version":"v1","kind":"Pod"},"namespace":"demo","operation":"CREATE",
-      "object":{"metadata":{"name":"p","annotations":{"\(Pods.domain)/exactly-one-pod":"true",
-      "\(Pods.domain)/key":"k","\(Pods.domain)/expiration":"60"}},
-      "spec":{"volumes":[],"terminationGracePeriodSeconds":1,"terminationGracePeriodSeconds":2,
-      "containers":[{"name":"app","command":["/app"]}]}}}}
-      """
-    let verdict = await webhookFixture.hook.review(
-      try .init(parsing: Array(text.utf8)), deadline: .seconds(2000))
+    let verdict = try await webhookFixture.createUnreadable(Pods.pod())
     #expect(verdict.outcome == .ambiguous && verdict.response.denial?.code == 403)
     #expect(
       verdict.response.denial?.message.contains("terminationGracePeriodSeconds") == true)

@@ -12,7 +12,7 @@ import Testing
 @testable import PodInjection
 
 /// The lock webhook without HTTP, with an in-memory store and a manual clock.
-struct AdmissionFixture {
+struct AdmissionFixture: WebhookFixture {
   let time = ManualTime(unixSeconds: Example.today)
   let store: ScriptedStore
   var hook: PodAdmission
@@ -38,23 +38,6 @@ struct AdmissionFixture {
     hook = PodAdmission(
       identity: self.identity, template: template, claims: claims, images: images,
       canLabelHolders: true, time: time)
-  }
-
-  func review(_ review: JSONValue) async throws -> PodAdmission.Verdict {
-    await hook.review(try Reviews.request(review), deadline: time.now + .seconds(9))
-  }
-
-  func create(
-    _ pod: JSONValue, _ fields: [String: JSONValue] = [:]
-  ) async throws -> PodAdmission.Verdict {
-    try await review(Reviews.creation(of: pod, fields))
-  }
-
-  /// Creates a Pod and expects it to be admitted.
-  func admit(_ pod: JSONValue, _ fields: [String: JSONValue] = [:]) async throws -> Admitted {
-    let verdict = try await create(pod, fields)
-    #expect(verdict.response.denial == nil)
-    return try Admitted(verdict, pod, identity)
   }
 
   /// Expects that the Pod, and a template of it, are refused without a call to the store.

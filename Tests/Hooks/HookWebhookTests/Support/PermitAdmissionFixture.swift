@@ -12,7 +12,7 @@ import Testing
 @testable import PodInjection
 
 /// The semaphore webhook without HTTP, with in-memory stores and a manual clock.
-struct PermitAdmissionFixture {
+struct PermitAdmissionFixture: WebhookFixture {
   let time: ManualTime
   let queue: ScriptedQueue
   let locks: ScriptedStore
@@ -42,23 +42,6 @@ struct PermitAdmissionFixture {
       gauges: gauges, usesLeases: usesLeases)
     hook = PodAdmission(
       identity: identity, template: template, claims: claims, time: time)
-  }
-
-  func review(_ review: JSONValue) async throws -> PodAdmission.Verdict {
-    await hook.review(try Reviews.request(review), deadline: time.now + .seconds(9))
-  }
-
-  func create(
-    _ pod: JSONValue, _ fields: [String: JSONValue] = [:]
-  ) async throws -> PodAdmission.Verdict {
-    try await review(Reviews.creation(of: pod, fields))
-  }
-
-  /// Creates a Pod and expects it to be admitted.
-  func admit(_ pod: JSONValue, _ fields: [String: JSONValue] = [:]) async throws -> Admitted {
-    let verdict = try await create(pod, fields)
-    #expect(verdict.response.denial == nil)
-    return try Admitted(verdict, pod, identity)
   }
 
   /// Expects the lock on the permit queue to be free.

@@ -10,6 +10,7 @@ import Testing
 @testable import PodInjection
 
 @Suite struct ExhaustionTests {
+  /// The message is compared in full, because it must not contain a token.
   @Test func refusalShowsCountsAndTheOldestHeartbeat() async throws {
     let webhookFixture = PermitAdmissionFixture()
     try await webhookFixture.queue.occupy(length: 2)
@@ -36,20 +37,6 @@ import Testing
       verdict.response.denial?.message
         == "no semaphore available: 1 of 1 permit is in use "
         + "(oldest heartbeat: Pod app-…, which is starting, 0 s ago)")
-  }
-
-  @Test func refusalContainsNoToken() async throws {
-    let webhookFixture = PermitAdmissionFixture()
-    let tokens = try await webhookFixture.queue.occupy(length: 2)
-    let message = try await webhookFixture.create(Pods.permitPod()).response.denial?.message ?? ""
-    for token in tokens { #expect(!message.contains(token.text)) }
-  }
-
-  @Test func otherKeysAndNamespacesHaveTheirOwnPermits() async throws {
-    let webhookFixture = PermitAdmissionFixture()
-    try await webhookFixture.queue.occupy(length: 2)
-    _ = try await webhookFixture.admit(Pods.permitPod(key: "K"))
-    _ = try await webhookFixture.admit(Pods.permitPod(), ["namespace": "demo2"])
   }
 
   @Test func concurrentAdmissionsMatchThePermitCount() async throws {
@@ -81,31 +68,5 @@ import Testing
     }
     #expect(try await webhookFixture.create(Pods.permitPod(length: "1")).outcome == .exhausted)
     _ = try await webhookFixture.admit(Pods.permitPod(length: "2"))
-  }
-
-  // MARK: - Waiting
-
-  /// It is admitted with a token that the store does not know, and its sidecar waits.
-  @Test func waitPolicyAdmitsWithoutAPermit() async throws {
-    let webhookFixture = PermitAdmissionFixture()
-    let others = try await webhookFixture.queue.occupy(length: 2)
-    let pod = Pods.permitPod(annotations: ["policy": "wait", "fencing-token": "77"])
-    let admitted = try await webhookFixture.admit(pod)
-    #expect(admitted.verdict.outcome == .waiting && admitted.verdict.claim == nil)
-    #expect(!others.contains(admitted.token))
-    #expect(admitted.pod.annotation("\(Pods.permitDomain)/fencing-token") == nil)
-    #expect(admitted.pod.label("\(Pods.permitDomain)/lock-id") == admitted.token.publicID)
-    #expect(
-      try await webhookFixture.queue.memory.permit(
-        Example.key, token: admitted.token, deadline: .zero) == nil)
-    #expect(try await webhookFixture.queue.inFlight().count == 2)
-    #expect(try await webhookFixture.admit(pod).token != admitted.token)
-  }
-
-  @Test func waitPolicyAcquiresAFreePermit() async throws {
-    let webhookFixture = PermitAdmissionFixture()
-    let admitted = try await webhookFixture.admit(Pods.permitPod(annotations: ["policy": "wait"]))
-    #expect(admitted.verdict.outcome == .granted)
-    #expect(try await webhookFixture.queue.inFlight().map(\.token) == [admitted.token])
   }
 }

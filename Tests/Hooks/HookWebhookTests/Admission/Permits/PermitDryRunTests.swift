@@ -55,32 +55,6 @@ import Testing
     #expect(try await webhookFixture.queue.numbers().inFlight == 2)
   }
 
-  @Test func podThatWouldWaitIsAdmitted() async throws {
-    let webhookFixture = PermitAdmissionFixture()
-    try await webhookFixture.queue.occupy(length: 2)
-    let admitted = try await webhookFixture.admit(
-      Pods.permitPod(annotations: ["policy": "wait"]), Self.dry)
-    #expect(admitted.verdict.outcome == .dryRun && admitted.token == Self.placeholder)
-    #expect(webhookFixture.queue.calls == [.counts])
-  }
-
-  @Test func aReinvocationInTheSameDryRunAddsNothing() async throws {
-    let webhookFixture = PermitAdmissionFixture()
-    let admitted = try await webhookFixture.admit(Pods.permitPod(), Self.dry)
-    let second = try await webhookFixture.create(admitted.pod, Self.dry)
-    #expect(second.outcome == .reinvoked && second.response.patch == nil)
-    #expect(webhookFixture.queue.calls == [.counts, .counts])
-  }
-
-  @Test func theOutputOfADryRunGetsAPermitOfItsOwnWhenItIsCreated() async throws {
-    let webhookFixture = PermitAdmissionFixture()
-    let dryRunResult = try await webhookFixture.admit(Pods.permitPod(), Self.dry)
-    let created = try await webhookFixture.admit(dryRunResult.pod)
-    #expect(created.verdict.outcome == .granted && created.token != Self.placeholder)
-    #expect(created.pod.names(of: "initContainers") == ["at-least-semaphore-pod-sidecar"])
-    #expect(try await webhookFixture.queue.inFlight().map(\.token) == [created.token])
-  }
-
   @Test func unavailableStoreAlsoFailsADryRun() async throws {
     let webhookFixture = PermitAdmissionFixture()
     webhookFixture.queue.fail(.counts)

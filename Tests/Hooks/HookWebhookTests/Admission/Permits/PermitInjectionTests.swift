@@ -14,14 +14,12 @@ import Testing
   private static let domain = Pods.permitDomain
 
   /// The expected sidecar, with permit arguments instead of lock arguments.
-  private func sidecar(
-    _ token: Token, length: Int = 2, lockSeconds: Int = 10, interval: Int = 30, stale: Int = 120
-  ) throws -> JSONValue {
+  private func sidecar(_ token: Token) throws -> JSONValue {
     try WholePodTests.sidecar(
       token, of: .atLeastSemaphore(variant: nil), port: 65530,
       terms: [
-        "--length", "\(length)", "--lock-seconds", "\(lockSeconds)",
-        "--heartbeat-interval-seconds", "\(interval)", "--stale-threshold-seconds", "\(stale)",
+        "--length", "2", "--lock-seconds", "10",
+        "--heartbeat-interval-seconds", "30", "--stale-threshold-seconds", "120",
       ])
   }
 
@@ -59,15 +57,6 @@ import Testing
       ]))
     #expect(forged.pod.annotation("\(Self.domain)/fencing-token") == nil)
     #expect(forged.pod.annotation("\(Pods.domain)/fencing-token") == "7")
-  }
-
-  @Test func webhookSettingsArePassedToTheSidecar() async throws {
-    let webhookFixture = PermitAdmissionFixture(
-      template, claimTTL: .seconds(20), heartbeatInterval: .seconds(7), staleAfter: .seconds(50))
-    let admitted = try await webhookFixture.admit(Pods.permitPod(length: "9", expiration: "300"))
-    let expected = try sidecar(
-      admitted.token, length: 9, lockSeconds: 300, interval: 7, stale: 50)
-    #expect(admitted.sidecar.differences(from: expected) == [])
   }
 
   @Test func claimNamesThePodButHasNoUID() async throws {

@@ -121,17 +121,7 @@ import Testing
   /// A Pod that turns out to be unreadable after the permit was taken must not keep it.
   @Test func unreadablePodLeaksNoClaim() async throws {
     let webhookFixture = PermitAdmissionFixture()
-    let domain = Pods.permitDomain
-    let text = """
-      {"kind":"AdmissionReview","apiVersion":"admission.k8s.io/v1","request":{"uid":"u",
-      "kind":{"group":"","version":"v1","kind":"Pod"},"namespace":"demo","operation":"CREATE",
-      "object":{"metadata":{"name":"p","annotations":{"\(domain)/at-least-semaphore-pod":"true",
-      "\(domain)/key":"k","\(domain)/length":"1","\(domain)/expiration":"60"}},
-      "spec":{"volumes":[],"terminationGracePeriodSeconds":1,"terminationGracePeriodSeconds":2,
-      "containers":[{"name":"app","command":["/app"]}]}}}}
-      """
-    let verdict = await webhookFixture.hook.review(
-      try .init(parsing: Array(text.utf8)), deadline: .seconds(2000))
+    let verdict = try await webhookFixture.createUnreadable(Pods.permitPod(length: "1"))
     #expect(verdict.outcome == .ambiguous && verdict.response.denial?.code == 403)
     #expect(webhookFixture.queue.calls == [.reconcile, .pop, .releaseInBackground])
     let numbers = try await webhookFixture.queue.numbers()

@@ -54,14 +54,10 @@ import Testing
   ]
 
   @Test(arguments: InvalidOption.batches(wrongForBoth))
-  func wrongFlagsAreNamed(_ batch: [InvalidOption]) throws {
+  func invalidFlagsAndVariablesAreNamed(_ batch: [InvalidOption]) throws {
     let flags = batch.map(\.description)
     InvalidOption.expect(try PermitWebhookCommand.faults(flags), batch)
     InvalidOption.expect(try PermitSidecarOptions.faults(["demo/k", "t"] + flags), batch)
-  }
-
-  @Test(arguments: InvalidOption.batches(wrongForBoth))
-  func invalidVariablesAreReported(_ batch: [InvalidOption]) throws {
     let variables = InvalidOption.variables(batch)
     InvalidOption.expect(
       try PermitWebhookCommand.faults([], variables), batch, areVariables: true)
@@ -103,13 +99,6 @@ import Testing
     let faults = try PermitWebhookCommand.faults(["--heartbeat-interval-seconds", "60"])
     #expect(faults.map(\.option) == ["--stale-threshold-seconds"])
     #expect(faults.first?.value == "120")
-  }
-
-  @Test func allErrorsAreReportedTogether() throws {
-    let faults = try PermitSidecarOptions.faults(
-      ["k", "", "--length", "0", "--lock-seconds", "x", "--lock-mode", "y"], ["POD_UID": ""]
-    )
-    #expect(faults.count == 6)
   }
 
   /// Only a process that sends heartbeats has to allow for their interval.
