@@ -8,9 +8,9 @@ ARG PRODUCT
 FROM docker.io/library/swift:6.3.3-bookworm@sha256:898740786e43c4402fc1cc7ac51824dc675a14e1a3353b64e23c02ea7d85ed1d AS build
 ARG TARGETARCH
 WORKDIR /source
-COPY scripts/install scripts/
+COPY scripts/setup/tools scripts/setup/
 # Static libraries such as expat come from this stage, and the pinned image does not get their security updates.
-RUN apt-get update && apt-get upgrade --yes && scripts/install c-libraries make
+RUN apt-get update && apt-get upgrade --yes && scripts/setup/tools c-libraries make
 COPY Package.swift VERSION ./
 COPY Benchmarks Benchmarks
 COPY Sources Sources
@@ -19,9 +19,9 @@ COPY Makefile ./
 COPY scripts scripts
 ARG PRODUCT
 RUN --mount=type=cache,id=hippocampus-$TARGETARCH,target=/source/.build,sharing=locked \
-    if [ "$PRODUCT" = minio ]; then scripts/install python3 minio && programs=.build/tools; \
+    if [ "$PRODUCT" = minio ]; then scripts/setup/tools python3 minio && programs=.build/tools; \
     else make "dist-$PRODUCT" && programs=.build/dist; fi \
-    && scripts/image-root "$PRODUCT" "$programs" /image
+    && scripts/release/image-root "$PRODUCT" "$programs" /image
 
 FROM scratch AS image
 COPY --from=build /image/system/ /
@@ -29,7 +29,7 @@ COPY --from=build /image/programs/ /
 USER 65532:65532
 ENTRYPOINT ["/entrypoint"]
 
-# scripts/images reads the names of the images and their variables from the stages below.
+# scripts/release/images reads the names of the images and their variables from the stages below.
 FROM image AS exactly-one-pod-hook
 FROM image AS at-least-semaphore-pod-hook
 FROM image AS exporter-merger

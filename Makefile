@@ -4,7 +4,7 @@ SHELL := /bin/bash
 .DEFAULT_GOAL := help
 # SwiftPM runs one build at a time, and uses all cores for it.
 .NOTPARALLEL:
-# scripts/install puts programs here.
+# scripts/setup/tools puts programs here.
 export PATH := $(CURDIR)/.build/tools:$(PATH)
 
 # The released executables. Each has an image of the same name.
@@ -31,9 +31,9 @@ TESTS := hippocampusPackageTests
 # A process reads all of its relocations at start, so packing them saves memory. That needs lld and glibc 2.36.
 STATIC := -c release --static-swift-stdlib --scratch-path .build/static -Xlinker --no-export-dynamic \
   -Xswiftc -use-ld=lld -Xlinker -zpack-relative-relocs
-# scripts/sbom, which the tests run on these programs, reads the map of lld.
+# scripts/release/sbom, which the tests run on these programs, reads the map of lld.
 SOAK_BUILD := -c release -Xswiftc -enable-testing -Xswiftc -use-ld=lld --scratch-path .build/soak
-BUILD_SIMULATOR := scripts/with-progress build-soak swift build $(SOAK_BUILD) --product simulator
+BUILD_SIMULATOR := scripts/build/with-progress build-soak swift build $(SOAK_BUILD) --product simulator
 SIMULATOR := .build/soak/release/simulator
 DIST := .build/dist
 
@@ -45,25 +45,25 @@ help: ## List the commands
 demo: ## Show both hooks at work, with real Redis servers, webhooks, sidecars and supervisors
 	@[ -x .build/unoptimised/demo ] || echo "The first build takes 6 to 12 minutes on two cores."
 	@echo "The demo itself takes about 40 seconds."
-	@scripts/install redis-server
-	@scripts/build demo
+	@scripts/setup/tools redis-server
+	@scripts/build/product demo
 	@.build/unoptimised/demo
 
-DEMO_CORTEX = python=$$(scripts/python-environment Tests/Support/python/local_models.txt) && \
+DEMO_CORTEX = python=$$(scripts/setup/python-environment Tests/Support/python/local_models.txt) && \
   "$$python" -B Tests/Support/python/demo_cortex.py
 
 .PHONY: demo-cortex
 demo-cortex: cortex-api ## Chat with a small local model through cortex-api; MODEL=… names another, or a path
-	@scripts/install python3 ollama
+	@scripts/setup/tools python3 ollama
 	@$(DEMO_CORTEX) $(if $(MODEL),'$(MODEL)')
 
 .PHONY: test
 test: build-tests ## Run all tests, or some: ONLY=KVS names folders in Tests/, FILTER=text names tests
-	@scripts/run-tests $(ONLY) --filter '$(FILTER)'
+	@scripts/test/run $(ONLY) --filter '$(FILTER)'
 
 .PHONY: test-dist
 test-dist: $(DIST_BUILDS) dist-provider-constant build-tests ## Run the tests that start programs on those of `make build`
-	@PROGRAMS=$(DIST) scripts/run-tests --programs-only $(ONLY) --filter '$(FILTER)'
+	@PROGRAMS=$(DIST) scripts/test/run --programs-only $(ONLY) --filter '$(FILTER)'
 
 # The unit tests of all modules that use threads or tasks.
 CONCURRENT_TESTS := $(filter-out %IntegrationTests Tests/Fuzzing/% Tests/Support/% \
@@ -72,62 +72,62 @@ CONCURRENT_TESTS := $(filter-out %IntegrationTests Tests/Fuzzing/% Tests/Support
 
 .PHONY: test-races
 test-races: dependencies ## Run the unit tests of the concurrent modules under ThreadSanitizer; ONLY=… selects
-	@RACES=1 scripts/build $(TESTS)
-	@PROGRAMS=.build/races/unoptimised scripts/run-tests --filter '$(FILTER)' $(or \
+	@RACES=1 scripts/build/product $(TESTS)
+	@PROGRAMS=.build/races/unoptimised scripts/test/run --filter '$(FILTER)' $(or \
 	  $(foreach path,$(ONLY),$(or $(filter Tests/$(path)%,$(CONCURRENT_TESTS)),$(path))),$(CONCURRENT_TESTS))
 
 .PHONY: test-models
 test-models: cortex-api ## Test cortex-api on llama-server and Ollama; RECORD=1 updates what `make test` replays
-	@scripts/install python3 ollama llama-server
-	@scripts/python-environment >/dev/null
-	@scripts/python-environment Tests/Cortex/Clients/frameworks.txt >/dev/null
+	@scripts/setup/tools python3 ollama llama-server
+	@scripts/setup/python-environment >/dev/null
+	@scripts/setup/python-environment Tests/Cortex/Clients/frameworks.txt >/dev/null
 	@python3 -B Tests/Support/python/local_models.py
-	@MODELS=$(if $(filter-out 0,$(RECORD)),record,real) scripts/run-tests --filter '$(FILTER)' \
+	@MODELS=$(if $(filter-out 0,$(RECORD)),record,real) scripts/test/run --filter '$(FILTER)' \
 	  Cortex/Clients/test_{real_models,coding_clients}
 	@$(DEMO_CORTEX) .build/models/test.gguf </dev/null
 	@$(DEMO_CORTEX) </dev/null
-	@MODELS=real scripts/run-tests --jobs 1 --filter '$(FILTER)' Documents/test_{cortex,coding_clients}
+	@MODELS=real scripts/test/run --jobs 1 --filter '$(FILTER)' Documents/test_{cortex,coding_clients}
 
 soak simulate fuzz: export ENABLE_TESTING = 1
 
 .PHONY: soak
 soak: build-tests ## Run the tests at full size, optimised, with their timing checks; takes hours
-	@scripts/install chromedriver prometheus-3 vault syft
-	@for name in $(PRODUCTS); do scripts/image-root $$name; done
-	@scripts/with-progress build-soak swift build $(SOAK_BUILD) --product $(TESTS)
+	@scripts/setup/tools chromedriver prometheus-3 vault syft
+	@for name in $(PRODUCTS); do scripts/release/image-root $$name; done
+	@scripts/build/with-progress build-soak swift build $(SOAK_BUILD) --product $(TESTS)
 	@$(BUILD_SIMULATOR)
-	@SOAK=1 PROGRAMS=.build/soak/release scripts/run-tests --jobs 1 $(ONLY) --filter '$(FILTER)'
+	@SOAK=1 PROGRAMS=.build/soak/release scripts/test/run --jobs 1 $(ONLY) --filter '$(FILTER)'
 
 .PHONY: simulate
 simulate: ## Simulate the hooks under faults for DURATION=60 seconds; ONLY=lock/redis selects, SEED=… traces one
-	@scripts/install c-libraries
+	@scripts/setup/tools c-libraries
 	@$(BUILD_SIMULATOR)
 	@$(if $(SEED),$(SIMULATOR) --trace --seed '$(SEED)', \
-	  scripts/simulate $(SIMULATOR) '$(or $(DURATION),60)' --only '$(ONLY)')
+	  scripts/test/simulate $(SIMULATOR) '$(or $(DURATION),60)' --only '$(ONLY)')
 
 .PHONY: fuzz
 fuzz: ## Fuzz each network parser for DURATION=600 seconds, with AddressSanitizer; ONLY=json selects
-	@scripts/install c-libraries python3
-	@FUZZ=1 scripts/with-progress build-fuzzer swift build $(SOAK_BUILD) --product fuzzer
-	@scripts/fuzz .build/soak/release/fuzzer --seconds '$(or $(DURATION),600)' $(ONLY)
+	@scripts/setup/tools c-libraries python3
+	@FUZZ=1 scripts/build/with-progress build-fuzzer swift build $(SOAK_BUILD) --product fuzzer
+	@scripts/test/fuzz .build/soak/release/fuzzer --seconds '$(or $(DURATION),600)' $(ONLY)
 
 .PHONY: build-tests
 build-tests: dependencies
-	@scripts/build $(TESTS)
-	@scripts/build simulator
+	@scripts/build/product $(TESTS)
+	@scripts/build/product simulator
 
 .PHONY: $(PRODUCTS) pod-supervisor
 $(PRODUCTS) pod-supervisor: # One program, built as for the demo and the tests.
-	@scripts/build $@
+	@scripts/build/product $@
 	@echo ".build/unoptimised/$@ is built; for the fast .build/dist/$@, run: make build ONLY=$@"
 
 .PHONY: lint
 lint: ## Check format, style and that imports follow the architecture diagram
-	@scripts/install python3 actionlint ruff shellcheck
+	@scripts/setup/tools python3 actionlint ruff shellcheck
 	@actionlint
 	@swift format lint --strict --parallel --recursive $(SWIFT_SOURCES)
-	@scripts/check-sources
-	@scripts/check-imports
+	@scripts/check/sources
+	@scripts/check/imports
 	@python3 -B -m unittest discover -q -s Tests/Scripts -p test_check_imports.py
 	@python3 -B -m unittest discover -q -s Benchmarks
 
@@ -137,63 +137,63 @@ format: ## Format the Swift sources in place
 
 .PHONY: manifests
 manifests: ## Render and validate everything in cluster/, including alerts
-	@scripts/install helm kubectl promtool redis-server python3
-	@scripts/generate-manifests --check
-	@python=$$(scripts/python-environment) \
-	  && "$$python" scripts/check-manifests && "$$python" scripts/check-observability \
-	  && "$$python" -B -m unittest discover -q -s scripts/manifest_checks_tests -t scripts
+	@scripts/setup/tools helm kubectl promtool redis-server python3
+	@scripts/generate/manifests --check
+	@python=$$(scripts/setup/python-environment) \
+	  && "$$python" scripts/check/manifests && "$$python" scripts/check/observability \
+	  && "$$python" -B -m unittest discover -q -s scripts/lib/manifest_checks_tests -t scripts/lib
 
 .PHONY: hook-manifests
 hook-manifests: ## Regenerate the hooks' Kustomize bases from the chart, and the semaphore's overlays
-	@scripts/install helm python3
-	@scripts/generate-manifests
+	@scripts/setup/tools helm python3
+	@scripts/generate/manifests
 
 .PHONY: reference
 reference: ## Regenerate docs/reference/ from the built executables and the manifests
-	@scripts/install kubectl
-	@"$$(scripts/python-environment)" scripts/generate-reference .build/unoptimised
-	@"$$(scripts/python-environment)" scripts/generate-network-reference
+	@scripts/setup/tools kubectl
+	@"$$(scripts/setup/python-environment)" scripts/generate/reference .build/unoptimised
+	@"$$(scripts/setup/python-environment)" scripts/generate/network-reference
 
 .PHONY: screenshots
 screenshots: ## Retake the screenshots in docs/images/ from the built executables (5 minutes)
-	@PYTHONPATH=Tests/Support/python "$$(scripts/python-environment)" Tests/Hooks/Programs/screenshots.py
-	@PYTHONPATH=Tests/Support/python "$$(scripts/python-environment)" Tests/Cortex/Clients/screenshot.py
+	@PYTHONPATH=Tests/Support/python "$$(scripts/setup/python-environment)" Tests/Hooks/Programs/screenshots.py
+	@PYTHONPATH=Tests/Support/python "$$(scripts/setup/python-environment)" Tests/Cortex/Clients/screenshot.py
 
 .PHONY: man
 man: ## Write manual pages into .build/man
-	@"$$(scripts/python-environment)" scripts/generate-reference --man .build/man .build/unoptimised
+	@"$$(scripts/setup/python-environment)" scripts/generate/reference --man .build/man .build/unoptimised
 
 .PHONY: e2e
 e2e: $(if $(PROGRAMS),,$(E2E_BUILDS)) ## Test on two real kubelets; STORE=leases|redis|etcd, ONLY=… names scenarios
-	@scripts/install kubectl openssl gcc busybox redis-server redis-8-server etcd-3.5 etcdctl crane curl docker-registry helm \
+	@scripts/setup/tools kubectl openssl gcc busybox redis-server redis-8-server etcd-3.5 etcdctl crane curl docker-registry helm \
 	  $$(docker info >/dev/null 2>&1 && echo kind || echo $(NAMESPACE_CLUSTER))
-	@"$$(scripts/python-environment)" -B Tests/Hooks/EndToEnd/run.py --programs '$(or $(PROGRAMS),$(DIST))' \
+	@"$$(scripts/setup/python-environment)" -B Tests/Hooks/EndToEnd/run.py --programs '$(or $(PROGRAMS),$(DIST))' \
 	  --manifests '$(or $(MANIFESTS),.)' --store '$(or $(STORE),leases)' $(if $(SEED),--seed '$(SEED)') $(ONLY)
 
 # `make uninstall ONLY=…` must not remove both hooks.
 REFUSE_ONLY = $(if $(ONLY),$(error make $@ does not take ONLY; to keep one hook, run make install with \
   SET=semaphore.enabled=false or SET=exactlyOne.enabled=false))
-# Unlike scripts/install, this also works on other operating systems.
-NEED_PYTHON := command -v python3 >/dev/null || scripts/install python3
+# Unlike scripts/setup/tools, this also works on other operating systems.
+NEED_PYTHON := command -v python3 >/dev/null || scripts/setup/tools python3
 
-# scripts/hooks describes the variables: REGISTRY, TAG, SET, VALUES, PROGRAMS, BUILD and FORCE.
+# scripts/deploy/hooks describes the variables: REGISTRY, TAG, SET, VALUES, PROGRAMS, BUILD and FORCE.
 .PHONY: install
 install: ## Build, push and install or upgrade both hooks in the current kubectl context: REGISTRY=host/path
 	@$(REFUSE_ONLY)$(NEED_PYTHON)
-	@scripts/hooks install
+	@scripts/deploy/hooks install
 
 .PHONY: uninstall
 uninstall: ## Remove the hooks; if guarded Pods exist, only with FORCE=1
 	@$(REFUSE_ONLY)$(NEED_PYTHON)
-	@scripts/hooks uninstall
+	@scripts/deploy/hooks uninstall
 
 .PHONY: docs
 docs: build-tests ## Write the API reference of the libraries (DocC) into .build/documentation
-	@scripts/generate-documentation
+	@scripts/generate/documentation
 
 .PHONY: docs-site
 docs-site: ## Build the documentation site into .build/site, and check its links
-	@"$$(scripts/python-environment)" scripts/generate-site
+	@"$$(scripts/setup/python-environment)" scripts/generate/site
 
 .PHONY: build
 build: $(addprefix dist-,$(or $(ONLY),$(PRODUCTS))) ## Build optimised, static, stripped binaries into .build/dist; ONLY=… names some
@@ -201,15 +201,15 @@ build: $(addprefix dist-,$(or $(ONLY),$(PRODUCTS))) ## Build optimised, static, 
 .PHONY: images
 images: ## Build the images; ONLY=… names some, REGISTRY=… PUSH=1 publishes them
 	@$(NEED_PYTHON)
-	@scripts/images --check $(ONLY)
+	@scripts/release/images --check $(ONLY)
 	@for name in $(if $(PROGRAMS)$(PLATFORM),,$(filter $(PRODUCTS),$(or $(ONLY),$(PRODUCTS)))); do \
 	  $(MAKE) --no-print-directory dist-$$name; done
-	@scripts/images $(ONLY)
+	@scripts/release/images $(ONLY)
 
 .PHONY: release
 release: ## Test this version, publish it to REGISTRY=…, and sign it with COSIGN_KEY=…
 	@$(NEED_PYTHON)
-	@scripts/release
+	@scripts/release/run
 
 .PHONY: products
 products:
@@ -219,9 +219,9 @@ products:
 dist-exactly-one-pod-hook dist-at-least-semaphore-pod-hook: dist-pod-supervisor
 
 dist-%:
-	@scripts/install c-libraries
+	@scripts/setup/tools c-libraries
 	@mkdir -p $(DIST)
-	@scripts/with-progress release-$* swift build $(STATIC) --product $*
+	@scripts/build/with-progress release-$* swift build $(STATIC) --product $*
 	@strip --strip-all -o $(DIST)/$* .build/static/release/$*
 	@ls -lh $(DIST)/$* | awk '{ print $$9, $$5 }'
 
@@ -239,10 +239,10 @@ bench-binaries: dependencies $(DIST_BUILDS) dist-admission-constant dist-s3-cons
 
 .PHONY: dependencies
 dependencies: ## Install the servers and clients that the tests use
-	@scripts/install $(TEST_PROGRAMS)
-	@scripts/python-environment >/dev/null
-	@for list in $$(find Tests -name 'test_*.txt' | sort); do scripts/python-environment $$list >/dev/null; done
-	@scripts/image-root http-kvs
+	@scripts/setup/tools $(TEST_PROGRAMS)
+	@scripts/setup/python-environment >/dev/null
+	@for list in $$(find Tests -name 'test_*.txt' | sort); do scripts/setup/python-environment $$list >/dev/null; done
+	@scripts/release/image-root http-kvs
 	@unshare --map-root-user --mount --net true 2>/dev/null || echo "warning: user namespaces are not" \
 	  "permitted here, so tests in Tests/ChromiumServer and Tests/Manifests will fail." \
 	  "In a container, use --privileged." >&2

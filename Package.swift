@@ -182,10 +182,10 @@ let support: [Target] = [
 /// These use internal types, which only a build with `-enable-testing` allows. The scripts that make
 /// such builds set `ENABLE_TESTING`, so that `swift build -c release` works without them.
 let testable: [Target] = [
-  .target(name: "CSimulator", path: "Tests/Hooks/CSimulator"),
+  .target(name: "CSimulator", path: "Tests/Hooks/Simulator/CSimulator"),
   withStaticRuntime(
     tool(
-      "Tests/Hooks/simulator",
+      "Tests/Hooks/Simulator/simulator",
       [
         "CSimulator", "HookSidecar", "HookWebhook", "JSONPatchSupport", "RedisModel", .heap,
         .nioEmbedded,
@@ -356,8 +356,8 @@ func withStaticRuntime(_ target: Target) -> Target {
   return target
 }
 
-/// Optimises a target even under the `-Onone` of scripts/build, so that tests can check its memory
-/// use.
+/// Optimises a target even under the `-Onone` of scripts/build/product, so that tests can check its
+/// memory use.
 func optimized(_ target: Target) -> Target {
   target.swiftSettings?.append(.unsafeFlags(["-Xfrontend", "-O"], .when(configuration: .release)))
   return target

@@ -116,7 +116,7 @@ class SMG(Subject):
     def python():
         """Installs smg.txt into a virtual environment if needed, and returns its interpreter."""
         return pathlib.Path(subprocess.check_output(
-            [ROOT / "scripts/python-environment", "Benchmarks/smg.txt"], text=True).strip())
+            [ROOT / "scripts/setup/python-environment", "Benchmarks/smg.txt"], text=True).strip())
 
     @classmethod
     def version(cls):

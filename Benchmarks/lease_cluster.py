@@ -10,7 +10,7 @@ import urllib.request
 
 from measured import ROOT, MeasuredProcess, free_port
 
-sys.path += [str(ROOT / "Tests/Support/python"), str(ROOT / "scripts")]
+sys.path += [str(ROOT / "Tests/Support/python"), str(ROOT / "scripts/lib")]
 from control_plane import ControlPlane, ca_bundle, self_signed_certificate, write_kubeconfig
 from installer import chart
 from testbed import eventually
@@ -23,7 +23,7 @@ class Cluster:
     """A control plane with the chart's objects, and two webhook processes in place of its Deployment."""
 
     def __init__(self, stack, binaries):
-        subprocess.run([ROOT / "scripts/install", "kube-apiserver", "etcd-3.5", "kubectl"],
+        subprocess.run([ROOT / "scripts/setup/tools", "kube-apiserver", "etcd-3.5", "kubectl"],
                        check=True, stdout=sys.stderr)
         self.api = stack.enter_context(ControlPlane(arguments=["--enable-priority-and-fairness=true"]))
         items = chart.objects("localhost/hippocampus", ["semaphore.enabled=false"])

@@ -39,7 +39,7 @@ def install(*commands):
     """Installs any of the commands that are missing."""
     os.environ["PATH"] += f":/usr/sbin:/usr/local/sbin:{ROOT}/.build/tools"
     if not all(map(shutil.which, commands)):
-        subprocess.run([ROOT / "scripts/install", *commands], check=True)
+        subprocess.run([ROOT / "scripts/setup/tools", *commands], check=True)
 
 
 def record(scenario, subject, peer=False, **figures):

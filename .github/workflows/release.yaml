@@ -18,7 +18,7 @@ jobs:
       - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
         with:
           persist-credentials: false
-      - run: scripts/release check
+      - run: scripts/release/run check
 
   test:
     needs: check
@@ -45,7 +45,7 @@ jobs:
       - run: git config --global --add safe.directory "$PWD"
       - run: make test-dist
       # With PROGRAMS, nothing is compiled again.
-      - run: PROGRAMS=.build/dist scripts/release build
+      - run: PROGRAMS=.build/dist scripts/release/run build
       - uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
         with:
           name: release-${{ runner.arch }}
@@ -72,7 +72,7 @@ jobs:
       - run: docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
         env:
           TOKEN: ${{ github.token }}
-      - run: scripts/release publish
+      - run: scripts/release/run publish
       # As in docs/how-to/verify.md.
       - run: >-
           .build/tools/cosign verify-blob --certificate-oidc-issuer https://token.actions.githubusercontent.com

@@ -147,15 +147,15 @@ class Programs(unittest.TestCase):
                 self.assertEqual([request(method, url).status for method in ("DELETE", "GET")], [200, 404])
 
     def test_make_install_builds_cortex_api_and_make_dev_reloads_it(self):
-        """Runs in a copy of the repository, in which scripts/build links the program instead of compiling it."""
+        """Runs in a copy of the repository, in which scripts/build/product links the program instead of compiling it."""
         root, application = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())), "cluster/applications/cortex-api"
-        for folder in ("scripts", "Sources", ".build/unoptimised", application):
+        for folder in ("scripts/build/product", "Sources", ".build/unoptimised", application):
             (root / folder).mkdir(parents=True)
-        for name in ("Makefile", "VERSION", "Package.swift", "scripts/run-and-watch", f"{application}/Makefile"):
+        for name in ("Makefile", "VERSION", "Package.swift", "scripts/build/run-and-watch", f"{application}/Makefile"):
             shutil.copy(ROOT / name, root / name)
         for name, script in (
             ("server", f'echo "server $$"; exec "{PROGRAMS}/cortex-api"'),
-            ("scripts/build",
+            ("scripts/build/product",
              'if grep -rq error Sources; then echo failed; exit 1; fi; ln -sf ../../server ".build/unoptimised/$1"'),
         ):
             (root / name).write_text(f"#!/bin/sh\n{script}\n")

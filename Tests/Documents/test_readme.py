@@ -21,8 +21,8 @@ class Readme(unittest.TestCase):
     def test_simulation(self):
         # New seeds would make this test fail at random, so a simulator that only prints its arguments runs.
         run_pages(self, "docs/concepts/simulation.md", after="""
-            scripts/simulate echo 600 --only lock | grep -E '^--seed [0-9]+ --seconds 600 --only lock$'
-            if scripts/simulate false 600; then exit 1; fi""")
+            scripts/test/simulate echo 600 --only lock | grep -E '^--seed [0-9]+ --seconds 600 --only lock$'
+            if scripts/test/simulate false 600; then exit 1; fi""")
 
     def test_a_page_fails_if_its_make_command_is_wrong(self):
         page = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "page.md")

@@ -16,7 +16,7 @@ class Reference(unittest.TestCase):
         return done.stdout
 
     def test_the_pages_match_the_executables(self):
-        self.output(sys.executable, ROOT / "scripts/generate-reference", "--check", PROGRAMS)
+        self.output(sys.executable, ROOT / "scripts/generate/reference", "--check", PROGRAMS)
 
     def test_bash_completes(self):
         for command, completion in (

@@ -5,7 +5,7 @@ import unittest
 
 from testbed import ROOT
 
-SOURCES = ("Sources/**/*.swift", "scripts/installer/*.py", "cluster/**/*.yaml")
+SOURCES = ("Sources/**/*.swift", "scripts/lib/installer/*.py", "cluster/**/*.yaml")
 # Where a string literal continues on the next line.
 CONTINUATION = re.compile(r'"\s*\+\s*"|"\n\s*f?"|\\\n\s*')
 

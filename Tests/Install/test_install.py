@@ -16,7 +16,7 @@ from local_cluster import HOOKS, LocalCluster
 from scripted_server import ScriptedServer
 from testbed import ROOT
 
-sys.path.insert(0, str(ROOT / "scripts"))
+sys.path.insert(0, str(ROOT / "scripts/lib"))
 
 from installer import chart, cluster, readiness, tools
 
@@ -101,7 +101,7 @@ class Installation(unittest.TestCase):
 
     def test_checks_before_the_build(self):
         # Without programs, a build would fail with another message.
-        install = ("env", "REGISTRY=registry.example/a", "PROGRAMS=/nonexistent", "scripts/hooks", "install")
+        install = ("env", "REGISTRY=registry.example/a", "PROGRAMS=/nonexistent", "scripts/deploy/hooks", "install")
         self.refuse(r"\Aerror: your Kubernetes user lacks these rights.*"
                     r"create, get, list, patch mutatingwebhookconfigurations.*create tokenreviews",
                     *install, KUBECONFIG=self.cluster.kubeconfig("default", "default"))
@@ -116,7 +116,7 @@ class Installation(unittest.TestCase):
         base = f"cluster/applications/{HOOK}/manifests/mutating_webhook_configuration.yaml"
         self.succeed("kubectl", "create", "-f", base)
         self.refuse(r"\Aerror: .*installed in another way", *install)
-        self.assertIn(f"{HOOK} stays", self.succeed("scripts/hooks", "uninstall", FORCE="1"))
+        self.assertIn(f"{HOOK} stays", self.succeed("scripts/deploy/hooks", "uninstall", FORCE="1"))
         self.succeed("kubectl", "delete", "-f", base)
 
     def test_the_leases_of_a_variant_stay(self):
@@ -128,7 +128,7 @@ class Installation(unittest.TestCase):
                 "replicas": 0, "selector": {"matchLabels": labels},
                 "template": {"metadata": {"labels": labels}, "spec": POD["spec"]}}})
         self.api.create(LEASES, {"metadata": {"name": "a", "labels": {"hippocampus.kaidotio.github.io/store": "lock"}}})
-        self.succeed("scripts/hooks", "uninstall")
+        self.succeed("scripts/deploy/hooks", "uninstall")
         self.read(f"{LEASES}/a")
 
     def test_helm(self):
@@ -270,7 +270,7 @@ class Installation(unittest.TestCase):
 
     def test_make_install(self):
         install = ("make", "install", "REGISTRY=registry.example/a", "BUILD=0")
-        manifest = self.succeed("scripts/hooks", "render", REGISTRY="registry.example/a", TAG="missing", SET="replicas=1")
+        manifest = self.succeed("scripts/deploy/hooks", "render", REGISTRY="registry.example/a", TAG="missing", SET="replicas=1")
         self.succeed("kubectl", "apply", "-f", "-", stdin=manifest)
         self.check_pull_error()
         status, refusal = self.api.request("POST", PODS, POD)

@@ -1,4 +1,4 @@
-"""The chart's values, and the errors of scripts/hooks that need no cluster."""
+"""The chart's values, and the errors of scripts/deploy/hooks that need no cluster."""
 
 import json
 import os
@@ -21,7 +21,7 @@ def run(*command, **variables):
 
 class Values(unittest.TestCase):
     def render(self, **variables):
-        result = run("scripts/hooks", "render", **variables)
+        result = run("scripts/deploy/hooks", "render", **variables)
         self.assertEqual((result.returncode, result.stderr), (0, ""))
         return list(yaml.load_all(result.stdout, yaml.CSafeLoader))
 
@@ -33,7 +33,7 @@ class Values(unittest.TestCase):
                 for container in containers]
 
     def assert_fails(self, message, command="install", **variables):
-        result = run("scripts/hooks", command, **{"REGISTRY": "registry.example/a", **variables})
+        result = run("scripts/deploy/hooks", command, **{"REGISTRY": "registry.example/a", **variables})
         self.assertEqual((result.returncode, result.stdout), (1, ""))
         self.assertRegex(result.stderr, rf"(?s)\Aerror: .*{message}")
         self.assertLessEqual(len(result.stderr.splitlines()), 3, result.stderr)

@@ -21,7 +21,7 @@ from local_process import Process
 from s3_server import MinIO, SeaweedFS
 from testbed import ROOT, TIMEOUT, eventually
 
-sys.path += [str(ROOT / "scripts"), str(ROOT / "Tests/ChromiumServer/Clients")]
+sys.path += [str(ROOT / "scripts/lib"), str(ROOT / "Tests/ChromiumServer/Clients")]
 
 from manifest_checks import documents, images, programs
 from namespaces import DNSServer, Network

@@ -14,7 +14,7 @@ from fault_proxy import FaultProxy
 from overlay_cluster import OverlayCluster, named
 from testbed import ROOT, SOAK, TIMEOUT
 
-sys.path.append(str(ROOT / "scripts"))
+sys.path.append(str(ROOT / "scripts/lib"))
 
 from manifest_checks import documents, programs
 from manifest_checks_tests.renderings import change, rendered

@@ -59,7 +59,7 @@ class FullReleaseTests(test_release.ReleaseTests):
     def test_a_program_from_another_build_gets_no_sbom(self):
         with tempfile.TemporaryDirectory() as folder:
             shutil.copy("/bin/true", f"{folder}/exporter-merger")
-            output("scripts/images", "exporter-merger", PROGRAMS=folder, ARCHIVES=folder)
-            result = run("scripts/sbom", f"{folder}/exporter-merger.tar")
+            output("scripts/release/images", "exporter-merger", PROGRAMS=folder, ARCHIVES=folder)
+            result = run("scripts/release/sbom", f"{folder}/exporter-merger.tar")
         self.assertEqual((result.returncode, result.stdout), (1, ""))
         self.assertIn("was not linked from", result.stderr)

@@ -1,11 +1,11 @@
-"""scripts/check-imports must report each broken rule, and nothing else. `make lint` also runs these tests."""
+"""scripts/check/imports must report each broken rule, and nothing else. `make lint` also runs these tests."""
 
 import pathlib
 import runpy
 import tempfile
 import unittest
 
-SCRIPT = runpy.run_path(pathlib.Path(__file__).resolve().parents[2] / "scripts/check-imports")
+SCRIPT = runpy.run_path(pathlib.Path(__file__).resolve().parents[2] / "scripts/check/imports")
 PAGE = SCRIPT["PAGE"]
 DIAGRAM = """```mermaid
 flowchart TB

@@ -1,4 +1,4 @@
-"""scripts/images against a real registry, and the checks that precede a release."""
+"""scripts/release/images against a real registry, and the checks that precede a release."""
 
 import contextlib
 import json
@@ -43,9 +43,9 @@ class ImageTests(unittest.TestCase):
 
     def test_a_pushed_image_runs_and_is_reproducible(self):
         address, name = self.enterContext(registry()), "exporter-merger"
-        line = self.output("scripts/images", name, REGISTRY=f"{address}/team:one", PUSH="1")
+        line = self.output("scripts/release/images", name, REGISTRY=f"{address}/team:one", PUSH="1")
         self.assertRegex(line, rf"^{name} {address}/team/{name}:one@sha256:\w{{64}}$")
-        self.assertEqual(self.output("scripts/images", name, REGISTRY=f"{address}/team", TAG="two", PUSH="1"),
+        self.assertEqual(self.output("scripts/release/images", name, REGISTRY=f"{address}/team", TAG="two", PUSH="1"),
                          line.replace(":one@", ":two@"))
 
         reference = line.split()[1]
@@ -60,7 +60,7 @@ class ImageTests(unittest.TestCase):
 
     def test_valid_registries(self):
         for value in ("ghcr.io/me/hooks", "ghcr.io/me/:1.2", "localhost:5000", "registry:5000/a_b:v1"):
-            self.output("scripts/images", "--check", REGISTRY=value, PUSH="1")
+            self.output("scripts/release/images", "--check", REGISTRY=value, PUSH="1")
 
     def test_a_bad_setting_gives_one_error(self):
         for command, variables, error in (
@@ -74,11 +74,11 @@ class ImageTests(unittest.TestCase):
             ("images", {"PLATFORM": "arm"}, "linux/arm64"),
             ("images kvs", {}, "there is no image kvs"),
             ("images http-kvs", {"PROGRAMS": "nowhere"}, "nowhere/http-kvs does not exist"),
-            ("release", {"GIT_TAG": "v0.0.0"}, f"needs the tag v{VERSION}"),
-            ("release", {"GIT_TAG": f"v{VERSION}"}, "set REGISTRY"),
-            ("release", {"GIT_TAG": f"v{VERSION}", "REGISTRY": "ghcr.io/me"}, "set COSIGN_KEY"),
+            ("run", {"GIT_TAG": "v0.0.0"}, f"needs the tag v{VERSION}"),
+            ("run", {"GIT_TAG": f"v{VERSION}"}, "set REGISTRY"),
+            ("run", {"GIT_TAG": f"v{VERSION}", "REGISTRY": "ghcr.io/me"}, "set COSIGN_KEY"),
         ):
             with self.subTest(command=command, variables=variables):
-                result = run(*f"scripts/{command}".split(), **variables)
+                result = run(*f"scripts/release/{command}".split(), **variables)
                 self.assertEqual((result.returncode, result.stdout), (1, ""))
                 self.assertRegex(result.stderr, rf"\Aerror: .*{error}.*\n\Z")

@@ -36,7 +36,7 @@ class ReleaseTests(unittest.TestCase):
         cls.registry, cls.files = f"{cls.enterClassContext(registry())}/team", cls.folder / "files"
         output("cosign", "generate-key-pair", "--output-key-prefix", cls.folder / "cosign", COSIGN_PASSWORD="")
         cls.commit = output("git", "rev-parse", "HEAD").strip()
-        output("scripts/release", REGISTRY=cls.registry, GIT_TAG=f"v{VERSION}", OUTPUT=str(cls.folder),
+        output("scripts/release/run", REGISTRY=cls.registry, GIT_TAG=f"v{VERSION}", OUTPUT=str(cls.folder),
                COSIGN_KEY=str(cls.folder / "cosign.key"), COSIGN_PASSWORD="",
                MAKEFLAGS="PRODUCTS=" + "\\ ".join(cls.products))
         cls.images = dict(zip(cls.products, (cls.files / "images.txt").read_text().split(), strict=True))

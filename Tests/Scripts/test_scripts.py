@@ -17,8 +17,8 @@ class ScriptCase(unittest.TestCase):
             for path, text in files.items():
                 (root / path).parent.mkdir(parents=True, exist_ok=True)
                 (root / path).write_text(text)
-            (root / "scripts").mkdir()
-            shutil.copy(ROOT / "scripts" / name, root / "scripts")
+            (root / "scripts" / name).parent.mkdir(parents=True)
+            shutil.copy(ROOT / "scripts" / name, root / "scripts" / name)
             (root / ".build").mkdir()
             (root / ".build/venv").symlink_to(ROOT / ".build/venv")
             result = subprocess.run([root / "scripts" / name, *arguments], text=True, timeout=TIMEOUT,
@@ -34,7 +34,7 @@ class RunTests(ScriptCase):
     PASSING = {"Tests/A/test_passing.py": module("pass")}
 
     def test_one_summary_covers_all_jobs(self):
-        status, output = self.run_script("run-tests", {**self.PASSING, "Tests/A/test_b.py": module("pass")}, "A")
+        status, output = self.run_script("test/run", {**self.PASSING, "Tests/A/test_b.py": module("pass")}, "A")
         self.assertEqual(status, 0, output)
         self.assertRegex(output.splitlines()[-1], r"^Ran 2 tests in 2 jobs in \d+ s: 2 passed, 0 failed$")
 
@@ -42,7 +42,7 @@ class RunTests(ScriptCase):
         broken = {"fails": module("self.fail()"), "skips": module("self.skipTest('')"),
                   "exits": module("os._exit(0)"), "empty": "", "unimportable": "import no_such_module"}
         files = {f"Tests/A/test_{name}.py": text for name, text in broken.items()}
-        status, output = self.run_script("run-tests", {**self.PASSING, **files}, "A")
+        status, output = self.run_script("test/run", {**self.PASSING, **files}, "A")
         self.assertEqual(status, 1, output)
         for name in broken:
             self.assertIn(f"FAIL A/test_{name}: see", output)
@@ -50,20 +50,20 @@ class RunTests(ScriptCase):
 
     def test_a_filter_may_leave_a_module_empty(self):
         files = {**self.PASSING, "Tests/A/test_other.py": module("self.fail()")}
-        status, output = self.run_script("run-tests", files, "A", "--filter", "test_passing")
+        status, output = self.run_script("test/run", files, "A", "--filter", "test_passing")
         self.assertEqual(status, 0, output)
 
     def test_a_selection_without_tests_is_an_error(self):
         for arguments in (["A", "Typo"], ["A", "Typo", "--filter", "test"], ["A", "--filter", "typo"]):
             with self.subTest(arguments):
-                status, output = self.run_script("run-tests", self.PASSING, *arguments)
+                status, output = self.run_script("test/run", self.PASSING, *arguments)
                 self.assertEqual(status, 1, output)
                 self.assertIn("no test matches", output)
 
 
 class CheckImports(ScriptCase):
     def test_only_uses_across_components_are_reported(self):
-        status, output = self.run_script("check-imports", {
+        status, output = self.run_script("check/imports", {
             "Package.swift": """// swift-tools-version: 6.2
                 import PackageDescription
                 let package = Package(name: "example", targets: [

@@ -1,5 +1,5 @@
 // Tells ThreadSanitizer about synchronisation in Swift's runtime libraries, which are not instrumented.
-// scripts/build links this file for `make test-races`.
+// scripts/build/product links this file for `make test-races`.
 
 #include <sanitizer/tsan_interface.h>
 #include <stdint.h>

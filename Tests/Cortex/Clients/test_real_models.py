@@ -354,7 +354,7 @@ if MODE != "replay":
         def assert_typed_output(self, case):
             script = pathlib.Path(__file__).resolve().with_name("frameworks.py")
             python = subprocess.check_output(
-                [ROOT / "scripts/python-environment", script.with_suffix(".txt")], text=True).strip()
+                [ROOT / "scripts/setup/python-environment", script.with_suffix(".txt")], text=True).strip()
             server = types.SimpleNamespace(url=self.enterContext(case.real_server()))
             for variables in {}, {"UPSTREAM_PROFILE": case.profile}:
                 with self.subTest(**variables):

@@ -1,4 +1,4 @@
-"""Fills the cluster's registry: the project's images with `scripts/images`, and small ones for applications."""
+"""Fills the cluster's registry: the project's images with `scripts/release/images`, and small ones for applications."""
 
 import contextlib
 import functools
@@ -46,7 +46,7 @@ class Images:
         """
         address = self._address.read_text()
         done = run("env", f"REGISTRY={address}/hippocampus", "TAG=dev", "PUSH=1", f"PROGRAMS={programs}",
-                   ROOT / "scripts/images", *names, timeout=900)
+                   ROOT / "scripts/release/images", *names, timeout=900)
         return dict(line.replace(address, "localhost").split() for line in done.stdout.splitlines())
 
     def publish(self, name, entrypoint=None, cmd=None, stop_signal=None, files=None):

@@ -1,1 +1,1 @@
-../simulator/Etcd/EtcdKeySpace.swift
+../Simulator/simulator/Etcd/EtcdKeySpace.swift

@@ -13,7 +13,7 @@ package enum Repository {
   package static let programs =
     getenv("PROGRAMS").map { String(cString: $0) } ?? "\(root)/.build/unoptimised"
 
-  /// The Python interpreter that has the packages of `scripts/requirements.txt`.
+  /// The Python interpreter that has the packages of `scripts/setup/requirements.txt`.
   package static let python = "\(root)/.build/venv/bin/python"
 
   /// Returns the path of a script in `Tests/Support/python`.
@@ -21,6 +21,6 @@ package enum Repository {
     "\(root)/Tests/Support/python/\(name)"
   }
 
-  /// Returns the path of a program that `scripts/install` puts into `.build/tools`.
+  /// Returns the path of a program that `scripts/setup/tools` puts into `.build/tools`.
   package static func tool(_ name: String) -> String { "\(root)/.build/tools/\(name)" }
 }

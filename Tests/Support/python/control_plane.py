@@ -7,7 +7,7 @@ The command writes an administrator's kubeconfig to FILE and prints a line once 
 SIGHUP kills and restarts kube-apiserver. SIGTERM or SIGINT stops the cluster and deletes its data.
 There are no nodes, so Pods never start; `local_cluster` adds them.
 
-It needs the openssl command and `scripts/install kube-apiserver kube-controller-manager etcd-3.5`.
+It needs the openssl command and `scripts/setup/tools kube-apiserver kube-controller-manager etcd-3.5`.
 """
 
 import argparse

@@ -48,7 +48,7 @@ def serve(command, ready_url, environment=None):
 def python_program(name):
     """Returns the path of a program in the environment of local_models.txt, installing it if needed."""
     python = subprocess.check_output(
-        [ROOT / "scripts/python-environment", pathlib.Path(__file__).resolve().with_suffix(".txt")],
+        [ROOT / "scripts/setup/python-environment", pathlib.Path(__file__).resolve().with_suffix(".txt")],
         text=True, env=DOWNLOAD_ENVIRONMENT)
     return pathlib.Path(python.strip()).with_name(name)
 

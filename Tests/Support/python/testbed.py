@@ -1,6 +1,6 @@
 """Paths, ports and polling shared by all Python tests.
 
-`scripts/run-tests` puts this folder on PYTHONPATH.
+`scripts/test/run` puts this folder on PYTHONPATH.
 """
 
 import contextlib

@@ -6,4 +6,4 @@ install:
 # Runs a local server, and restarts it whenever a source file changes.
 .PHONY: dev
 dev:
-	@../../../scripts/run-and-watch cortex-api
+	@../../../scripts/build/run-and-watch cortex-api

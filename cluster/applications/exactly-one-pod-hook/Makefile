@@ -1,4 +1,4 @@
 # Deploys to a local cluster, and redeploys whenever a source file changes. See CONTRIBUTING.md.
 .PHONY: dev
 dev:
-	@../../../scripts/develop exactly-one-pod-hook
+	@../../../scripts/deploy/develop exactly-one-pod-hook

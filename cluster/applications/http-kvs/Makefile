@@ -3,10 +3,10 @@
 # Runs in a local cluster.
 .PHONY: dev
 dev:
-	@../../../scripts/develop http-kvs
+	@../../../scripts/deploy/develop http-kvs
 
 # Without a cluster.
 .PHONY: run
 run: export STORE ?= ./.build/values
 run:
-	@../../../scripts/run-and-watch http-kvs
+	@../../../scripts/build/run-and-watch http-kvs

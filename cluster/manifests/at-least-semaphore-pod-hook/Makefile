@@ -2,4 +2,4 @@
 # Deploys to a local cluster, and redeploys whenever a source file changes. See CONTRIBUTING.md.
 .PHONY: dev
 dev:
-	@../../../scripts/develop at-least-semaphore-pod-hook
+	@../../../scripts/deploy/develop at-least-semaphore-pod-hook

@@ -7,7 +7,7 @@ import StoreAccess
 
 /// The options and the work of the `uninstall` command, which the chart's Helm hooks run.
 ///
-/// `scripts/installer` applies the same rules for `make uninstall`.
+/// `scripts/lib/installer` applies the same rules for `make uninstall`.
 package struct UninstallOptions: ParsableArguments, Sendable {
   /// The command's help text.
   package static let discussion = """

@@ -210,7 +210,7 @@ def helm_and_install_yaml(case):
     hooks.make("uninstall")
     require_nothing_left(case)
 
-    manifest = cluster.client("env", f"REGISTRY={registry}", hooks.checkout / "scripts/hooks", "render").stdout
+    manifest = cluster.client("env", f"REGISTRY={registry}", hooks.checkout / "scripts/deploy/hooks", "render").stdout
     cluster.kubectl("apply", "--filename=-", stdin=manifest)
     hooks.wait_until_ready()
     start_deployment(case, "manifest")

@@ -1,0 +1,1 @@
+"""The implementation of scripts/deploy/hooks. It uses only the standard library, kubectl and helm."""
