@@ -12,9 +12,6 @@ PRODUCTS := exactly-one-pod-hook at-least-semaphore-pod-hook http-kvs exporter-m
   chrome-devtools-protocol-server cortex-api
 DIST_BUILDS := $(addprefix dist-,$(PRODUCTS))
 CONTROL_PLANE := kubectl kube-apiserver kube-controller-manager etcd-3.5 openssl python3
-TEST_PROGRAMS := $(CONTROL_PLANE) redis-server redis-6-server redis-8-server valkey-server etcd etcdctl \
-  helm helm-3 minio weed tofu ccache gcc chromium crane curl docker-registry faketime ip pdftotext promtool \
-  prometheus-node-exporter prometheus-redis-exporter garage litmus rclone restic cosign jq
 # `make e2e` uses kind if Docker is running. Otherwise it assembles a cluster from these programs.
 NAMESPACE_CLUSTER := $(CONTROL_PLANE) kube-scheduler kubelet kube-proxy containerd runc cni-plugins dnsmasq \
   ip iptables
@@ -24,8 +21,6 @@ ifneq ($(if $(filter cortex-api,$(SKIP)),,$(filter cortex-api%,$(or $(ONLY),cort
 E2E_BUILDS += dist-cortex-api dist-redis-proxy dist-chrome-devtools-protocol-server dist-exporter-merger
 endif
 SWIFT_SOURCES := Sources Tests Benchmarks Package.swift
-# All tests and what they run. `--build-tests` would also build the tools of every dependency.
-TESTS := hippocampusPackageTests
 # Optimised builds have their own folders, so that they do not invalidate the build of demo and tests.
 # Swift exports every symbol of a static program, which also keeps the linker from dropping unused code.
 # A process reads all of its relocations at start, so packing them saves memory. That needs lld and glibc 2.36.
@@ -33,9 +28,11 @@ STATIC := -c release --static-swift-stdlib --scratch-path .build/static -Xlinker
   -Xswiftc -use-ld=lld -Xlinker -zpack-relative-relocs
 # scripts/release/sbom, which the tests run on these programs, reads the map of lld.
 SOAK_BUILD := -c release -Xswiftc -enable-testing -Xswiftc -use-ld=lld --scratch-path .build/soak
-BUILD_SIMULATOR := scripts/build/with-progress build-soak swift build $(SOAK_BUILD) --product simulator
 SIMULATOR := .build/soak/release/simulator
 DIST := .build/dist
+# Unlike scripts/setup/tools, this also works on other operating systems.
+NEED_PYTHON := command -v python3 >/dev/null || scripts/setup/tools python3
+PREPARE_TESTS := scripts/setup/tools python3 && scripts/test/prepare
 
 .PHONY: help
 help: ## List the commands
@@ -49,6 +46,14 @@ demo: ## Show both hooks at work, with real Redis servers, webhooks, sidecars an
 	@scripts/build/product demo
 	@.build/unoptimised/demo
 
+# Downloads the demo's control plane while the hooks are built.
+.PHONY: demo-needs
+demo-needs:
+	@scripts/setup/tools c-libraries
+	@scripts/build/alongside \
+	  'scripts/setup/tools $(CONTROL_PLANE) helm; scripts/setup/python-environment --only PyYAML >/dev/null' \
+	  scripts/build/product exactly-one-pod-hook at-least-semaphore-pod-hook
+
 DEMO_CORTEX = python=$$(scripts/setup/python-environment Tests/Support/python/local_models.txt) && \
   "$$python" -B Tests/Support/python/demo_cortex.py
 
@@ -58,23 +63,29 @@ demo-cortex: cortex-api ## Chat with a small local model through cortex-api; MOD
 	@$(DEMO_CORTEX) $(if $(MODEL),'$(MODEL)')
 
 .PHONY: test
-test: build-tests ## Run all tests, or some: ONLY=KVS names folders in Tests/, FILTER=text names tests
+test: ## Run all tests, or some: ONLY=KVS names folders in Tests/, FILTER=text names tests
+	@$(PREPARE_TESTS) $(ONLY)
 	@scripts/test/run $(ONLY) --filter '$(FILTER)'
 
 .PHONY: test-dist
-test-dist: $(DIST_BUILDS) dist-provider-constant build-tests ## Run the tests that start programs on those of `make build`
+test-dist: test-tools $(DIST_BUILDS) dist-provider-constant ## Run the tests that start programs on those of `make build`
 	@PROGRAMS=$(DIST) scripts/test/run --programs-only $(ONLY) --filter '$(FILTER)'
 
+.PHONY: test-tools
+test-tools:
+	@$(PREPARE_TESTS) --no-build $(ONLY)
+
 # The unit tests of all modules that use threads or tasks.
-CONCURRENT_TESTS := $(filter-out %IntegrationTests Tests/Fuzzing/% Tests/Support/% \
+CONCURRENT_TESTS := $(filter-out Tests/Fuzzing/% Tests/Support/% \
   $(addprefix %/,ExpositionFormatsTests GzipTests JSONTests LLMProtocolsTests PrometheusTests), \
   $(wildcard Tests/*/*Tests))
+RACE_TESTS = $(or $(foreach path,$(ONLY),$(or $(filter Tests/$(path:Tests/%=%)%,$(CONCURRENT_TESTS)),$(path))), \
+  $(CONCURRENT_TESTS))
 
 .PHONY: test-races
-test-races: dependencies ## Run the unit tests of the concurrent modules under ThreadSanitizer; ONLY=… selects
-	@RACES=1 scripts/build/product $(TESTS)
-	@PROGRAMS=.build/races/unoptimised scripts/test/run --filter '$(FILTER)' $(or \
-	  $(foreach path,$(ONLY),$(or $(filter Tests/$(path)%,$(CONCURRENT_TESTS)),$(path))),$(CONCURRENT_TESTS))
+test-races: ## Run the unit tests of the concurrent modules under ThreadSanitizer; ONLY=… selects
+	@export RACES=1 && $(PREPARE_TESTS) $(RACE_TESTS)
+	@PROGRAMS=.build/races/unoptimised scripts/test/run --filter '$(FILTER)' $(RACE_TESTS)
 
 .PHONY: test-models
 test-models: cortex-api ## Test cortex-api on llama-server and Ollama; RECORD=1 updates what `make test` replays
@@ -91,17 +102,17 @@ test-models: cortex-api ## Test cortex-api on llama-server and Ollama; RECORD=1 
 soak simulate fuzz: export ENABLE_TESTING = 1
 
 .PHONY: soak
-soak: build-tests ## Run the tests at full size, optimised, with their timing checks; takes hours
+soak: ## Run the tests at full size, optimised, with their timing checks; takes hours
+	@export SOAK=1 && $(PREPARE_TESTS) $(ONLY)
 	@scripts/setup/tools chromedriver prometheus-3 vault syft
 	@for name in $(PRODUCTS); do scripts/release/image-root $$name; done
-	@scripts/build/with-progress build-soak swift build $(SOAK_BUILD) --product $(TESTS)
-	@$(BUILD_SIMULATOR)
+	@scripts/build/with-progress build-soak swift build $(SOAK_BUILD) --product hippocampusPackageTests
 	@SOAK=1 PROGRAMS=.build/soak/release scripts/test/run --jobs 1 $(ONLY) --filter '$(FILTER)'
 
 .PHONY: simulate
 simulate: ## Simulate the hooks under faults for DURATION=60 seconds; ONLY=lock/redis selects, SEED=… traces one
 	@scripts/setup/tools c-libraries
-	@$(BUILD_SIMULATOR)
+	@scripts/build/with-progress build-soak swift build $(SOAK_BUILD) --product simulator
 	@$(if $(SEED),$(SIMULATOR) --trace --seed '$(SEED)', \
 	  scripts/test/simulate $(SIMULATOR) '$(or $(DURATION),60)' --only '$(ONLY)')
 
@@ -112,9 +123,8 @@ fuzz: ## Fuzz each network parser for DURATION=600 seconds, with AddressSanitize
 	@scripts/test/fuzz .build/soak/release/fuzzer --seconds '$(or $(DURATION),600)' $(ONLY)
 
 .PHONY: build-tests
-build-tests: dependencies
-	@scripts/build/product $(TESTS)
-	@scripts/build/product simulator
+build-tests:
+	@$(PREPARE_TESTS)
 
 .PHONY: $(PRODUCTS) pod-supervisor
 $(PRODUCTS) pod-supervisor: # One program, built as for the demo and the tests.
@@ -173,8 +183,6 @@ e2e: $(if $(PROGRAMS),,$(E2E_BUILDS)) ## Test on two real kubelets; STORE=leases
 # `make uninstall ONLY=…` must not remove both hooks.
 REFUSE_ONLY = $(if $(ONLY),$(error make $@ does not take ONLY; to keep one hook, run make install with \
   SET=semaphore.enabled=false or SET=exactlyOne.enabled=false))
-# Unlike scripts/setup/tools, this also works on other operating systems.
-NEED_PYTHON := command -v python3 >/dev/null || scripts/setup/tools python3
 
 # scripts/deploy/hooks describes the variables: REGISTRY, TAG, SET, VALUES, PROGRAMS, BUILD and FORCE.
 .PHONY: install
@@ -239,13 +247,7 @@ bench-binaries: dependencies $(DIST_BUILDS) dist-admission-constant dist-s3-cons
 
 .PHONY: dependencies
 dependencies: ## Install the servers and clients that the tests use
-	@scripts/setup/tools $(TEST_PROGRAMS)
-	@scripts/setup/python-environment >/dev/null
-	@for list in $$(find Tests -name 'test_*.txt' | sort); do scripts/setup/python-environment $$list >/dev/null; done
-	@scripts/release/image-root http-kvs
-	@unshare --map-root-user --mount --net true 2>/dev/null || echo "warning: user namespaces are not" \
-	  "permitted here, so tests in Tests/ChromiumServer and Tests/Manifests will fail." \
-	  "In a container, use --privileged." >&2
+	@$(PREPARE_TESTS) --no-build
 
 .PHONY: clean
 clean: ## Remove everything that was built or downloaded

@@ -10,6 +10,12 @@ let executables = [
   "exporter-merger", "chrome-devtools-protocol-server",
 ]
 
+/// The executables that the Python tests start. scripts/build/product sets `SELECTED_PROGRAMS`.
+let selectedPrograms =
+  names(in: "SELECTED_PROGRAMS")
+  ?? executables + ["admission-constant", "exposition-parse", "provider-constant", "s3-constant"]
+  + (Context.environment["ENABLE_TESTING"] == nil ? [] : ["simulator"])
+
 // MARK: - Shared
 
 let shared: [Target] = [
@@ -165,13 +171,11 @@ let support: [Target] = [
   .systemLibrary(name: "CLua", path: "Tests/Support/CLua"),
   supportLibrary("RedisModel", resources: [.embedInCode("commands.lua")], ["CLua", "Redis"]),
   supportLibrary("TestSupport", ["JSON", "LocalServers", "WebSocket", .crypto, .nioEmbedded]),
-  // Building the tests must also build every executable. They are listed on this small target
-  // because SwiftPM recompiles a test target whenever one of its executables is linked again.
-  tests(
-    "Support/TestSupport",
-    (executables + [
-      "admission-constant", "exposition-parse", "provider-constant", "s3-constant",
-    ]).map { .target(name: $0) }),
+  // `swift build` takes one product, so this empty library stands for several executables.
+  supportLibrary("SelectedPrograms", selectedPrograms.map { .target(name: $0) }),
+  // Building the tests also builds the executables. This small target depends on them, because SwiftPM
+  // recompiles a test target whenever one of its executables is linked again.
+  tests("Support/TestSupport", ["SelectedPrograms"]),
 
   tool("Benchmarks/admission-constant", ["HTTPServer", "TLS", .unixSignals]),
   tool("Benchmarks/exposition-parse", ["ExpositionFormats"]),
@@ -183,7 +187,7 @@ let support: [Target] = [
 /// such builds set `ENABLE_TESTING`, so that `swift build -c release` works without them.
 let testable: [Target] = [
   .target(name: "CSimulator", path: "Tests/Hooks/Simulator/CSimulator"),
-  withStaticRuntime(
+  withSimulatedRuntime(
     tool(
       "Tests/Hooks/Simulator/simulator",
       [
@@ -230,7 +234,7 @@ let package = Package(
       shared, hooks, cortex, kvs, redisProxy, exporterMerger, chromiumServer, support,
       Context.environment["ENABLE_TESTING"] == nil ? [] : testable,
     ]
-    .flatMap { $0 }),
+    .flatMap { $0 }.filter(isSelected)),
   swiftLanguageModes: [.v6]
 )
 
@@ -265,6 +269,18 @@ extension Target.Dependency {
 }
 
 // MARK: - Helpers
+
+/// The words in an environment variable, or nil if it is not set.
+func names(in variable: String) -> [String]? {
+  Context.environment[variable]?.split(separator: " ").map(String.init)
+}
+
+/// Leaves out the test targets that `SELECTED_TESTS` does not name, if it is set. SwiftPM can only build
+/// all test targets of a package. The one that builds the executables always stays.
+func isSelected(_ target: Target) -> Bool {
+  guard target.type == .test, let selected = names(in: "SELECTED_TESTS") else { return true }
+  return selected.contains(target.name) || target.path?.hasPrefix("Tests/Support/") == true
+}
 
 /// The compiler settings of every target.
 func settings() -> [SwiftSetting] {
@@ -349,10 +365,14 @@ func staticExecutable(_ folder: String, _ dependencies: [Target.Dependency]) -> 
   return target
 }
 
-/// Links the Swift runtime statically, which makes calls into it cheaper.
-func withStaticRuntime(_ target: Target) -> Target {
-  let foundation = ["-l_FoundationCShims", "-l_FoundationCollections"]
-  target.linkerSettings = [.unsafeFlags(["-static-stdlib", "-use-ld=lld"] + foundation)]
+/// Replaces `syscall` with that of `CSimulator`. Links the Swift runtime statically, which makes calls
+/// into it cheaper, except under ThreadSanitizer.
+func withSimulatedRuntime(_ target: Target) -> Target {
+  var flags = ["-use-ld=lld", "-Xlinker", "--defsym=syscall=simulator_syscall"]
+  if Context.environment["RACES"] == nil {
+    flags += ["-static-stdlib", "-l_FoundationCShims", "-l_FoundationCollections"]
+  }
+  target.linkerSettings = [.unsafeFlags(flags)]
   return target
 }
 

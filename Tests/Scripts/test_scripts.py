@@ -1,5 +1,6 @@
-"""The test runner and the import check must fail when there is something to report."""
+"""The selection of tests, the runner and the import check, in small repositories."""
 
+import os
 import pathlib
 import shutil
 import subprocess
@@ -17,11 +18,14 @@ class ScriptCase(unittest.TestCase):
             for path, text in files.items():
                 (root / path).parent.mkdir(parents=True, exist_ok=True)
                 (root / path).write_text(text)
-            (root / "scripts" / name).parent.mkdir(parents=True)
-            shutil.copy(ROOT / "scripts" / name, root / "scripts" / name)
-            (root / ".build").mkdir()
+                (root / path).chmod(0o755)
+            for script in (name, "lib/selection.py"):
+                (root / "scripts" / script).parent.mkdir(parents=True, exist_ok=True)
+                shutil.copy(ROOT / "scripts" / script, root / "scripts" / script)
+            (root / ".build").mkdir(exist_ok=True)
             (root / ".build/venv").symlink_to(ROOT / ".build/venv")
             result = subprocess.run([root / "scripts" / name, *arguments], text=True, timeout=TIMEOUT,
+                                    env=os.environ | {"PROGRAMS": str(root / "programs")},
                                     stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         return result.returncode, result.stdout
 
@@ -59,6 +63,77 @@ class RunTests(ScriptCase):
                 status, output = self.run_script("test/run", self.PASSING, *arguments)
                 self.assertEqual(status, 1, output)
                 self.assertIn("no test matches", output)
+
+    def test_a_bundle_that_lacks_a_selected_target_is_an_error(self):
+        files = {"Tests/A/OneTests/One.swift": "", "Tests/B/TwoTests/Two.swift": "",
+                 "programs/hippocampusPackageTests.xctest":
+                     '#!/bin/sh\n[ "$3" = --list-tests ] && echo "OneTests.Suite/it()" || echo "Ran 1 test in 0 s"'}
+        status, output = self.run_script("test/run", files)
+        self.assertEqual(status, 1, output)
+        self.assertIn("has no tests of B/TwoTests.", output)
+        status, output = self.run_script("test/run", files, "A")
+        self.assertEqual(status, 0, output)
+
+
+class PrepareTests(ScriptCase):
+    FILES = {
+        "Tests/A/needs.toml": 'programs = ["a"]\ntools = ["minio"]\npackages = ["boto3"]',
+        "Tests/A/Clients/test_one.py": "", "Tests/A/Clients/test_own.py": "", "Tests/A/Clients/test_own.txt": "",
+        "Tests/A/StoreTests/Store.swift": "struct ListTests {}",
+        "Tests/AB/needs.toml": 'programs = ["b"]\ntools = ["helm"]\nimages = ["b"]',
+        "Tests/AB/test_two.py": "", "Tests/AB/HookTests/Hook.swift": ""}
+
+    def commands(self, *paths):
+        status, output = self.run_script("test/prepare", self.FILES, "--dry-run", *paths)
+        self.assertEqual(status, 0, output)
+        return output.replace(" >/dev/null", "").splitlines()
+
+    def test_a_component_gets_only_its_own_needs(self):
+        self.assertEqual(self.commands("A"), [
+            "scripts/setup/tools ip minio python3", "scripts/setup/python-environment --only boto3",
+            "scripts/setup/python-environment Tests/A/Clients/test_own.txt", "scripts/build/product StoreTests a"])
+
+    def test_a_python_module_needs_no_swift_tests_and_no_other_environment(self):
+        self.assertEqual(self.commands("Tests/A/Clients/test_one.py")[2:], ["scripts/build/product a"])
+
+    def test_a_swift_suite_needs_no_programs(self):
+        self.assertEqual(self.commands("A/StoreTests/ListTests")[-1], "scripts/build/product StoreTests")
+
+    def test_several_paths_get_the_needs_of_all(self):
+        self.assertEqual(self.commands("A/StoreTests", "AB/"), [
+            "scripts/setup/tools helm ip minio python3", "scripts/setup/python-environment --only boto3",
+            "scripts/release/image-root b", "scripts/build/product StoreTests HookTests b"])
+
+    def test_without_a_selection_everything_is_built(self):
+        self.assertEqual(self.commands()[-1], "scripts/build/product --all-tests")
+
+    def test_an_unknown_path_is_refused_with_the_closest_choices(self):
+        for path, choices in (("a", "A, AB"), ("A/Client/test_one", "A/Clients, A/StoreTests"),
+                              ("A/StoreTests/Typo", "A/StoreTests/ListTests")):
+            with self.subTest(path):
+                self.assertEqual(self.run_script("test/prepare", self.FILES, "AB", path),
+                                 (1, f"error: no test matches Tests/{path}; choose from {choices}\n"))
+
+    def test_missing_or_misspelt_needs_are_an_error(self):
+        for files, error in (({}, "needs.toml is missing"), ({"Tests/C/needs.toml": "tool = []"}, "has a list tool")):
+            with self.subTest(error):
+                status, output = self.run_script("test/prepare", {"Tests/C/test_it.py": "", **files})
+                self.assertEqual(status, 1, output)
+                self.assertIn(error, output)
+
+
+class Alongside(ScriptCase):
+    def test_both_commands_run_at_once(self):
+        # Opening a named pipe waits for its other end.
+        pipe = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "pipe")
+        os.mkfifo(pipe)
+        self.assertEqual(self.run_script("build/alongside", {}, f"echo met >{pipe}", "cat", pipe), (0, "met\n"))
+
+    def test_a_failure_of_either_command_is_a_failure(self):
+        self.assertEqual(self.run_script("build/alongside", {}, "true", "false"), (1, ""))
+        status, output = self.run_script("build/alongside", {}, "echo reason; false; echo later", "true")
+        self.assertEqual(status, 1, output)
+        self.assertTrue(output.endswith("\nreason\n"), output)
 
 
 class CheckImports(ScriptCase):

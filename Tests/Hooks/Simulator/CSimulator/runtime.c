@@ -20,7 +20,8 @@ static uint64_t next_random(void) {
 
 // Replaces the C library's function, through which the Swift runtime calls getrandom(2). So tokens
 // and jitter follow the seed, and the released programs have no way to replace their generator.
-long syscall(long number, ...) {
+// The linker does the replacing, in the simulator only: the unit tests also link this file.
+long simulator_syscall(long number, ...) {
   long arguments[6];
   va_list list;
   va_start(list, number);
