@@ -39,19 +39,15 @@ help: ## List the commands
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "make %-15s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 .PHONY: demo
-demo: ## Show both hooks at work, with real Redis servers, webhooks, sidecars and supervisors
-	@[ -x .build/unoptimised/demo ] || echo "The first build takes 6 to 12 minutes on two cores."
-	@echo "The demo itself takes about 40 seconds."
-	@scripts/setup/tools redis-server
-	@scripts/build/product demo
-	@.build/unoptimised/demo
+demo: demo-needs ## Show both hooks at work, installed by their chart on a real API server
+	@python3 -B Demo/hooks.py
 
 # Downloads the demo's control plane while the hooks are built.
 .PHONY: demo-needs
 demo-needs:
 	@scripts/setup/tools c-libraries
-	@scripts/build/alongside \
-	  'scripts/setup/tools $(CONTROL_PLANE) helm; scripts/setup/python-environment --only PyYAML >/dev/null' \
+	@[ -x .build/unoptimised/exactly-one-pod-hook ] || echo "The first build takes 6 to 12 minutes on two cores."
+	@scripts/build/alongside 'scripts/setup/tools $(CONTROL_PLANE) helm' \
 	  scripts/build/product exactly-one-pod-hook at-least-semaphore-pod-hook
 
 DEMO_CORTEX = python=$$(scripts/setup/python-environment Tests/Support/python/local_models.txt) && \

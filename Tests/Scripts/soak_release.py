@@ -32,8 +32,8 @@ class FullReleaseTests(test_release.ReleaseTests):
         self.assertIn(next(("swift-nio", pin["state"]["version"]) for pin in pins if pin["identity"] == "swift-nio"), hook)
         self.assertEqual([name for name, _ in hook].count("boringssl"), 2)
         self.assertIn("libyaml-dev", dict(hook))
-        # The package is resolved, but only tests use it.
-        self.assertNotIn("async-http-client", dict(hook))
+        # The package is resolved, but only other programs use it.
+        self.assertNotIn("swift-subprocess", dict(hook))
         self.assertEqual(supervisor["libc6-dev"], output("dpkg-query", "--show", "-f", "${Version}", "libc6-dev"))
         self.assertIn("swift", supervisor)
         self.assertNotIn("boringssl", supervisor)

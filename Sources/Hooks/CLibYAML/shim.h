@@ -1,2 +1,2 @@
-// Debian's libyaml-dev. The path is absolute because tests also see the yaml.h that Yams bundles.
+// Debian's libyaml-dev.
 #include "/usr/include/yaml.h"
