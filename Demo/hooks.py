@@ -34,8 +34,9 @@ class Demo:
         self.jobs()
         self.semaphore()
         title("Summary")
-        for key, tokens in self.tokens.items():
-            self.check(not self.timeline.overlaps(key) and tokens == sorted(set(tokens)),
+        for key in "writer", "standby", "ledger":
+            tokens = self.tokens.get(key, [])
+            self.check(not self.timeline.overlaps(key) and len(tokens) >= 2 and tokens == sorted(set(tokens)),
                        f'the Pods of "{key}" never overlapped, and their fencing tokens rose: {tokens}')
         title("When each application ran")
         for line in self.timeline.lines():
@@ -168,7 +169,8 @@ class Demo:
         return moment
 
     def wait_until_queued(self, pod):
-        pod.wait_until(lambda: "waiting for the lock" in self.sidecar(pod).output, "it waits for the lock")
+        pod.wait_until(lambda: "waiting for the lock" in self.sidecar(pod).output and pod.containers[-1].process,
+                       "its supervisor waits for the lock")
 
     @staticmethod
     def sidecar(pod):

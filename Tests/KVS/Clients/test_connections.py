@@ -135,7 +135,8 @@ class Limits(ConnectionTest):
         self.assertLess((server.memory() - before) / count, 24)
 
     def test_a_full_server_evicts_idle_connections(self):
-        server = self.start("--max-connections", "64")
+        # The default timeout would close the connections while the test waits.
+        server = self.start("--max-connections", "64", "--idle-timeout", "1h")
         self.open_idle_connections(server, 500)
         # Evicted connections close asynchronously, and a client that arrives before that is rejected.
         for _ in range(5):

@@ -2,6 +2,7 @@
 
 import contextlib
 import dataclasses
+import http.client
 import os
 import pathlib
 import re
@@ -116,6 +117,10 @@ class Container:
                 # As with the kubelet, the first restart is immediate.
                 if not self._should_restart() or self.pod.is_ending.wait(self.pod.backoff if self.starts > 1 else 0):
                     break
+        except RuntimeError as error:
+            # The command does not exist.
+            self._earlier_output += f"{error}\n"
+            self.exits.append(Exit(128, str(error), timestamp(), timestamp()))
         finally:
             self.is_done = True
 
@@ -134,7 +139,7 @@ class Container:
                 try:
                     self._configure(files)
                     return True
-                except volumes.Missing as error:
+                except (volumes.Missing, OSError, http.client.HTTPException) as error:
                     self._waiting = {"reason": "CreateContainerConfigError", "message": str(error)}
             self.pod.is_ending.wait(1)
         return False

@@ -89,6 +89,9 @@ class Kubelet:
         node = f"node-{next(self._nodes)}"
         self.api.request("POST", "/api/v1/nodes", {
             "metadata": {"name": node}, "status": {"conditions": [{"type": "Ready", "status": "True"}]}})
-        self.api.request("POST", "/api/v1/namespaces/{namespace}/pods/{name}/binding".format(**metadata), {
+        status, reply = self.api.request("POST", "/api/v1/namespaces/{namespace}/pods/{name}/binding".format(**metadata), {
             "metadata": {"name": metadata["name"], "uid": metadata["uid"]}, "target": {"name": node}})
+        if status == 429 or status >= 500:
+            # `_follow` lists the Pods again.
+            raise http.client.HTTPException(reply)
         self._scheduled.add(metadata["uid"])

@@ -158,12 +158,14 @@ class Pod:
             self._end(latest["metadata"]["deletionGracePeriodSeconds"])
         if (status := self._status()) != self._reported:
             others = [each for each in latest["status"].get("conditions", []) if each["type"] not in self._conditions]
-            self.api.request("PATCH", f"{self.path}/status", {
+            code, _ = self.api.request("PATCH", f"{self.path}/status", {
                 "metadata": {"uid": self.uid}, "status": status | {"conditions": status["conditions"] + others}})
+            if code != 200:
+                return False
             self._reported = status
         if is_deleted and status["phase"] in FINAL_PHASES:
-            self.api.request("DELETE", self.path, {"gracePeriodSeconds": 0, "preconditions": {"uid": self.uid}})
-            return True
+            code, _ = self.api.request("DELETE", self.path, {"gracePeriodSeconds": 0, "preconditions": {"uid": self.uid}})
+            return code == 200
         return False
 
     def _status(self):
