@@ -135,12 +135,11 @@ class Limits(ConnectionTest):
         self.assertLess((server.memory() - before) / count, 24)
 
     def test_a_full_server_evicts_idle_connections(self):
-        # The default timeout would close the connections while the test waits.
+        # No timeout may close a connection in place of an eviction. One without any request would have another.
         server = self.start("--max-connections", "64", "--idle-timeout", "1h")
-        self.open_idle_connections(server, 500)
         # Evicted connections close asynchronously, and a client that arrives before that is rejected.
-        for _ in range(5):
-            server.wait_until(lambda: server.status("PUT", "/key", b"x") == 200, "there is room")
+        for _ in range(200):
+            server.wait_until(lambda: self.connect(server, head("GET /key")).read_response().status == 404, "there is room")
         server.wait_until(lambda: server.metric("kvs_connections") <= 65, "the server is within its limit")
 
     def test_the_idle_timeout_closes_only_connections_without_progress(self):
