@@ -99,10 +99,15 @@ class Demo:
 
     def semaphore(self):
         title(f'The Deployment renderer wants 3 Pods, but the key "licence" has 2 permits '
-              f"(stale threshold: {STALE_THRESHOLD} s)")
-        self.apply(SEMAPHORE, "deployment", "renderer")
+              f"(policy: wait, stale threshold: {STALE_THRESHOLD} s)")
+        # A ReplicaSet whose Pod is refused can back off for minutes, so the third Pod waits instead.
+        self.apply(SEMAPHORE, "deployment", "renderer",
+                   {"key: licence": f"key: licence\n        {SEMAPHORE}.kaidotio.github.io/policy: wait"})
         frozen, dying = (self.next_holder("gets a permit and runs") for _ in range(2))
-        self.show_refusal("renderer")
+        third = eventually(lambda: next((pod for pod in self.cluster.kubelet.pods
+                                         if "waiting for a permit" in self.sidecar(pod).output
+                                         and pod not in (frozen, dying)), None), "the third Pod waits")
+        self.say(f"{third.name} waits for a permit")
         self.sidecar(frozen).process.freeze()
         self.say(f"the sidecar of {frozen.name} freezes (SIGSTOP); its application keeps running")
         self.next_holder("gets the reclaimed permit, so three Pods run for now")
