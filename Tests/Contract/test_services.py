@@ -149,7 +149,7 @@ class Programs(unittest.TestCase):
     def test_make_install_builds_cortex_api_and_make_dev_reloads_it(self):
         """Runs in a copy of the repository, in which scripts/build/product links the program instead of compiling it."""
         root, application = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())), "cluster/applications/cortex-api"
-        for folder in ("scripts/build/product", "Sources", ".build/unoptimised", application):
+        for folder in ("scripts/build", "Sources", ".build/unoptimised", application):
             (root / folder).mkdir(parents=True)
         for name in ("Makefile", "VERSION", "Package.swift", "scripts/build/run-and-watch", f"{application}/Makefile"):
             shutil.copy(ROOT / name, root / name)
