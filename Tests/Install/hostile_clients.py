@@ -148,7 +148,7 @@ class HostileClients:
         return [webhook["clientConfig"]["service"].get("path") for webhook in webhooks]
 
     def patch(self, operation, path, value=None):
-        response = self.cluster.send("PATCH", CONFIGURATION, [{"op": operation, "path": path, "value": value}])
+        response = self.cluster.api.send("PATCH", CONFIGURATION, [{"op": operation, "path": path, "value": value}])
         self.case.assertEqual(response.status, 200, response.text)
 
     @staticmethod

@@ -247,7 +247,7 @@ class Installation(unittest.TestCase):
     def check_upgrades_after_aks(self, release):
         for hook in HOOKS:
             configuration = f"{ADMISSION}/mutatingwebhookconfigurations/{hook}"
-            response = self.cluster.send("PATCH", f"{configuration}?fieldManager=admissionsenforcer", [
+            response = self.api.send("PATCH", f"{configuration}?fieldManager=admissionsenforcer", [
                 {"op": "add", "path": f"/webhooks/{index}/namespaceSelector", "value": AKS_SELECTOR}
                 for index in range(len(self.read(configuration)["webhooks"]))])
             self.assertEqual(response.status, 200, response.text)
@@ -347,7 +347,7 @@ class Installation(unittest.TestCase):
                 self.assertFalse(allowed(f"{HOOK}:{HOOK}", *denied))
                 self.assertFalse(allowed("default:default", *granted))
         flow_schema = self.read(f"/apis/flowcontrol.apiserver.k8s.io/v1/flowschemas/{HOOK}")["metadata"]["uid"]
-        response = self.cluster.send("GET", LEASES, token=self.cluster.token(HOOK, HOOK))
+        response = self.api.send("GET", LEASES, token=self.cluster.token(HOOK, HOOK))
         self.assertEqual(response.headers["X-Kubernetes-PF-FlowSchema-UID"], flow_schema)
 
     def check_policies(self):
@@ -355,7 +355,7 @@ class Installation(unittest.TestCase):
 
         def patch(path, value):
             operation = {"op": "remove"} if value is None else {"op": "add", "value": value}
-            return self.cluster.send("PATCH", f"{CONFIGURATION}?dryRun=All", [{"path": path, **operation}], token)
+            return self.api.send("PATCH", f"{CONFIGURATION}?dryRun=All", [{"path": path, **operation}], token)
 
         self.assertEqual(patch("/webhooks/1/clientConfig/caBundle", "YQ==").status, 200)
         self.assertEqual(patch("/webhooks/1/clientConfig/service/path", "/other").status, 200)
@@ -367,7 +367,7 @@ class Installation(unittest.TestCase):
             with self.subTest(path):
                 self.assertIn("may change only caBundle", patch(path, value).text)
         for name, kind in (("other", "Opaque"), (f"{HOOK}-certificates", "example.test/a")):
-            self.assertIn("may create only the Secret", self.cluster.send(
+            self.assertIn("may create only the Secret", self.api.send(
                 "POST", f"/api/v1/namespaces/{HOOK}/secrets", {"metadata": {"name": name}, "type": kind}, token).text)
 
     def check_uninstall(self):

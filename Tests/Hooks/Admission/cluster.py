@@ -71,7 +71,7 @@ class Cluster(LocalCluster):
 
     def _post(self, content, namespace, dry_run):
         query = f"fieldValidation=Strict{'&dryRun=All' if dry_run else ''}"
-        return self.send("POST", f"{path(content['kind'].lower() + 's', namespace)}?{query}", content)
+        return self.api.send("POST", f"{path(content['kind'].lower() + 's', namespace)}?{query}", content)
 
     def items(self, plural, namespace, **query):
         """Lists the objects that match `labelSelector` or `fieldSelector`."""
@@ -87,7 +87,7 @@ class Cluster(LocalCluster):
 
     def patch(self, plural, namespace, name, patch, *subresource):
         """Applies a merge patch or a JSON patch, and returns the warnings."""
-        response = self.send("PATCH", path(plural, namespace, name, *subresource), patch)
+        response = self.api.send("PATCH", path(plural, namespace, name, *subresource), patch)
         assert response.status == 200, response.text
         return warnings_of(response)
 

@@ -39,7 +39,7 @@ class LabelPolicy(ChartCase):
             holder, token = {"labels": {f"{hook.domain}/holder": "true"}}, self.cluster.token(hook.name, hook.name)
 
             def patch(target, change):
-                return self.cluster.send("PATCH", f"{path('pods', self.namespace_a, target)}?dryRun=All", change, token)
+                return self.api.send("PATCH", f"{path('pods', self.namespace_a, target)}?dryRun=All", change, token)
 
             self.assertEqual(patch(name, {"metadata": holder}).status, 200)
             self.assertIn("may change only Pods that have its sidecar", patch(plain, {"metadata": holder}).text)

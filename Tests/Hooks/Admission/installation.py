@@ -50,7 +50,7 @@ class Webhook:
     def configure(self, field, value):
         """Sets a field of all entries in the MutatingWebhookConfiguration."""
         count = len(self.cluster.api.request("GET", self.configuration)[1]["webhooks"])
-        response = self.cluster.send("PATCH", self.configuration, [
+        response = self.cluster.api.send("PATCH", self.configuration, [
             {"op": "add", "path": f"/webhooks/{index}/{field}", "value": value} for index in range(count)])
         assert response.status == 200, response.text
 

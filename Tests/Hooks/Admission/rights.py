@@ -41,7 +41,7 @@ class RightsCase(ChartCase):
             self.hook.restart()
 
     def status(self, token, method, target, body=None):
-        return self.cluster.send(method, target, body, token).status
+        return self.api.send(method, target, body, token).status
 
     def wait_for_policy(self, is_enforced):
         self.api.request("POST", LEASES, {"metadata": {"name": "canary", "annotations": {
@@ -49,7 +49,7 @@ class RightsCase(ChartCase):
         token = self.cluster.token(LOCK, f"{LOCK}-sidecar-0")
 
         def has_verdict():
-            response = self.cluster.send("PATCH", f"{LEASES}/canary?dryRun=All", LATER, token)
+            response = self.api.send("PATCH", f"{LEASES}/canary?dryRun=All", LATER, token)
             return "only the lock's holder" in response.text if is_enforced else response.status == 200
 
         poll(has_verdict, f"the policy is enforced: {is_enforced}")
@@ -245,7 +245,7 @@ class Evictions(RightsCase):
             content["metadata"]["ownerReferences"] = [
                 {"apiVersion": "example.test/v1", "kind": owner, "name": "app", "uid": "1", "controller": True}]
         target = path("pods", self.namespace_a, self.create(content)["metadata"]["name"])
-        response = self.cluster.send("DELETE", target, options, self.cluster.token(LOCK, LOCK))
+        response = self.api.send("DELETE", target, options, self.cluster.token(LOCK, LOCK))
         return response.status, response.json().get("message", "")
 
     def test_the_webhook_can_delete_only_guarded_pods_of_unreachable_nodes(self):

@@ -136,8 +136,8 @@ class Releases(WorkloadCase):
     def apply_on_the_server(self, content):
         name = content["metadata"]["name"]
         self.addCleanup(self.cluster.delete, "deployments", self.namespace_a, name)
-        response = self.cluster.send("PATCH", f"{path('deployments', self.namespace_a, name)}?fieldManager=test", content,
-                                     content_type="application/apply-patch+yaml")
+        response = self.api.send("PATCH", f"{path('deployments', self.namespace_a, name)}?fieldManager=test", content,
+                                 content_type="application/apply-patch+yaml")
         self.assertIn(response.status, (200, 201), response.text)
 
     def test_server_side_apply_changes_the_strategy_of_an_existing_deployment(self):

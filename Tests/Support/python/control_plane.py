@@ -18,20 +18,23 @@ import json
 import os
 import pathlib
 import secrets
+import select
 import signal
 import ssl
 import subprocess
 import sys
 import tempfile
-import time
 
 sys.dont_write_bytecode = True
 
+from http_client import Response
 from local_process import Process
 from testbed import ROOT, TIMEOUT, free_port
 
 MERGE_PATCH = "application/merge-patch+json"
 ADMISSION = "/apis/admissionregistration.k8s.io/v1"
+# Collecting garbage less often saves about a fifth of the CPU time, and so does running on one thread.
+GO_SETTINGS = {"GOGC": "400", "GOMAXPROCS": "1"}
 
 
 def self_signed_certificate(folder, *hosts):
@@ -77,7 +80,7 @@ class ControlPlane:
             self.folder = pathlib.Path(self._stack.enter_context(tempfile.TemporaryDirectory(prefix="kubernetes-")))
             self.kubeconfig, self.port, self.token = self.folder / "kubeconfig", free_port(), secrets.token_hex()
             self.certificate = self_signed_certificate(self.folder, "127.0.0.1")
-            self._tls = ssl.create_default_context(cadata=self.certificate)
+            self._tls, self._idle_connections = ssl.create_default_context(cadata=self.certificate), []
             self.write_kubeconfig(self.kubeconfig)
             self._start_api_server(arguments)
             if controllers:
@@ -106,16 +109,25 @@ class ControlPlane:
         write_kubeconfig(path, "control-plane", self.token, {
             "server": f"https://127.0.0.1:{self.port}", "certificate-authority-data": ca_bundle(self.certificate)})
 
+    def send(self, method, path, body=None, token=None, content_type=None):
+        """Sends JSON with a token, by default the administrator's, and returns the `Response`.
+
+        A PATCH is a merge patch, or a JSON patch if the body is a list.
+        """
+        patch = "application/json-patch+json" if isinstance(body, list) else MERGE_PATCH
+        connection = self._connection()
+        connection.request(method, path, None if body is None else json.dumps(body).encode(), {
+            "Authorization": f"Bearer {token or self.token}",
+            "Content-Type": content_type or (patch if method == "PATCH" else "application/json")})
+        reply = connection.getresponse()
+        response = Response(reply.status, reply.headers, reply.read())
+        self._idle_connections.append(connection)
+        return response
+
     def request(self, method, path, body=None):
-        """Sends JSON as the administrator, and returns the status and the body. A PATCH is a merge patch."""
-        connection = http.client.HTTPSConnection("127.0.0.1", self.port, timeout=TIMEOUT, context=self._tls)
-        with contextlib.closing(connection):
-            connection.request(method, path, None if body is None else json.dumps(body), {
-                "Authorization": f"Bearer {self.token}",
-                "Content-Type": MERGE_PATCH if method == "PATCH" else "application/json"})
-            response = connection.getresponse()
-            is_json = response.getheader("Content-Type") == "application/json"
-            return response.status, json.load(response) if is_json else response.read().decode()
+        """Like `send`, but returns the status and the decoded body."""
+        response = self.send(method, path, body)
+        return response.status, response.json() if response.headers["Content-Type"] == "application/json" else response.text
 
     def create(self, path, body):
         """Creates an object and returns it as stored."""
@@ -130,19 +142,25 @@ class ControlPlane:
                                headers={"Authorization": f"Bearer {self.token}"})
             yield from map(json.loads, connection.getresponse())
 
+    def _connection(self):
+        """Returns an idle connection that the server has not closed, or a new one. A handshake costs more than a request."""
+        with contextlib.suppress(IndexError):
+            while True:
+                connection, events = self._idle_connections.pop(), select.poll()
+                if connection.sock:
+                    events.register(connection.sock, select.POLLIN)
+                    if not events.poll(0):
+                        return connection
+                connection.close()
+        return http.client.HTTPSConnection("127.0.0.1", self.port, timeout=TIMEOUT, context=self._tls)
+
     def _start(self, program, *arguments):
-        # Collecting garbage less often saves about a fifth of the CPU time at startup.
-        process = Process(ROOT / ".build/tools" / program, *arguments, environment={"GOGC": "400"})
+        process = Process(ROOT / ".build/tools" / program, *arguments, environment=GO_SETTINGS)
         self._stack.callback(process.stop)
         return process
 
     def _wait_for(self, process, path):
-        def exists():
-            # Each attempt costs the server a TLS handshake.
-            time.sleep(0.1)
-            return self.request("GET", path)[0] == 200
-
-        process.wait_until(exists, f"{process.process.args[0]} provides {path}")
+        process.wait_until(lambda: self.request("GET", path)[0] == 200, f"{process.process.args[0]} provides {path}")
 
     def _start_api_server(self, arguments):
         self.etcd_address = f"127.0.0.1:{free_port()}"

@@ -1,16 +1,13 @@
 """The cluster as a whole, and the installation of the chart in it."""
 
 import contextlib
-import json
 import os
 import pathlib
-import ssl
 import subprocess
 import tempfile
 import time
 
-import http_client
-from control_plane import MERGE_PATCH, ControlPlane, ca_bundle, write_kubeconfig
+from control_plane import GO_SETTINGS, ControlPlane, ca_bundle, write_kubeconfig
 from testbed import ROOT, eventually
 
 from .kubelet import Kubelet
@@ -42,24 +39,15 @@ class LocalCluster(contextlib.ExitStack):
             self.api = stack.enter_context(ControlPlane(
                 ["root-ca-cert-publisher", *controllers], [*self.network.api_server_arguments, *arguments]))
             self.kubelet = Kubelet(self.api, self.network, self.folder, runtime(self.folder))
-            self._tls = ssl.create_default_context(cadata=self.api.certificate)
             stack.callback(self.kubelet.stop)
             self.push(stack.pop_all())
 
     def run(self, *command, stdin="", **variables):
         """Runs a command as the administrator. `stdout` of the result includes standard error."""
         environment = os.environ | {"KUBECONFIG": str(self.api.kubeconfig), "KUBECACHEDIR": str(self.folder),
-                                    "PATH": f"{self.folder}:{os.environ['PATH']}", "GOGC": "400"}
+                                    "PATH": f"{self.folder}:{os.environ['PATH']}", **GO_SETTINGS}
         return subprocess.run(command, cwd=ROOT, env=environment | variables, input=stdin, text=True,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
-
-    def send(self, method, path, body=None, token=None, content_type=None):
-        """Like `api.request`, but with any token, and returns the whole `Response`. A list is a JSON patch."""
-        patch = "application/json-patch+json" if isinstance(body, list) else MERGE_PATCH
-        return http_client.request(
-            method, f"https://127.0.0.1:{self.api.port}{path}", None if body is None else json.dumps(body), {
-                "Authorization": f"Bearer {token or self.api.token}",
-                "Content-Type": content_type or (patch if method == "PATCH" else "application/json")}, self._tls)
 
     def token(self, namespace, account, **spec):
         """Returns a service account's token. `spec` is that of the TokenRequest."""
