@@ -13,6 +13,10 @@ final class Invariants: @unchecked Sendable {
   private(set) var starts = 0
   private let scenario: Scenario
   private let world: World
+  /// The names of the running Pods that the reaper can never have seen without a lock, because their
+  /// applications started before their nodes were first unreachable.
+  private var blameless: Set<String> = []
+  private var suspectedNodes: Set<String> = []
   private var lastHolder: (pod: Pod, grant: LocalGrant)?
   /// Each Pod's last confirmed permit, and until when the store must keep it, by the Pod's name.
   private var permits: [String: (token: Token, validUntil: Duration)] = [:]
@@ -27,6 +31,7 @@ final class Invariants: @unchecked Sendable {
     world.timeline.record("\(pod.name)/app", "starts\(token)")
     running.append(pod)
     starts += 1
+    if let node = pod.node, !suspectedNodes.contains(node.name) { blameless.insert(pod.name) }
     world.network.injector?.didHappen(.applicationStart, at: nil)
     guard scenario.kind.hook == .lock else { return checkPermits() }
     checkLock()
@@ -41,6 +46,18 @@ final class Invariants: @unchecked Sendable {
   func didStop(_ pod: Pod, _ how: String) {
     world.timeline.record("\(pod.name)/app", how)
     running.removeAll { $0 === pod }
+    blameless.remove(pod.name)
+  }
+
+  func didBecomeUnreachable(_ node: Machine) { suspectedNodes.insert(node.name) }
+
+  /// A Pod that gets the lock just after the reaper has read the store may be evicted. Others may not.
+  func didEvict(_ name: String) {
+    world.timeline.record(name, "is evicted by the reaper")
+    guard running.contains(where: { $0.name == name && $0.validGrant != nil }),
+      protectsHolders || blameless.contains(name)
+    else { return }
+    world.fail("\(name) is evicted, although it runs and still renews its lock")
   }
 
   /// A supervisor has begun to stop its application, because the grant is gone.

@@ -137,10 +137,11 @@ final class Simulation: @unchecked Sendable {
 
   private func injectToleratedFaults() async throws {
     let holders = invariants.running
-    switch Int.random(in: 0..<5) {
+    switch Int.random(in: 0..<6) {
     case 0: try await interruptStore()
     case 1: try await restartServersInTurn()
     case 2: try await interruptDispensableHosts()
+    case 3: try await suspectHolder()
     default:
       world.timeline.record("simulator", "faults begin that must not stop a holder")
       let scope = FaultScope(
@@ -176,6 +177,26 @@ final class Simulation: @unchecked Sendable {
     let losesPower = Bool.random()
     for host in dispensableHosts { nemesis.crash(host, for: duration, losesPower: losesPower) }
     try await sleep(duration + .seconds(1))
+  }
+
+  /// A holder's node seems dead. With Redis, the holder also loses one minority of the servers until
+  /// its lock has expired there, and the webhooks then lose another one.
+  private func suspectHolder() async throws {
+    guard let node = invariants.running.first?.node else { return }
+    let duration = scenario.lifetime * 2 + .seconds(40)
+    nemesis.stopKubelet(of: node, for: duration)
+    let hasVotes = scenario.kind == .init(hook: .lock, store: .redis)
+    let servers = hasVotes ? cluster.stores.hosts.shuffled().map(\.machine) : []
+    for server in servers.prefix(servers.count / 2) {
+      nemesis.separate(node, from: server, for: duration)
+    }
+    try await sleep(duration / 2)
+    for server in servers.suffix(servers.count / 2) {
+      for webhook in cluster.webhooks.hosts {
+        nemesis.separate(webhook.machine, from: server, for: duration / 2)
+      }
+    }
+    try await sleep(duration / 2)
   }
 
   /// One outage of the whole store, which for locks is no longer than the guarantees allow.

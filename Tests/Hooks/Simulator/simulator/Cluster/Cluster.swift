@@ -21,6 +21,8 @@ final class Cluster: @unchecked Sendable {
   var troubledUntil = Duration.zero
   /// Whether a later admission step refuses the next Pod that the webhook admits.
   var refusesNextPod = false
+  /// The names of the nodes whose kubelets are silent, while their Pods' network works.
+  var stoppedKubelets: Set<String> = []
   private let hasSlowComponents = Bool.random(probability: 0.7)
   private var lastPod = 0
   /// The seconds for which each node has not reported.
@@ -38,6 +40,7 @@ final class Cluster: @unchecked Sendable {
     silence = nodes.map { _ in 0 }
     invariants = Invariants(scenario, in: world)
     api.onPodChange = { [unowned self] name in pods.first { $0.name == name }?.sync() }
+    api.onEviction = invariants.didEvict
     for node in nodes { api.nodes.put(["metadata": ["name": .string(node.name)]], as: node.name) }
     monitorNodes()
   }
@@ -56,7 +59,7 @@ final class Cluster: @unchecked Sendable {
 
   func canReachAPIServer(_ node: Machine) -> Bool {
     let network = world.network
-    return node.hasPower && api.host.isResponsive
+    return node.hasPower && !stoppedKubelets.contains(node.name) && api.host.isResponsive
       && network.partitionTime(from: node, to: api.host.machine) == nil
       && network.partitionTime(from: api.host.machine, to: node) == nil
   }
@@ -76,6 +79,7 @@ final class Cluster: @unchecked Sendable {
       let wasTainted = silence[index] >= 10
       silence[index] = canReachAPIServer(node) ? 0 : silence[index] + 1
       guard wasTainted != (silence[index] >= 10) else { continue }
+      if !wasTainted { invariants.didBecomeUnreachable(node) }
       let taint: JSONValue = ["key": "node.kubernetes.io/unreachable", "effect": "NoExecute"]
       api.nodes.update(node.name) { $0[path: "spec", "taints"] = wasTainted ? [] : [taint] }
     }

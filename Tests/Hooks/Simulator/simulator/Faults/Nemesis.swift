@@ -12,7 +12,7 @@ final class Nemesis: @unchecked Sendable {
     case pauseServer, crashServer, terminateServer, powerOffServer
     case pauseSidecar, crashSidecar, restartSidecar, crashApplication, restartContainers
     case deletePod, forceDeletePod, collectPod, rejectPod, refusePod, breakApplication, fillVolume
-    case replacePods, powerOffNode, moveClock, moveEtcdLeader, deleteLeases
+    case replacePods, powerOffNode, stopKubelet, moveClock, moveEtcdLeader, deleteLeases
   }
 
   private let cluster: Cluster
@@ -93,7 +93,7 @@ final class Nemesis: @unchecked Sendable {
       else { return }
       record("the API server is overloaded", for: duration)
       cluster.api.overloadedUntil = world.now + duration
-    case .replacePods, .powerOffNode, .moveClock, .moveEtcdLeader, .deleteLeases:
+    case .replacePods, .powerOffNode, .stopKubelet, .moveClock, .moveEtcdLeader, .deleteLeases:
       if scope.spared.isEmpty { injectIntoCluster(fault, for: duration) }
     case .refusePod:
       if exchange(&cluster.refusesNextPod, with: true) { return }
@@ -157,6 +157,18 @@ final class Nemesis: @unchecked Sendable {
     record("\(machine.name) is cut off", for: duration)
     world.network.cut(from: machine, to: nil, for: duration)
     world.network.cut(from: nil, to: machine, for: duration)
+  }
+
+  func separate(_ client: Machine, from server: Machine, for duration: Duration) {
+    record("\(client.name) cannot reach \(server.name)", for: duration)
+    world.network.cut(from: client, to: server, for: duration)
+    world.network.cut(from: server, to: client, for: duration)
+  }
+
+  func stopKubelet(of node: Machine, for duration: Duration) {
+    guard cluster.stoppedKubelets.insert(node.name).inserted else { return }
+    record("the kubelet of \(node.name) is stopped", for: duration)
+    world.after(duration) { self.cluster.stoppedKubelets.remove(node.name) }
   }
 
   private func partition(for duration: Duration, _ scope: FaultScope) {
@@ -246,6 +258,8 @@ final class Nemesis: @unchecked Sendable {
       record("\(node.name) has no power", for: duration)
       cluster.setPower(of: node, false)
       world.after(duration) { self.cluster.setPower(of: node, true) }
+    case .stopKubelet:
+      if let node = cluster.nodes.randomElement() { stopKubelet(of: node, for: duration) }
     case .moveClock:
       let machines = cluster.nodes + cluster.webhooks.hosts.map(\.machine)
       guard let machine = machines.randomElement() else { return }

@@ -26,6 +26,8 @@ final class APIServer: HTTPService, @unchecked Sendable {
   let nodes: ObjectCollection
   /// Tells the kubelets that a Pod was changed or deleted, by its name.
   var onPodChange: (String) -> Void = { _ in }
+  /// Called with a Pod's name just before the reaper's request deletes it.
+  var onEviction: (String) -> Void = { _ in }
   /// Until then, it refuses some requests, and reports a timeout for some that it has applied.
   var overloadedUntil = Duration.zero
   private let leases: ObjectCollection
@@ -194,7 +196,7 @@ final class APIServer: HTTPService, @unchecked Sendable {
 
   private func deletePod(_ name: String, isForced: Bool) -> Response {
     guard pods[name] != nil else { return Self.notFound }
-    world.timeline.record(name, "is evicted by the reaper")
+    onEviction(name)
     delete(pod: name, isForced: isForced)
     return Self.ok([:])
   }
