@@ -51,6 +51,9 @@ package protocol LockHolderStore: WaitQueueStore {
   ) async throws(StoreError) -> Bool
 
   /// Reads a lock without changing anything.
+  ///
+  /// - Returns: No owner only if the lock is certainly not held. Evictions rely on that.
+  /// - Throws: `StoreError` if the store cannot tell.
   func inspect(_ key: NamespacedKey, deadline: Duration) async throws(StoreError) -> LockSnapshot
 }
 

@@ -23,6 +23,8 @@ package struct StoreError: Error, Sendable, CustomStringConvertible {
     /// Enough members responded, but no client won a majority before the deadline, because several
     /// competed or an earlier holder's lock remains on some members.
     case contended
+    /// Enough members responded, but the others decide whether the lock is held.
+    case ownerUnknown
     /// The task was cancelled.
     case cancelled
     /// The key's namespace stores as much as it may.
@@ -65,6 +67,9 @@ package struct StoreError: Error, Sendable, CustomStringConvertible {
     case .contended:
       return subject + "no client won a majority (concurrent requests, or a stale lock that"
         + " will expire); try again" + (details.isEmpty ? "" : "; no response from \(details)")
+    case .ownerUnknown:
+      return subject + "the lock may be held, but only a minority of the members confirms it; no"
+        + " response from \(details)"
     case .noQuorum:
       let required =
         memberCount == 1 ? "the store" : "\(quorum) of \(memberCount) members of the store"

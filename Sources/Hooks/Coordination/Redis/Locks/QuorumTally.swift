@@ -54,6 +54,14 @@ struct QuorumTally {
   /// Whether this client cannot have a quorum, even with all servers that have not responded.
   var isCertainlyNotOurs: Bool { members - free.count - others.count < quorum }
 
+  /// Whether no other client can have a quorum, even with all servers that have failed. One that only
+  /// those servers know needs no check, as long as a quorum has responded.
+  var hasCertainlyNoOwner: Bool {
+    Dictionary(grouping: others, by: \.owner.record.token).values.allSatisfy {
+      $0.count + failures.count < quorum
+    }
+  }
+
   /// The caller's position in the wait queue: the worst one that any server reported.
   var position: QueuePosition? {
     let positions = others.compactMap(\.owner.position)

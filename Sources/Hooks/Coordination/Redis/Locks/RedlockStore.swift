@@ -345,15 +345,23 @@ package final class RedlockStore: LockStore {
       try await node.inspect(keys, timeout: timeout)
     }
     guard snapshots.count >= quorum else { throw unavailable(tally, key) }
-    var owners = QuorumTally(members: nodes.count)
+    var owners = tally
     for (node, snapshot) in snapshots {
       owners.add(snapshot.owner.map { .others($0) } ?? .free, from: node)
     }
+    guard owners.majorityOwner != nil || owners.hasCertainlyNoOwner else {
+      throw error(.ownerUnknown, tally, key)
+    }
+    // A waiter may be known to only one of these servers. The longest queue gives the order.
+    let queues = snapshots.map(\.value.waiters).sorted { $0.count > $1.count }
+    var waiters = queues[0]
+    for queue in queues.dropFirst() {
+      let known = Set(waiters.map(\.podUID))
+      waiters += queue.filter { !known.contains($0.podUID) }
+    }
     return LockSnapshot(
-      owner: owners.majorityOwner,
-      fencingToken: snapshots.map(\.value.counter).max() ?? 0,
-      // The newest waiters may not have reached every server yet.
-      waiters: snapshots.map(\.value.waiters).max { $0.count < $1.count } ?? [])
+      owner: owners.majorityOwner, fencingToken: snapshots.map(\.value.counter).max() ?? 0,
+      waiters: waiters)
   }
 
   package func check(deadline: Duration) async throws(StoreError) {

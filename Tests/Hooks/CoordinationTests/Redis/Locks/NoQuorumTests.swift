@@ -70,6 +70,36 @@ import Testing
     }
   }
 
+  @Test func aLockWhoseMajorityIsOutOfSightIsNotReportedAsFree() async throws {
+    try await withCluster(3) { cluster in
+      let grant = try await cluster.store.take(key, as: .pod("a", uid: "u1"))
+      try await cluster.replicate(grant, key)
+      try await cluster.direct[2].command("DEL", key.description)
+      try await cluster.servers[0].kill()
+      let error = try await storeError { try await cluster.store.inspect(key, deadline: later) }
+      #expect(error.kind == .ownerUnknown)
+      #expect(error.description.contains(cluster.servers[0].address))
+      try await cluster.direct[1].command("DEL", key.description)
+      #expect(try await cluster.store.inspect(key, deadline: later).owner == nil)
+    }
+  }
+
+  @Test func aWaiterThatOnlyOneServerKnowsIsReported() async throws {
+    try await withCluster(3) { cluster in
+      let grant = try await cluster.store.take(key, as: .pod("a", uid: "u1"))
+      try await cluster.replicate(grant, key)
+      for (server, name) in zip(cluster.servers, ["b", "c"]) {
+        try await withStores(on: [server]) {
+          _ = try await $0.store.acquire(
+            key, as: .pod(name, uid: name), ttl: .seconds(300), waiter: Waiter(id: name),
+            deadline: later)
+        }
+      }
+      let waiters = try await cluster.store.inspect(key, deadline: later).waiters
+      #expect(waiters.map(\.pod).sorted() == ["b", "c"])
+    }
+  }
+
   @Test(arguments: [1, 3])
   func theDeadlineEndsACallToHungServers(servers: Int) async throws {
     let clock = ManualTime(.stopped)

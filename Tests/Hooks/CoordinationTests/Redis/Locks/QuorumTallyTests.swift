@@ -86,6 +86,13 @@ import Testing
     check(outcome != .split || left == 0, "split although some have not responded")
     let lost = count(.free) + count(.firstOther) + count(.secondOther)
     check(tally.isCertainlyNotOurs == (lost > members - majority), "certainly not ours")
+    if left == 0, outcome != .unavailable {
+      let completions = [Response.firstOther, .secondOther].map { other in
+        Self.tally(responses.map { $0 == .failure ? other : $0 }, members: members)
+      }
+      let isFree = completions.allSatisfy { $0.majorityOwner == nil }
+      check(tally.hasCertainlyNoOwner == isFree, "certainly no owner")
+    }
     if left == 0 { return }
     for response in Response.allCases {
       walk(responses + [response], members: members, decided: outcome, wrong: &wrong)
