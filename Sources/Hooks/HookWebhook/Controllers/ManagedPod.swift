@@ -30,6 +30,9 @@ struct ManagedPod: Sendable, Hashable {
     case forced
   }
 
+  /// What the API server gives a Pod that sets no toleration for an unreachable node.
+  private static let defaultTolerationSeconds = 300
+
   let reference: PodReference
   let node: String?
   let key: NamespacedKey
@@ -94,9 +97,10 @@ struct ManagedPod: Sendable, Hashable {
   private static func eviction(
     of pod: KubernetesPod, _ identity: HookIdentity
   ) throws(JSONError) -> Eviction {
-    guard let controller = try pod.controllerKind(),
-      try !pod.toleratesForever(KubernetesNode.unreachableTaint)
-    else { return .never }
+    guard let controller = try pod.controllerKind() else { return .never }
+    // A longer toleration is the owner's decision to wait for the node, until the Pod is deleted.
+    let toleration = try pod.tolerationSeconds(for: KubernetesNode.unreachableTaint)
+    if toleration > defaultTolerationSeconds, !pod.isBeingDeleted { return .never }
     if try pod.annotation(identity.forceDeleteAnnotation) == "true" { return .forced }
     // A terminating Pod would block the next update of a Deployment with the strategy `Recreate`.
     if controller == "ReplicaSet", try !pod.hasPersistentVolume() { return .forced }

@@ -108,15 +108,28 @@ struct DeadNodeEvictorTests {
     }
   }
 
-  @Test func leavesPodsThatTolerateAnUnreachableNodeForever() throws {
+  @Test func leavesPodsThatTolerateAnUnreachableNodeForLongerThanTheDefault() throws {
     let taint = JSONValue.string(KubernetesNode.unreachableTaint)
     let cases: [(JSONValue, ManagedPod.Eviction)] = [
       (["operator": "Exists"], .never), (["key": taint, "effect": "NoExecute"], .never),
       (["key": taint, "effect": "NoExecute", "tolerationSeconds": 300], .graceful),
+      (["key": taint, "effect": "NoExecute", "tolerationSeconds": 301], .never),
+      (["operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 3600], .never),
+      (["key": taint, "value": "other"], .graceful),
       (["key": taint, "effect": "NoSchedule"], .graceful), (["key": "other"], .graceful),
     ]
     for (toleration, expected) in cases {
       let pod = try pod(controller: "Job") { $0["spec"]?["tolerations"] = [toleration] }
+      #expect(pod.eviction == expected)
+    }
+  }
+
+  @Test func forceDeletesAPodOnceKubernetesHasEndedItsLongToleration() throws {
+    for (isBeingDeleted, expected) in [(false, ManagedPod.Eviction.never), (true, .forced)] {
+      let pod = try pod(controller: "StatefulSet", isBeingDeleted: isBeingDeleted) {
+        $0["metadata"]?["annotations"]?[WatchedPods.identity.forceDeleteAnnotation] = "true"
+        $0["spec"]?["tolerations"] = [["operator": "Exists", "tolerationSeconds": 3600]]
+      }
       #expect(pod.eviction == expected)
     }
   }
