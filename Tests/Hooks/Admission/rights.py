@@ -235,8 +235,19 @@ class Tenants(RightsCase):
 
 
 class Evictions(RightsCase):
-    def delete(self, node="dead", labels=None, annotations=None, owner="ReplicaSet", volumes=(), **options):
-        """Creates a Pod, and returns the status and the message of the webhook's request to delete it."""
+    DISRUPTED = {"type": "DisruptionTarget", "status": "True"}
+
+    def setUp(self):
+        super().setUp()
+        # A running webhook would delete these Pods itself.
+        self.enterContext(self.outage())
+        for name, effect in (("dead", "NoExecute"), ("suspect", "NoSchedule"), ("healthy", None)):
+            taints = [{"key": "node.kubernetes.io/unreachable", "effect": effect}] if effect else []
+            self.create_global("/api/v1/nodes", name, spec={"taints": taints})
+        poll(lambda: "only Pods on unreachable nodes" in self.delete(node="healthy")[1], "the policies are loaded")
+
+    def stranded_pod(self, node="dead", labels=None, annotations=None, owner="ReplicaSet", volumes=()):
+        """Creates a Pod, and returns its path."""
         content = pod("", annotations or {}, nodeName=node, schedulerName="none", volumes=list(volumes))
         labels = {f"{DOMAIN}/managed": "true", f"{DOMAIN}/condition": "unreachable"} | (labels or {})
         content["metadata"] |= {"generateName": "pod-", "labels": {name: value for name, value in labels.items() if value}}
@@ -244,17 +255,33 @@ class Evictions(RightsCase):
             # The garbage collector would delete a Pod whose missing owner is of a kind that it knows.
             content["metadata"]["ownerReferences"] = [
                 {"apiVersion": "example.test/v1", "kind": owner, "name": "app", "uid": "1", "controller": True}]
-        target = path("pods", self.namespace_a, self.create(content)["metadata"]["name"])
-        response = self.api.send("DELETE", target, options, self.cluster.token(LOCK, LOCK))
+        return path("pods", self.namespace_a, self.create(content)["metadata"]["name"])
+
+    def delete(self, gracePeriodSeconds=None, **variant):
+        """Creates a Pod, and returns the status and the message of the webhook's request to delete it."""
+        response = self.api.send("DELETE", self.stranded_pod(**variant), {"gracePeriodSeconds": gracePeriodSeconds},
+                                 self.cluster.token(LOCK, LOCK))
         return response.status, response.json().get("message", "")
 
+    def test_the_webhook_can_add_only_disruption_target_to_the_status_of_those_pods(self):
+        def patch(content, **variant):
+            target = f"{self.stranded_pod(**variant)}/status"
+            self.api.request("PATCH", target, {"status": {"conditions": [{"type": "Ready", "status": "False"}]}})
+            return self.api.send("PATCH", target, content, self.cluster.token(LOCK, LOCK),
+                                 "application/strategic-merge-patch+json")
+
+        mark = {"status": {"conditions": [self.DISRUPTED]}}
+        self.assertCountEqual([each["type"] for each in patch(mark).json()["status"]["conditions"]],
+                              ["Ready", "DisruptionTarget"])
+        for variant in ({"node": "healthy"}, {"owner": None}, {"labels": {f"{DOMAIN}/managed": None}},
+                        {"labels": {f"{DOMAIN}/condition": "failing"}}):
+            self.assertIn(f"{LOCK} may evict only", patch(mark, **variant).text, variant)
+        for content in ({"status": {"phase": "Failed"}}, {"status": {"podIP": "192.0.2.1"}}, {"status": {"conditions": None}},
+                        {"status": {"conditions": [self.DISRUPTED, {"type": "Ready", "status": "True"}]}},
+                        {"metadata": {"labels": {"app": "other"}}}, {"metadata": {"finalizers": ["example.test/a"]}}):
+            self.assertIn("only the condition DisruptionTarget", patch(content).text, content)
+
     def test_the_webhook_can_delete_only_guarded_pods_of_unreachable_nodes(self):
-        # A running webhook would delete these Pods itself.
-        self.enterContext(self.outage())
-        for name, effect in (("dead", "NoExecute"), ("suspect", "NoSchedule"), ("healthy", None)):
-            taints = [{"key": "node.kubernetes.io/unreachable", "effect": effect}] if effect else []
-            self.create_global("/api/v1/nodes", name, spec={"taints": taints})
-        poll(lambda: "only Pods on unreachable nodes" in self.delete(node="healthy")[1], "the policies are loaded")
         self.assertEqual(self.delete(), (200, ""))
         self.assertEqual(self.delete(gracePeriodSeconds=0), (200, ""))
         self.assertEqual(self.delete(owner="StatefulSet", annotations={f"{DOMAIN}/force-delete": "true"},

@@ -180,6 +180,9 @@ final class PodReaper: Service {
   private func evict(_ pod: ManagedPod) async throws {
     // The admission policy reads the Nodes only for Pods with this label, and requires it.
     try await label(pod, .unreachable)
+    try await client.markAsDisrupted(
+      pod.reference, reason: "NodeUnreachable",
+      message: "\(identity.serviceName): the node is unreachable and the lock has expired")
     try await client.delete(pod.reference, isForced: pod.eviction == .forced)
     metrics.evicted.increment()
     logger.notice(

@@ -107,6 +107,30 @@ package final class KubernetesClient: Sendable {
         timeout: .seconds(5)))
   }
 
+  /// Sets the condition `DisruptionTarget` of the Pod with this UID, which tells its controller that
+  /// it is not to blame for its end (https://kubernetes.io/docs/concepts/workloads/pods/disruptions/).
+  /// Does nothing if the Pod is gone, and fails if its name was reused.
+  ///
+  /// - Throws: `KubernetesError` if the patch is refused or takes more than 5 seconds.
+  package func markAsDisrupted(
+    _ pod: PodReference, reason: String, message: String
+  ) async throws(KubernetesError) {
+    let condition: JSONValue = [
+      "type": "DisruptionTarget", "status": "True", "reason": .string(reason),
+      "message": .string(message),
+      "lastTransitionTime": .string(RFC3339Timestamp.text(unixMilliseconds: time.unixMilliseconds)),
+    ]
+    let patch: JSONValue = [
+      "metadata": ["uid": .string(pod.uid)], "status": ["conditions": [condition]],
+    ]
+    // A strategic merge keeps the other conditions.
+    _ = try await performIfFound(
+      Request(
+        method: .PATCH, target: Self.path("pods", pod.name, in: pod.namespace) + "/status",
+        body: patch.encoded, contentType: "application/strategic-merge-patch+json",
+        maximumResponseBytes: 8 << 20, timeout: .seconds(5)))
+  }
+
   /// Lists objects page by page, with a consistent read
   /// (https://kubernetes.io/docs/reference/using-api/api-concepts).
   ///

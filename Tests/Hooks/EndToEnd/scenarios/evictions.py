@@ -5,7 +5,7 @@ import time
 
 from case import require, scenario
 from installation import LOCK
-from workloads import LABELS, application, deployment, lock, permit, pod, stateful_set
+from workloads import LABELS, application, deployment, job, lock, permit, pod, stateful_set
 
 EXPIRATION = 60
 LIMIT = 90
@@ -97,6 +97,29 @@ def dead_node(case):
     figures = ", ".join(f"{name} {value:.0f} s" for name, value in (guarded | {"unguarded": unguarded}).items())
     require(max(guarded.values()) <= min(LIMIT, unguarded / 3), f"too slow: {figures}")
     return f"ran again after: {figures}; overlap 0"
+
+
+@scenario(alone=True, limit=420)
+def returning_node(case):
+    """The eviction counts as a disruption for a Job, and a Pod with a long toleration waits for its node."""
+    def patient(template, replicas):
+        template["spec"]["tolerations"] = [{"key": "node.kubernetes.io/unreachable", "operator": "Exists",
+                                            "effect": "NoExecute", "tolerationSeconds": 3600}]
+        return deployment(template, replicas)
+
+    def strict_job(template, _):
+        template["spec"]["restartPolicy"] = "Never"
+        return job(template, backoffLimit=0, manualSelector=True, podFailurePolicy={
+            "rules": [{"action": "Ignore", "onPodConditions": [{"type": "DisruptionTarget"}]}]})
+
+    before = start(case, {"patient": (patient, lock("patient")), "job": (strict_job, lock("job"))})
+    with fault(case, "kill the node", case.cluster.kill_node, case.cluster.start_node) as killed:
+        case.wait("the eviction of the Job's Pod", lambda: "job" not in remaining(case), timeout=2 * LIMIT)
+        case.sleep(10)
+    for name in before:
+        case.wait_for_heartbeat(key=name, since=killed + 5, timeout=120)
+    require(remaining(case)["patient"] == before["patient"], "the Pod with a long toleration was evicted")
+    return "the Job ran again, and the other Pod stayed on its node"
 
 
 @scenario(alone=True, limit=300)

@@ -12,10 +12,13 @@ rules:
   - apiGroups: [""]
     resources: [pods]
     verbs: [get, list, watch, patch]
-  # Policies limit `delete` to guarded Pods on unreachable nodes.
+  # Policies limit these two to guarded Pods on unreachable nodes, and `patch` to the condition DisruptionTarget.
   - apiGroups: [""]
     resources: [pods]
     verbs: [delete]
+  - apiGroups: [""]
+    resources: [pods/status]
+    verbs: [patch]
   - apiGroups: [""]
     resources: [nodes]
     verbs: [list, watch]

@@ -2,8 +2,8 @@
 {{- define "hippocampus.eviction_policies" -}}
 {{- if eq .key "exactlyOne" }}
 {{- $domain := print .name ".kaidotio.github.io" }}
-# RBAC cannot limit `delete` to some Pods. Without these two policies, the webhook's service account
-# could delete any Pod.
+# RBAC cannot limit a right to some Pods. Without these two policies, the webhook's service account
+# could delete any Pod, or change its status.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -17,6 +17,10 @@ spec:
         apiVersions: [v1]
         operations: [DELETE]
         resources: [pods]
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [UPDATE]
+        resources: [pods/status]
   matchConditions:
     # In any namespace, so that the policy still applies if an overlay moves the webhook.
     - name: by-the-webhook
@@ -27,7 +31,7 @@ spec:
         oldObject.metadata.?labels[?'{{ $domain }}/condition'].orValue('') == 'unreachable' &&
         oldObject.spec.?nodeName.orValue('') != '' &&
         dyn(oldObject.metadata).?ownerReferences.orValue([]).exists(owner, has(owner.controller) && owner.controller)
-      message: {{ .name }} may delete only guarded Pods that have a controller and are labelled as unreachable
+      message: {{ .name }} may evict only guarded Pods that have a controller and are labelled as unreachable
       reason: Forbidden
     - expression: >-
         !has(request.options.gracePeriodSeconds) ||
@@ -42,6 +46,16 @@ spec:
       message: >-
         {{ .name }} may force-delete only the Pods of a ReplicaSet without persistent volumes, and Pods with the
         annotation {{ $domain }}/force-delete
+      reason: Forbidden
+    # A request for the status can also change the metadata.
+    - expression: >-
+        request.operation == 'DELETE' ||
+        ([[dyn(object).metadata, dyn(oldObject).metadata], [dyn(object).status, dyn(oldObject).status]].all(pair,
+        pair.all(fields, fields.all(name, name in ['managedFields', 'conditions'] ||
+        (name in pair[0] && name in pair[1] && pair[0][name] == pair[1][name])))) &&
+        object.status.?conditions.orValue([]).filter(each, each.type != 'DisruptionTarget') ==
+        oldObject.status.?conditions.orValue([]).filter(each, each.type != 'DisruptionTarget'))
+      message: {{ .name }} may change only the condition DisruptionTarget of a Pod's status
       reason: Forbidden
 ---
 # This one is evaluated once for each Node, so it selects only the Pods that are about to be evicted.
@@ -64,6 +78,10 @@ spec:
         apiVersions: [v1]
         operations: [DELETE]
         resources: [pods]
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [UPDATE]
+        resources: [pods/status]
   matchConditions:
     - name: by-the-webhook
       expression: request.userInfo.username.matches('^system:serviceaccount:[^:]+:{{ .name }}$')
@@ -72,7 +90,7 @@ spec:
         params.metadata.name != oldObject.spec.?nodeName.orValue('') ||
         params.spec.?taints.orValue([]).exists(taint,
         taint.key == 'node.kubernetes.io/unreachable' && taint.effect == 'NoExecute')
-      message: {{ .name }} may delete only Pods on unreachable nodes
+      message: {{ .name }} may evict only Pods on unreachable nodes
       reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1
