@@ -1,4 +1,4 @@
-# Searches with new random input, which `make test` only replays. A failure's log says how to repeat it.
+# Searches with new random input, which `make test` only replays. A failed simulation prints its seed.
 name: Nightly
 on:
   schedule:
@@ -25,3 +25,10 @@ jobs:
           persist-credentials: false
       - run: git config --global --add safe.directory "$PWD"
       - run: make ${{ matrix.goal }}
+      # The inputs that made a fuzz target fail.
+      - if: failure() && matrix.goal == 'fuzz'
+        uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
+        with:
+          name: fuzz
+          path: .build/fuzz
+          include-hidden-files: true

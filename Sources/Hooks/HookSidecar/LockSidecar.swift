@@ -181,7 +181,7 @@ final class LockSidecar: PodSidecar {
     case .acquired(let record): return record.token
     case .initial:
       let record = try await runtime.retrier.retry("lock could not be read") {
-        try await store.inspect(key, deadline: $0).owner?.record
+        try await confirmedRecord(deadline: $0)
       }
       // A bound claim means that the history is incomplete, as after a reboot of the node.
       guard record?.token == configuration.token, let claim = record?.holder, claim.podUID == nil
@@ -189,6 +189,17 @@ final class LockSidecar: PodSidecar {
       holder.since = claim.since
       holder.owner = claim.owner
       return configuration.token
+    }
+  }
+
+  /// Returns the lock's record if a quorum confirms it. This sidecar could not use any other, so an
+  /// unknown owner must keep it neither from the wait queue nor from exiting.
+  private func confirmedRecord(deadline: Duration) async throws(StoreError) -> LockRecord? {
+    do throws(StoreError) {
+      return try await store.inspect(key, deadline: deadline).owner?.record
+    } catch {
+      guard error.kind == .ownerUnknown else { throw error }
+      return nil
     }
   }
 
@@ -252,8 +263,9 @@ final class LockSidecar: PodSidecar {
   }
 
   private func releaseOwnLock(deadline: Duration) async throws(StoreError) -> Bool {
-    let owner = try await store.inspect(key, deadline: deadline).owner
-    guard let record = owner?.record, isOwn(record) else { return false }
+    guard let record = try await confirmedRecord(deadline: deadline), isOwn(record) else {
+      return false
+    }
     return try await release(record, deadline: deadline)
   }
 

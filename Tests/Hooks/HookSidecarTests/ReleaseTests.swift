@@ -67,6 +67,23 @@ import Testing
     #expect(try await fixture.owner() == nil)
   }
 
+  /// With Redis, a Pod can reach other servers than the holder does.
+  @Test func anUnknownOwnerDelaysNeitherTheWaitQueueNorTheExit() async throws {
+    let fixture = LockSidecarFixture()
+    let key = LockSidecarFixture.key
+    _ = try await fixture.store.memory.acquire(
+      key, as: Holder(pod: "other", podUID: "uid-1", since: 0), ttl: .seconds(60), deadline: .zero)
+    fixture.store.script.fail(
+      .inspect, with: StoreError(.ownerUnknown, key: key, quorum: 2, members: 3))
+    // The clock stands still, so a retry would never end.
+    try await fixture.whileRunning { () async throws in
+      try await waitUntil("the Pod is in the wait queue") {
+        try await fixture.store.memory.inspect(key, deadline: .zero).waiters.count == 1
+      }
+    }
+    #expect(try await fixture.store.memory.inspect(key, deadline: .zero).waiters.isEmpty)
+  }
+
   /// A killed sidecar releases nothing, because the application may still be running.
   @Test func cancellationReleasesNothing() async throws {
     let fixture = try await LockSidecarFixture.claimed()

@@ -7,6 +7,7 @@ final class CallScript<Operation: Hashable & Sendable>: Sendable {
 
   private struct State {
     var failing: Set<Operation> = []
+    var failure = ScriptedStore.unavailable
     /// Operations that take effect but whose responses are lost.
     var lostResponses: Set<Operation> = []
     /// Operations that block until they are unblocked.
@@ -24,6 +25,12 @@ final class CallScript<Operation: Hashable & Sendable>: Sendable {
   var calls: [Operation] { state.withLock { $0.calls } }
 
   func fail(_ operations: [Operation]) { state.withLock { $0.failing.formUnion(operations) } }
+  func fail(_ operation: Operation, with error: StoreError) {
+    state.withLock {
+      $0.failing.insert(operation)
+      $0.failure = error
+    }
+  }
   func loseResponses(to operations: [Operation]) {
     state.withLock { $0.lostResponses.formUnion(operations) }
   }
@@ -76,7 +83,7 @@ final class CallScript<Operation: Hashable & Sendable>: Sendable {
   /// Call this at the start of every operation.
   func enter(_ operation: Operation) throws(StoreError) {
     note(operation)
-    if state.withLock({ $0.failing.contains(operation) }) { throw ScriptedStore.unavailable }
+    if let error = failure(of: operation) { throw error }
   }
 
   /// Like `enter`, for operations that can block. As with a request in flight, a blocked operation
@@ -102,12 +109,16 @@ final class CallScript<Operation: Hashable & Sendable>: Sendable {
       }
       for waiter in waiters { waiter.resume() }
     }
-    if state.withLock({ $0.failing.contains(operation) }) { throw ScriptedStore.unavailable }
+    if let error = failure(of: operation) { throw error }
   }
 
   /// Call this at the end of an operation whose response can be lost.
   func finish(_ operation: Operation) throws(StoreError) {
     if state.withLock({ $0.lostResponses.contains(operation) }) { throw ScriptedStore.unavailable }
+  }
+
+  private func failure(of operation: Operation) -> StoreError? {
+    state.withLock { $0.failing.contains(operation) ? $0.failure : nil }
   }
 
   private func note(_ operation: Operation) {

@@ -24,7 +24,7 @@ struct ManagedPod: Sendable, Hashable {
   /// How the Pod can be replaced while its node is unreachable.
   enum Eviction: Sendable, Hashable {
     case never
-    /// Its controller replaces it as soon as it is terminating.
+    /// Its controller replaces it once it is terminating, or for some Jobs once it has failed.
     case graceful
     /// It must be removed without its kubelet's confirmation.
     case forced

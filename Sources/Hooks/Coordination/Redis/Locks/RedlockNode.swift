@@ -122,7 +122,7 @@ struct RedlockNode: Sendable {
       timeout)
     let fields = reply.array ?? []
     guard fields.count == 4 else {
-      return Snapshot(owner: nil, counter: 0, waiters: [])
+      throw RedisError(.protocolViolation, address: address, "reading the lock: unexpected reply")
     }
     return Snapshot(
       // A TTL of -2 means that the key does not exist.

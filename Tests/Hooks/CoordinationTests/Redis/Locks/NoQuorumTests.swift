@@ -88,15 +88,18 @@ import Testing
     try await withCluster(3) { cluster in
       let grant = try await cluster.store.take(key, as: .pod("a", uid: "u1"))
       try await cluster.replicate(grant, key)
-      for (server, name) in zip(cluster.servers, ["b", "c"]) {
-        try await withStores(on: [server]) {
-          _ = try await $0.store.acquire(
-            key, as: .pod(name, uid: name), ttl: .seconds(300), waiter: Waiter(id: name),
-            deadline: later)
+      // A place in the queue expires within seconds unless its waiter asks again.
+      try await waitUntil("both waiters are reported") {
+        for (server, name) in zip(cluster.servers, ["b", "c"]) {
+          try await withStores(on: [server]) {
+            _ = try await $0.store.acquire(
+              key, as: .pod(name, uid: name), ttl: .seconds(300), waiter: Waiter(id: name),
+              deadline: later)
+          }
         }
+        let waiters = try await cluster.store.inspect(key, deadline: later).waiters
+        return waiters.map(\.pod).sorted() == ["b", "c"]
       }
-      let waiters = try await cluster.store.inspect(key, deadline: later).waiters
-      #expect(waiters.map(\.pod).sorted() == ["b", "c"])
     }
   }
 
