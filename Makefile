@@ -51,7 +51,7 @@ demo-needs:
 	  scripts/build/product exactly-one-pod-hook at-least-semaphore-pod-hook
 
 DEMO_CORTEX = python=$$(scripts/setup/python-environment Tests/Support/python/local_models.txt) && \
-  "$$python" -B Tests/Support/python/demo_cortex.py
+  "$$python" -B Demo/cortex_api.py
 
 .PHONY: demo-cortex
 demo-cortex: cortex-api ## Chat with a small local model through cortex-api; MODEL=… names another, or a path

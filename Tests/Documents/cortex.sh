@@ -13,7 +13,7 @@ demo() {
   if [ "${MODELS:-}" = real ]; then
     # The demo keeps running only if it has a terminal.
     mkfifo "$SCRATCH/keyboard"
-    script -qfc 'exec python -B Tests/Support/python/demo_cortex.py' /dev/null \
+    script -qfc 'exec python -B Demo/cortex_api.py' /dev/null \
       <>"$SCRATCH/keyboard" >"$SCRATCH/demo.log" &
     await grep 'you>' "$SCRATCH/demo.log"
   else

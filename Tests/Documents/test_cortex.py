@@ -27,7 +27,7 @@ class Cortex(unittest.TestCase):
     def test_local_budget(self):
         model = {".build/tools/ollama serve": "python Tests/Documents/demo_model.py"}
         if os.environ.get("MODELS") == "real":
-            model = {"</dev/null": "&& python -B Tests/Support/python/demo_cortex.py </dev/null"}
+            model = {"</dev/null": "&& python -B Demo/cortex_api.py </dev/null"}
         run_pages(self, "docs/tutorials/local-budget.md", 'export TMPDIR="$SCRATCH"', substitutions=model)
 
     def test_providers(self):

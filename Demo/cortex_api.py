@@ -1,4 +1,4 @@
-"""Usage: demo_cortex.py [MODEL]
+"""Usage: cortex_api.py [MODEL], which `make demo-cortex` runs.
 
 Runs a local model in Ollama with cortex-api in front of it, and chats with it through the openai SDK.
 MODEL is a Hugging Face name, a folder or a GGUF file. Without a terminal, it asks two fixed questions.
@@ -6,11 +6,14 @@ MODEL is a Hugging Face name, a folder or a GGUF file. Without a terminal, it as
 
 import contextlib
 import os
+import pathlib
 import signal
 import socket
 import sys
 
 import openai
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "Tests/Support/python"))
 
 from local_models import ModelError, Ollama, serve
 from testbed import PROGRAMS, free_port
