@@ -57,7 +57,7 @@ extension HookStore {
     case .locks(let store):
       let owner = try await store.inspect(key, deadline: deadline).owner
       guard let record = owner?.record,
-        let pod = pods.first(where: { $0.holds(record.token, record.holder) })
+        let pod = pods.first(where: { $0.hasAbandoned(record.token, record.holder) })
       else { return [] }
       // This does nothing if a sidecar has bound the lock to its Pod since it was read.
       let isReleased = try await store.release(
@@ -71,7 +71,7 @@ extension HookStore {
       for permit in try await store.permits(key, deadline: deadline) {
         guard let holder = permit.holder,
           let pod = holder.podUID.map({ podsByUID[$0] }) ?? podsByTokenID[permit.token.publicID],
-          pod.holds(permit.token, holder)
+          pod.hasAbandoned(permit.token, holder)
         else { continue }
         let isReleased = try await store.release(
           key, token: permit.token, podUID: holder.podUID, deadline: deadline)

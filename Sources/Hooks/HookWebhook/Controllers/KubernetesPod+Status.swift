@@ -30,7 +30,7 @@ extension KubernetesPod {
   /// a reason; the Pod garbage collector does not. However, a restarted kubelet reports the same
   /// status for running Pods while it terminates them
   /// (https://github.com/kubernetes/kubernetes/issues/123859). This therefore proves that nothing
-  /// runs only if the claim was never taken over, which `ManagedPod.holds(_:_:)` checks.
+  /// runs only if the claim was never taken over, which `ManagedPod.hasAbandoned(_:_:)` checks.
   var wasRejectedByKubelet: Bool {
     phase == .failed && node != nil && reason?.isEmpty == false && hasNeverRun
   }

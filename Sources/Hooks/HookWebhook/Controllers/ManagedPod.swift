@@ -112,7 +112,13 @@ struct ManagedPod: Sendable, Hashable {
   func holds(_ token: Token, _ holder: Holder?) -> Bool {
     guard let holder else { return false }
     guard let podUID = holder.podUID else { return token.publicID == claimID }
-    // The holder has a UID, so the sidecar has run. A stage that says otherwise is outdated.
-    return podUID == reference.uid && stage != .rejected && stage != .unscheduled
+    return podUID == reference.uid
+  }
+
+  /// Whether the reaper may release a lock or permit, given that this Pod is reported as ended.
+  func hasAbandoned(_ token: Token, _ holder: Holder?) -> Bool {
+    // If the holder has a UID, the sidecar has run. A stage that says otherwise is outdated.
+    let isOutdated = holder?.podUID != nil && (stage == .rejected || stage == .unscheduled)
+    return holds(token, holder) && !isOutdated
   }
 }

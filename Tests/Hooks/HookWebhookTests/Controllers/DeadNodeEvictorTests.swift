@@ -72,6 +72,19 @@ struct DeadNodeEvictorTests {
     #expect(await evictions(of: pods.0, pods.1, pods.2) == ["holder"])
   }
 
+  @Test func sparesAHolderWhoseStatusSaysThatItNeverRan() async throws {
+    let rejected = try WatchedPods.managed(
+      WatchedPods.pod(
+        "holder", phase: "Failed", reason: "OutOfcpu", sidecar: nil, application: nil
+      ) { $0["metadata"]?["ownerReferences"] = [["kind": "ReplicaSet", "controller": true]] })
+    try #require(rejected.stage == .rejected)
+    try await request("holder")
+    time.advance(by: .seconds(59))
+    #expect(await evictions(of: rejected) == [])
+    time.advance(by: .seconds(1))
+    #expect(await evictions(of: rejected) == ["holder"])
+  }
+
   @Test func evictsNothingDuringOrRightAfterAnOutage() async throws {
     #expect(try await evictions(of: pod()) == [])
     time.advance(by: DeadNodeEvictor.settlingTime)

@@ -73,8 +73,8 @@ struct HookStoreReleaseTests {
   func unscheduled() throws {
     let claim = Token("t")
     let pod = try WatchedPods.managed(try WatchedPods.unscheduled("a", claim: claim))
-    #expect(pod.holds(claim, holder("a", isBound: false)))
-    #expect(!pod.holds(claim, holder("a", isBound: true)))
+    #expect(pod.hasAbandoned(claim, holder("a", isBound: false)))
+    #expect(!pod.hasAbandoned(claim, holder("a", isBound: true)))
   }
 
   @Test("Permits of several Pods are freed at once, those of others stay")
