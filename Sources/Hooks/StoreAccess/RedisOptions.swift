@@ -67,6 +67,8 @@ struct RedisOptions: ParsableArguments, Sendable {
   func configuration(of address: RedisAddress, clientName: String) -> RedisConfiguration {
     let credentials = credentials
     var redis = RedisConfiguration(address: address)
+    // Setting up a connection takes several commands, so it must not have less time than one.
+    redis.connectTimeout = max(redis.connectTimeout, timeout)
     redis.clientName = clientName
     redis.credentials = credentials.password.map {
       RedisCredentials(username: credentials.username, password: $0.reveal)
