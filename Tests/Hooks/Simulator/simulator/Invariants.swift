@@ -51,6 +51,9 @@ final class Invariants: @unchecked Sendable {
 
   func didBecomeUnreachable(_ node: Machine) { suspectedNodes.insert(node.name) }
 
+  /// Call this when no earlier suspicion can still have an effect.
+  func forgetSuspicions() { suspectedNodes = [] }
+
   /// A Pod that gets the lock just after the reaper has read the store may be evicted. Others may not.
   func didEvict(_ name: String) {
     world.timeline.record(name, "is evicted by the reaper")
@@ -63,7 +66,22 @@ final class Invariants: @unchecked Sendable {
   /// A supervisor has begun to stop its application, because the grant is gone.
   func didFence(_ pod: Pod) {
     world.timeline.record("\(pod.name)/app", "is fenced")
-    if protectsHolders { world.fail("\(pod.name) is stopped, although it could reach its store") }
+    guard protectsHolders, !pod.isOverdue else { return }
+    world.fail("\(pod.name) is stopped, although it could reach its store")
+  }
+
+  /// A Pod gives up its lock or permit only if it cannot run, or should have ended.
+  func didTake(_ branch: Branch, in process: SimulatedProcess) {
+    guard let pod = pods.first(where: { $0.sidecar === process }) else { return }
+    let hasBeenSuspected = suspectedNodes.contains(process.machine.name)
+    let wasUnable = pod.cannotRun || !pod.isActive || hasBeenSuspected
+    if branch == .gaveWay, running.contains(where: { $0 === pod }) {
+      world.fail("\(pod.name) gives way while its application runs")
+    } else if branch == .gaveWay, !wasUnable {
+      world.fail("\(pod.name) gives way, although it only starts slowly on a healthy node")
+    } else if branch == .stoppedWhenOverdue, !pod.isOverdue {
+      world.fail("\(pod.name) stops, although it is not past its deletion deadline")
+    }
   }
 
   func didPublishGrant(_ pod: Pod) { if scenario.kind.hook == .lock { checkLock() } }

@@ -39,6 +39,10 @@ struct Scenario: CustomStringConvertible {
   let gracePeriodSeconds = oneOf(2, 10, 30)
   let policy = oneOf("wait", "wait", "wait", "deny")
   let usesNativeSidecar = Bool.random()
+  /// Whether the kubelet must restart the container after a wait, as for a startup probe.
+  let restartsAfterWait = Bool.random(probability: 0.3)
+  /// Whether the controller backs off as in Kubernetes. Retries at once cause more races.
+  let backsOff = Bool.random()
   let redisServers = oneOf(1, 3, 3, 3, 5)
 
   init(_ kind: Kind) {
@@ -47,7 +51,9 @@ struct Scenario: CustomStringConvertible {
     identity = isLock ? .exactlyOne(variant: nil) : .atLeastSemaphore(variant: nil)
     limit = isLock ? 1 : .random(in: 1...3)
     replicas = limit + .random(in: 1...2)
-    lifetime = .seconds(isLock ? oneOf(15, 15, 30, 60) : oneOf(20, 20, 40, 120))
+    // With the longest expiration, the clocks drift by more than the margin.
+    let expiration = Bool.random(probability: 0.04) ? 600 : oneOf(15, 15, 30, 60)
+    lifetime = .seconds(isLock ? expiration : oneOf(20, 20, 40, 120))
   }
 
   /// The annotation. For a semaphore, it is the TTL of the lock that guards its queue in Redis.
@@ -58,5 +64,6 @@ struct Scenario: CustomStringConvertible {
     return
       "\(kind)\(servers), \(limit) of \(replicas) Pods, lifetime \(lifetime.components.seconds) s,"
       + " claims \(claimTTL.components.seconds) s, policy \(policy)"
+      + (backsOff ? ", backoff" : "") + (restartsAfterWait ? ", startup probe" : "")
   }
 }

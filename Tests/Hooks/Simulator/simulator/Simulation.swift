@@ -7,6 +7,7 @@ import FoundationEssentials
 /// 2. Faults of any kind, in which only safety must hold, and the recovery from them.
 /// 3. Faults that must not stop a holder.
 /// 4. A replacement of all Pods, which shows that nothing has leaked.
+/// 5. A ``LastingFault``.
 // Confined to the scheduler's thread.
 final class Simulation: @unchecked Sendable {
   struct Outcome {
@@ -40,8 +41,13 @@ final class Simulation: @unchecked Sendable {
     let world = World(seed: seed, detail: detail)
     let cluster = Cluster(Scenario(.of(seed: seed)), directory: directory, in: world)
     let simulation = Simulation(cluster, statistics)
+    let controller = ReplicaSetController(cluster)
+    world.timeline.onBranch = { [invariants = cluster.invariants] branch, process in
+      statistics.branches[branch, default: 0] += 1
+      invariants.didTake(branch, in: process)
+    }
     let tasks = [
-      world.scheduler.spawn { await cluster.runController() },
+      world.scheduler.spawn { await controller.run() },
       world.scheduler.spawn { try? await simulation.runPhases() },
     ]
     world.scheduler.run { simulation.isFinished || world.violation != nil }
@@ -49,6 +55,7 @@ final class Simulation: @unchecked Sendable {
     statistics.simulatedTime += world.now
     statistics.applicationStarts += cluster.invariants.starts
     for task in tasks { task.cancel() }
+    world.timeline.onBranch = { _, _ in }
     world.end()
     return Outcome(
       scenario: cluster.scenario, violation: world.violation, timeline: world.timeline.lines)
@@ -61,33 +68,19 @@ final class Simulation: @unchecked Sendable {
 
   private func runPhases() async throws {
     cluster.refusesNextPod = .random(probability: 0.3)
-    try await expectHolders(within: Self.handoverTime * 2, after: "the start")
+    try await cluster.expectHolders(within: Self.handoverTime * 2, after: "the start")
     try await handOver()
     try await injectAnyFaults()
     try await injectToleratedFaults()
     try await replaceAllPods()
+    try await sleep(.seconds(Int.random(in: 25...35)))
+    invariants.forgetSuspicions()
+    try await LastingFault(cluster: cluster, nemesis: nemesis).run()
     isFinished = true
   }
 
   private func sleep(_ duration: Duration) async throws {
     try await world.scheduler.sleep(for: duration)
-  }
-
-  /// Whether as many applications run as may, and all belong to Pods that stay.
-  private var isFull: Bool {
-    invariants.running.count == scenario.limit && invariants.running.allSatisfy(\.isActive)
-  }
-
-  private func expectHolders(within limit: Duration, after event: String) async throws {
-    let deadline = world.now + limit
-    while !isFull, world.now < deadline { try await sleep(.milliseconds(250)) }
-    if !isFull { failLiveness(limit, after: event) }
-  }
-
-  private func failLiveness(_ limit: Duration, after event: String) {
-    world.fail(
-      "\(scenario.limit) applications must run steadily \(limit.inSeconds) s after \(event), and"
-        + " \(invariants.running.count) run now")
   }
 
   // MARK: Phases
@@ -101,14 +94,15 @@ final class Simulation: @unchecked Sendable {
       holder.terminate()
       nemesis.crashSidecar(of: holder)
     }
-    try await expectHolders(within: Self.handoverTime, after: "the deletion of \(holder.name)")
+    try await cluster.expectHolders(
+      within: Self.handoverTime, after: "the deletion of \(holder.name)")
   }
 
   private func injectAnyFaults() async throws {
     world.timeline.record("simulator", "faults of any kind begin")
     let isAPIServerTheStore = scenario.kind.store == .leases
     let scope = FaultScope(
-      end: world.now + .seconds(Int.random(in: 100...600)),
+      end: world.now + scenario.lifetime * 2 + .seconds(Int.random(in: 100...600)),
       hosts: cluster.stores.hosts + cluster.webhooks.hosts
         + (isAPIServerTheStore ? [] : [cluster.api.host]), world: world)
     invariants.protectsHolders = false
@@ -128,10 +122,10 @@ final class Simulation: @unchecked Sendable {
     var starts = invariants.starts
     while world.now - steadySince < scenario.lifetime + .seconds(5) {
       try await sleep(.milliseconds(500))
-      if isFull, starts == invariants.starts { continue }
+      if cluster.isFull, starts == invariants.starts { continue }
       starts = invariants.starts
       steadySince = world.now
-      if world.now > deadline { failLiveness(limit, after: "the last fault") }
+      if world.now > deadline { cluster.failLiveness(limit, after: "the last fault") }
     }
   }
 
@@ -234,6 +228,7 @@ final class Simulation: @unchecked Sendable {
     world.timeline.record("simulator", "all Pods are replaced")
     // Waiters go first, so that the handover does not depend on Pods that are about to end.
     for pod in cluster.activePods.reversed() { cluster.api.delete(pod: pod.name, isForced: false) }
-    try await expectHolders(within: Self.handoverTime * 3, after: "the deletion of all Pods")
+    try await cluster.expectHolders(
+      within: Self.handoverTime * 3, after: "the deletion of all Pods")
   }
 }

@@ -10,8 +10,6 @@ struct SimulatorCommand: ParsableCommand {
     abstract:
       "Runs the hooks' protocols under faults, in virtual time, and checks their invariants.")
 
-  /// How much of the timeline a failure shows.
-  private static let timelineLines = 40
   // Read by the handler of a crash. There is one thread.
   nonisolated(unsafe) private static var currentSeed: UInt64 = 0
 
@@ -57,9 +55,21 @@ struct SimulatorCommand: ParsableCommand {
     }
     // The speed differs from run to run, so it is no part of a trace.
     for kind in kinds where !trace {
-      if let statistics = statistics[kind], statistics.seeds > 0 { print("\(kind): \(statistics)") }
+      guard let statistics = statistics[kind], statistics.seeds > 0 else { continue }
+      if !summarize(statistics, of: kind) { hasFailed = true }
     }
     if hasFailed { throw ExitCode.failure }
+  }
+
+  /// Returns false if a long run has missed a branch.
+  private func summarize(_ statistics: Statistics, of kind: Scenario.Kind) -> Bool {
+    let branches = Branch.allCases.filter { $0.isPossible(in: kind) }
+    let counts = branches.map { "\($0) \(statistics.branches[$0, default: 0])" }
+    print("\(kind): \(statistics)\n  \(counts.joined(separator: ", "))")
+    let missed = branches.filter { statistics.branches[$0] == nil }
+    guard statistics.seeds >= Statistics.longRun, !missed.isEmpty else { return true }
+    for branch in missed { print("FAILED \(kind): no seed reached \"\(branch.rawValue)\"") }
+    return false
   }
 
   /// Returns whether all invariants held.
@@ -72,7 +82,7 @@ struct SimulatorCommand: ParsableCommand {
     print("FAILED seed \(seed): \(outcome.scenario): \(violation)")
     if trace || keepGoing { return false }
     let replay = try Self.simulate(seed, .events, Statistics())
-    print(replay.timeline.suffix(Self.timelineLines).joined(separator: "\n"))
+    print(Timeline.excerpt(of: replay.timeline, about: violation).joined(separator: "\n"))
     if replay.violation != violation {
       print("The seed did not repeat, which is a bug of the simulator.")
     }

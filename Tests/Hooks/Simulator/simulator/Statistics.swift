@@ -1,7 +1,11 @@
 /// What a number of simulations have exercised.
 // Confined to the scheduler's thread.
 final class Statistics: CustomStringConvertible, @unchecked Sendable {
+  /// From this many seeds on, a branch that has never run counts as out of reach.
+  static let longRun = 100
+
   var seeds = 0
+  var branches: [Branch: Int] = [:]
   /// The faults that were injected. A trap that no message sprang does not count.
   var faults = 0
   /// The messages that some of these faults delayed, repeated or dropped.

@@ -1,8 +1,9 @@
+import Core
 import FoundationEssentials
 import JSON
 import PodContract
 
-/// A Kubernetes cluster with one hook, its store, and one guarded Deployment on three nodes.
+/// A Kubernetes cluster with one hook, its store, and one guarded ReplicaSet on three nodes.
 // Confined to the scheduler's thread.
 final class Cluster: @unchecked Sendable {
   let world: World
@@ -23,6 +24,8 @@ final class Cluster: @unchecked Sendable {
   var refusesNextPod = false
   /// The names of the nodes whose kubelets are silent, while their Pods' network works.
   var stoppedKubelets: Set<String> = []
+  /// How long new Pods wait for their application's image.
+  var imagePullTime = Duration.zero
   private let hasSlowComponents = Bool.random(probability: 0.7)
   private var lastPod = 0
   /// The seconds for which each node has not reported.
@@ -46,6 +49,24 @@ final class Cluster: @unchecked Sendable {
   }
 
   var activePods: [Pod] { pods.filter(\.isActive) }
+  /// Whether as many applications run as may, and all belong to Pods that stay.
+  var isFull: Bool {
+    invariants.running.count == scenario.limit && invariants.running.allSatisfy(\.isActive)
+  }
+
+  /// Fails the simulation unless ``isFull`` becomes true in time.
+  func expectHolders(within limit: Duration, after event: String) async throws {
+    let deadline = world.now + limit
+    while !isFull, world.now < deadline { try await world.scheduler.sleep(for: .milliseconds(250)) }
+    if !isFull { failLiveness(limit, after: event) }
+  }
+
+  func failLiveness(_ limit: Duration, after event: String) {
+    let idle = pods.filter { pod in !pod.isGone && !invariants.running.contains { $0 === pod } }
+    world.fail(
+      "\(scenario.limit) applications must run steadily \(limit.inSeconds) s after \(event), and"
+        + " \(invariants.running.count) run now; idle: \(idle.map(\.name).joined(separator: ", "))")
+  }
 
   /// How long a step takes: a number of seconds in `range`, or in troubled times up to a minute.
   func delay(_ range: ClosedRange<Double>, probabilityOfLong: Double = 0.03) -> Duration {
@@ -85,36 +106,31 @@ final class Cluster: @unchecked Sendable {
     }
   }
 
-  // MARK: The Deployment
+  // MARK: Pods
 
-  /// Creates the missing Pods, several at once, until the task is cancelled.
-  func runController() async {
-    repeat {
-      pods.removeAll(where: \.isGone)
-      guard activePods.count < replicas, api.host.isResponsive else { continue }
-      await withTaskGroup { group in
-        for _ in activePods.count..<replicas { group.addTask { await self.createPod() } }
-      }
-    } while (try? await world.scheduler.sleep(for: .random(seconds: 0.3...1.5))) != nil
-  }
-
-  private func createPod() async {
+  /// Returns whether the Pod was admitted.
+  func createPod(from template: JSONValue) async -> Bool {
     lastPod += 1
     let name = "pod-\(lastPod)"
-    var admitted = await webhooks.admit(manifest(name))
+    var manifest = template
+    manifest[path: "metadata", "name"] = .string(name)
+    var admitted = await webhooks.admit(manifest)
     // The API server calls a webhook again if a later one has changed the Pod.
     if let pod = admitted, .random(probability: 0.2) { admitted = await webhooks.admit(pod) }
-    guard var object = admitted else { return }
+    guard var object = admitted else { return false }
     if exchange(&refusesNextPod, with: false) {
-      return world.timeline.record(name, "is refused by a later admission step")
+      world.timeline.record(name, "is refused by a later admission step")
+      return false
     }
-    guard (try? await world.scheduler.sleep(for: delay(0.001...0.02))) != nil else { return }
+    guard (try? await world.scheduler.sleep(for: delay(0.001...0.02))) != nil else { return false }
     object[path: "metadata", "uid"] = .string(api.newUID())
     api.pods.put(object, as: name)
     let pod = Pod(object, in: self)
+    pods.removeAll(where: \.isGone)
     pods.append(pod)
     invariants.pods = pods
     schedule(pod)
+    return true
   }
 
   private func schedule(_ pod: Pod) {
@@ -123,28 +139,5 @@ final class Cluster: @unchecked Sendable {
       world.timeline.record(pod.name, "is created, and scheduled to \(node.name)")
       pod.bind(to: node)
     }
-  }
-
-  private func manifest(_ name: String) -> JSONValue {
-    let identity = scenario.identity
-    var annotations: JSONValue = [
-      identity.guardAnnotation: "true", identity.keyAnnotation: .string(scenario.key.key),
-      identity.policyAnnotation: .string(scenario.policy),
-      identity.expirationAnnotation: .string(String(scenario.expiration.components.seconds)),
-    ]
-    if scenario.kind.hook == .semaphore {
-      annotations[identity.lengthAnnotation] = .string(String(scenario.limit))
-    }
-    return [
-      "metadata": [
-        "name": .string(name), "namespace": .string(scenario.key.namespace),
-        "annotations": annotations,
-        "ownerReferences": [["kind": "ReplicaSet", "name": "app", "controller": true]],
-      ],
-      "spec": [
-        "terminationGracePeriodSeconds": .number(String(scenario.gracePeriodSeconds)),
-        "containers": [["name": "app", "image": "app", "command": ["app"]]],
-      ],
-    ]
   }
 }

@@ -15,6 +15,7 @@ final class GuardedContainer: @unchecked Sendable {
   private let machine: Machine
   private let cluster: Cluster
   private var phase = Phase.waiting
+  private var hasWaited = false
   private var timers: [Scheduler.Timer?] = [nil, nil]
 
   init(of pod: Pod, volume: SharedVolume, on machine: Machine, in cluster: Cluster) {
@@ -22,12 +23,16 @@ final class GuardedContainer: @unchecked Sendable {
     self.volume = volume
     self.machine = machine
     self.cluster = cluster
+    volume.hasWaitingReport = true
     lookForGrant()
+    hasWaited = phase == .waiting
   }
 
   /// Call this when a grant is published. It stands for the polling of a waiting supervisor.
   func lookForGrant() {
     guard phase == .waiting, let term = pod.validGrant?.term else { return }
+    volume.hasWaitingReport = false
+    if hasWaited, cluster.scenario.restartsAfterWait { return exit("restarts after its wait") }
     phase = .starting
     next(after: cluster.delay(0.001...0.025)) { [self] in
       volume.hasRunningReport = true
@@ -77,6 +82,7 @@ final class GuardedContainer: @unchecked Sendable {
     guard last != .exited else { return }
     for timer in timers { timer?.cancel() }
     volume.hasRunningReport = false
+    volume.hasWaitingReport = false
     if last == .running { cluster.invariants.didStop(pod, how) }
     pod.containerDidExit()
   }

@@ -23,6 +23,8 @@ final class Pod: @unchecked Sendable {
   private(set) var conditionLabel = ""
   /// Whether the application's container cannot start, as with a missing image.
   var cannotRun = false
+  /// Until then, the application's container is being created.
+  private let pullsImageUntil: Duration
   /// Until then, the kubelet neither reads the Pod nor reports its status.
   var unattendedUntil = Duration.zero
   private let settings: SidecarSettings
@@ -44,6 +46,7 @@ final class Pod: @unchecked Sendable {
     self.uid = uid
     self.settings = settings
     self.cluster = cluster
+    pullsImageUntil = cluster.world.now + cluster.imagePullTime
   }
 
   private var world: World { cluster.world }
@@ -53,6 +56,11 @@ final class Pod: @unchecked Sendable {
 
   /// Whether its controller counts it as a replica.
   var isActive: Bool { object.map { $0[path: "metadata", "deletionTimestamp"] == nil } ?? false }
+  /// Whether it was deleted by force, or its grace period is over.
+  var isOverdue: Bool {
+    guard let deletedAt = cluster.api.deletionTimes[name] else { return false }
+    return object == nil || world.now >= deletedAt + .seconds(settings.gracePeriodSeconds)
+  }
   var isGone: Bool { object == nil && (node == nil || hasStopped) }
   var validGrant: LocalGrant? {
     volume.grant.flatMap { $0.isValid(at: node?.now ?? .zero) ? $0 : nil }
@@ -77,9 +85,18 @@ final class Pod: @unchecked Sendable {
       cluster.invariants.didPublishGrant(self)
       container?.lookForGrant()
     }
-    world.after(cluster.delay(0.05...0.5)) { self.startSidecar() }
-    world.after(cluster.delay(0.05...0.5)) { self.startContainer() }
+    let pullTime = max(pullsImageUntil - world.now, .zero)
+    askKubelet(after: cluster.delay(0.05...0.5)) { self.startSidecar() }
+    askKubelet(after: pullTime + cluster.delay(0.05...0.5)) { self.startContainer() }
     sync()
+  }
+
+  /// Runs a step of the kubelet after a delay, or later if the kubelet is stopped then.
+  private func askKubelet(after delay: Duration, _ step: @escaping () -> Void) {
+    world.after(delay) { [self] in
+      guard let node, cluster.stoppedKubelets.contains(node.name) else { return step() }
+      askKubelet(after: .seconds(1), step)
+    }
   }
 
   private func startSidecar() {
@@ -90,7 +107,7 @@ final class Pod: @unchecked Sendable {
     process.onExit { [self] in
       sidecar = nil
       world.timeline.record(process.name, "has exited")
-      world.after(cluster.delay(0.01...0.5, probabilityOfLong: 0.2)) { self.startSidecar() }
+      askKubelet(after: cluster.delay(0.01...0.5, probabilityOfLong: 0.2)) { self.startSidecar() }
       sync()
     }
     SidecarProgram(pod: self, settings: settings, cluster: cluster).run(in: process, volume: volume)
@@ -108,7 +125,7 @@ final class Pod: @unchecked Sendable {
   func containerDidExit() {
     container = nil
     if isTerminating { sidecar?.terminate() }
-    world.after(cluster.delay(0.01...0.5, probabilityOfLong: 0.2)) { self.startContainer() }
+    askKubelet(after: cluster.delay(0.01...0.5, probabilityOfLong: 0.2)) { self.startContainer() }
     sync()
   }
 
@@ -133,7 +150,7 @@ final class Pod: @unchecked Sendable {
     volume.isTerminating = true
     if !cluster.scenario.usesNativeSidecar || container == nil { sidecar?.terminate() }
     container?.terminate()
-    world.after(.seconds(settings.gracePeriodSeconds)) { [self] in
+    askKubelet(after: .seconds(settings.gracePeriodSeconds)) { [self] in
       container?.exit("is killed after its grace period")
       world.after(.seconds(2)) { self.sidecar?.kill() }
     }

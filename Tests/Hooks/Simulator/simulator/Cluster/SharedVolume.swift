@@ -36,6 +36,7 @@ final class SharedVolume: @unchecked Sendable {
   private(set) var grant: LocalGrant?
   private var history = GrantHistory.initial
   var hasRunningReport = false
+  var hasWaitingReport = false
   /// Set by the sidecar's preStop hook.
   var isTerminating = false
   /// Whether files can only be removed.

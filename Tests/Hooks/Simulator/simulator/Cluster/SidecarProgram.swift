@@ -83,7 +83,7 @@ struct SidecarProgram {
 
   /// The client reads and writes real files.
   private func storeAPIClient(_ process: SimulatedProcess) -> StoreAPIClient {
-    let serverName = Webhooks.tokenSettings(scenario.identity).serverName
+    let serverName = Webhooks.tokenSettings(scenario).serverName
     let tokenFile = cluster.directory.appending(path: "\(pod.name).token")
     let token = cluster.api.token(ofPod: pod.name, in: settings.key.namespace, audience: serverName)
     guard (try? Data(token.utf8).write(to: tokenFile)) != nil else {

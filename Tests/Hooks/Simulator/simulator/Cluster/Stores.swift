@@ -23,7 +23,8 @@ final class Stores: @unchecked Sendable {
     self.world = world
     let store = scenario.kind.store
     redis = (0..<(store == .redis ? scenario.redisServers : 0)).map {
-      RedisServer("redis-\($0)", in: world)
+      RedisServer(
+        "redis-\($0)", lockKey: scenario.kind.hook == .lock ? "\(scenario.key)" : nil, in: world)
     }
     etcd = store == .etcd ? EtcdServers(in: world) : nil
     hosts = store == .leases ? [api.host] : etcd?.members ?? redis.map(\.host)

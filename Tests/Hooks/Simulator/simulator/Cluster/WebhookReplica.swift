@@ -41,7 +41,7 @@ struct WebhookReplica: Sendable {
       claimCollector: collector, time: process)
     var services: [any Service] = claims.stores + [reaper]
     if scenario.kind.store == .leases {
-      let settings = Webhooks.tokenSettings(identity)
+      let settings = Webhooks.tokenSettings(scenario)
       let tokens = SidecarTokens(
         settings, client: client, locks: store.lockLeases, time: process, logger: logger)
       let endpoint: StoreEndpoint =

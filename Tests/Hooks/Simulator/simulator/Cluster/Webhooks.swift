@@ -32,11 +32,11 @@ final class Webhooks: HTTPService, @unchecked Sendable {
     }
   }
 
-  /// Tokens have the shortest lifetime, so that they are replaced within one simulation.
-  static func tokenSettings(_ identity: HookIdentity) -> SidecarTokens.Settings {
+  /// Tokens have a short lifetime, so that they are replaced within one simulation.
+  static func tokenSettings(_ scenario: Scenario) -> SidecarTokens.Settings {
     .init(
-      identity: identity, namespace: namespace, service: identity.serviceName,
-      lifetime: .seconds(600))
+      identity: scenario.identity, namespace: namespace, service: scenario.identity.serviceName,
+      lifetime: max(.seconds(600), scenario.lifetime * 4))
   }
 
   /// A replica whose machine has lost power stays an endpoint.

@@ -6,7 +6,7 @@ import SwiftProtobuf
 /// space.
 ///
 /// Without a leader, requests fail or wait. A new leader restarts the TTL of every lease. A leader
-/// that was paused renews leases for a moment after it resumes, although that has no effect any
+/// that was paused or cut off goes on renewing leases for a while, although that has no effect any
 /// more.
 // Confined to the scheduler's thread.
 final class EtcdServers: @unchecked Sendable {
@@ -24,6 +24,8 @@ final class EtcdServers: @unchecked Sendable {
     let process: SimulatedProcess
     let term: UInt64
     let leases: [Int64: Lease]
+    /// When it steps down, even if it has not heard of its successor.
+    let stepsDownAt: Duration
   }
 
   private static let tick = Duration.milliseconds(250)
@@ -65,21 +67,36 @@ final class EtcdServers: @unchecked Sendable {
 
   private func advance() {
     world.after(Self.tick) { self.advance() }
-    if deposed?.process.isPaused == false { deposed = nil }
+    if let old = deposed, !old.process.isPaused,
+      hasQuorum(old.process) || world.now >= old.stepsDownAt
+    {
+      deposed = nil
+    }
     guard hasQuorum(leader) else {
       if world.now - leaderSeenAt >= Self.electionTimeout, .random() { elect() }
       return
     }
     leaderSeenAt = world.now
     let now = leader.now
-    for id in leases.filter({ $0.value.expiresAt <= now }).keys.sorted() { revoke(id) }
+    for id in leases.filter({ $0.value.expiresAt <= now }).keys.sorted() {
+      revoke(id, because: "its lease has expired")
+    }
     for request in exchange(&waiting, with: []) { request() }
+  }
+
+  /// The leader's machine, and those of the other members.
+  var machines: (leader: Machine, followers: [Machine]) {
+    (leader.machine, members.map(\.machine).filter { $0 !== leader.machine })
   }
 
   /// Also call this to move the leadership, as an operator or a short delay does.
   func elect() {
     guard let next = members.map(\.process).filter(hasQuorum).randomElement() else { return }
-    if leader.isPaused { deposed = DeposedLeader(process: leader, term: term, leases: leases) }
+    if !hasQuorum(leader) {
+      deposed = DeposedLeader(
+        process: leader, term: term, leases: leases,
+        stepsDownAt: world.now + .seconds(oneOf(1, 10, 60)))
+    }
     leader = next
     term += 1
     leaderSeenAt = world.now
@@ -100,13 +117,14 @@ final class EtcdServers: @unchecked Sendable {
       response.header.raftTerm = deposed.term
       response.id = renewal.id
       response.ttl = deposed.leases[renewal.id]?.ttl ?? 0
+      world.timeline.onBranch(.deposedLeaderRenewed, member)
       return responder.send(.success(response))
     }
     if hasQuorum(leader), hasQuorum(member) {
       let reply = perform(request, responder)
       let succeeded = (try? reply.get() as? Etcdserverpb_TxnResponse)?.succeeded
       responder.send(reply, outcome: succeeded.map { "\($0)" } ?? "ok")
-      notifyWatches()
+      notifyWatches(because: "of a transaction of \(responder.connection.client.name)")
     } else if world.now - leaderSeenAt < Self.electionTimeout || .random(probability: 0.1) {
       waiting.append { [self] in if member.isAlive { serve(request, responder) } }
     } else {
@@ -172,16 +190,16 @@ final class EtcdServers: @unchecked Sendable {
       guard leases[request.id] != nil else {
         return .failure(Self.failure(.notFound, "requested lease not found"))
       }
-      revoke(request.id)
+      revoke(request.id, because: "its lease is revoked")
       return .success(Etcdserverpb_LeaseRevokeResponse())
     default: preconditionFailure("the model lacks \(type(of: request))")
     }
   }
 
-  private func revoke(_ lease: Int64) {
+  private func revoke(_ lease: Int64, because reason: String) {
     leases[lease] = nil
     keys.deleteKeys(ofLease: lease)
-    notifyWatches()
+    notifyWatches(because: reason)
   }
 
   // MARK: Watches
@@ -200,10 +218,15 @@ final class EtcdServers: @unchecked Sendable {
     return missed
   }
 
-  private func notifyWatches() {
+  private func notifyWatches(because reason: @autoclosure () -> String) {
     let events = keys.takeEvents()
     if events.isEmpty { return }
     history += events
+    for event in events where event.kv.key.first != UInt8(ascii: "_") {
+      world.timeline.record(
+        Timeline.owner,
+        "\(event.type) of \(String(decoding: event.kv.key, as: UTF8.self)), because \(reason())")
+    }
     watches.removeAll { !$0.responder.isOpen }
     for (request, responder) in watches {
       if let response = response(events, for: request) { responder.send(response) }

@@ -48,6 +48,7 @@ final class MessageFaults: @unchecked Sendable {
   private var traps: [Trap] = []
   private var lastSprung: (trap: Trap, client: SimulatedProcess, at: Duration, arrival: Arrival)?
   private var triggers: [(event: Network.MessageKind, host: Host?, hold: Network.Hold)] = []
+  private var slowClient: (machine: Machine, delay: Duration, end: Duration)?
   private var unreliable: [(host: Host, probability: Double, end: Duration)] = []
 
   /// - Parameter lifetime: How long a lock or permit lasts. Delays of about that length matter
@@ -86,12 +87,25 @@ final class MessageFaults: @unchecked Sendable {
     unreliable.append((host, oneOf(0.05, 0.2, 0.5), world.now + duration))
   }
 
+  /// Delays every reply to one machine.
+  func delayReplies(to machine: Machine, by delay: Duration, for duration: Duration) {
+    slowClient = (machine, delay, world.now + duration)
+  }
+
+  func removeTraps() { traps = [] }
+
   // MARK: Messages
 
   /// Call this when a message is sent.
   func fate(of kind: Network.MessageKind, on connection: Connection) -> Network.Fate {
     if seen.insert(kind).inserted { kinds.append(kind) }
     didHappen(kind, at: connection.host)
+    if let (machine, delay, end) = slowClient, world.now < end, kind.isReply,
+      connection.client.machine === machine
+    {
+      statistics.affectedMessages += 1
+      return .late(hold(until: Arrival(event: nil, deadline: world.now + delay), at: nil))
+    }
     guard let scope, world.now < scope.end, scope.includes(connection) else { return .delivered }
     if let (trap, client, instant, arrival) = lastSprung, client === connection.client,
       instant == world.now, trap.kind == kind, .random(probability: trap.spread)

@@ -43,6 +43,11 @@ final class Nemesis: @unchecked Sendable {
       let end = world.now + scope.limit(.seconds(Int.random(in: 20...80)))
       if scope.spared.isEmpty, .random(probability: grantShare) {
         try await stallGrants(until: end, scope)
+      } else if scope.spared.isEmpty, .random(probability: 0.3),
+        let holder = cluster.invariants.running.randomElement()
+      {
+        messages.removeTraps()
+        try await FaultChain(holder: holder, nemesis: self, cluster: cluster, scope: scope).run()
       } else {
         try await mixFaults(until: end, scope)
       }
@@ -105,7 +110,7 @@ final class Nemesis: @unchecked Sendable {
     }
   }
 
-  private func record(_ text: @autoclosure () -> String, for duration: Duration? = nil) {
+  func record(_ text: @autoclosure () -> String, for duration: Duration? = nil) {
     statistics.faults += 1
     world.timeline.record("fault", text() + (duration.map { " for \($0.inSeconds) s" } ?? ""))
   }
@@ -163,6 +168,17 @@ final class Nemesis: @unchecked Sendable {
     record("\(client.name) cannot reach \(server.name)", for: duration)
     world.network.cut(from: client, to: server, for: duration)
     world.network.cut(from: server, to: client, for: duration)
+  }
+
+  /// The server's replies are lost, but it still gets the client's requests.
+  func dropReplies(from server: Machine, to client: Machine, for duration: Duration) {
+    record("the replies from \(server.name) to \(client.name) are lost", for: duration)
+    world.network.cut(from: server, to: client, for: duration)
+  }
+
+  func delayReplies(to client: Machine, by delay: Duration, for duration: Duration) {
+    record("the replies to \(client.name) take \(delay.inSeconds) s", for: duration)
+    messages.delayReplies(to: client, by: delay, for: duration)
   }
 
   func stopKubelet(of node: Machine, for duration: Duration) {

@@ -5,8 +5,8 @@ import JSON
 @testable import Kubernetes
 import NIOHTTP1
 
-/// A model of the Kubernetes API server: Leases, Pods and Nodes, service account tokens, and the
-/// chart's admission policy for direct renewals. Its data survives a restart.
+/// A model of the Kubernetes API server: Leases, Pods, Nodes and ReplicaSets, service account
+/// tokens, and the chart's admission policy for sidecars. Its data survives a restart.
 // Confined to the scheduler's thread.
 final class APIServer: HTTPService, @unchecked Sendable {
   private typealias Response = SimulatedHTTPTransport.Part
@@ -17,13 +17,18 @@ final class APIServer: HTTPService, @unchecked Sendable {
     let audiences: [String]
     /// The name of the Pod that the token is bound to.
     var pod: String?
+    var isBoundToSecret = false
   }
 
   private static let audience = "https://kubernetes.default.svc"
+  private static let secretUID = "uid-secret"
 
   let host: Host
   let pods: ObjectCollection
   let nodes: ObjectCollection
+  let replicaSets: ObjectCollection
+  /// When each Pod was first deleted, by its name.
+  private(set) var deletionTimes: [String: Duration] = [:]
   /// Tells the kubelets that a Pod was changed or deleted, by its name.
   var onPodChange: (String) -> Void = { _ in }
   /// Called with a Pod's name just before the reaper's request deletes it.
@@ -41,6 +46,7 @@ final class APIServer: HTTPService, @unchecked Sendable {
     leases = ObjectCollection(in: world)
     pods = ObjectCollection(in: world)
     nodes = ObjectCollection(in: world)
+    replicaSets = ObjectCollection(in: world)
     host.program = { [leases, pods, nodes] _ in
       for collection in [leases, pods, nodes] { collection.forgetHistory() }
     }
@@ -73,7 +79,8 @@ final class APIServer: HTTPService, @unchecked Sendable {
     if isOverloaded, .random(probability: 0.3) { return responder.send(Self.failure(429, "busy")) }
     let target = Target(request.target)
     let body = request.method == .GET ? [:] : (try? JSONValue(parsing: request.bodyBytes)) ?? [:]
-    let collection = target.resource == "leases" ? leases : target.resource == "pods" ? pods : nodes
+    let collections = ["leases": leases, "pods": pods, "nodes": nodes, "replicasets": replicaSets]
+    let collection = collections[target.resource] ?? ObjectCollection(in: world)
     let selector = LabelSelector(target.query["labelSelector"] ?? "")
     if let version = target.query["resourceVersion"].flatMap(Int.init) {
       let seconds = target.query["timeoutSeconds"].flatMap(Int.init) ?? 60
@@ -86,13 +93,17 @@ final class APIServer: HTTPService, @unchecked Sendable {
       case (.GET, _, let name?):
         collection[name].map { Response(body: $0.encoded) } ?? Self.notFound
       case (.POST, "leases", _): createLease(body)
-      case (.PUT, "leases", let name?): target.isDryRun ? Self.ok(body) : updateLease(name, body)
-      case (.PATCH, "leases", let name?): renewLease(name, body, token: request.bearerToken)
+      case (.PUT, "leases", let name?):
+        target.isDryRun ? Self.ok(body) : updateLease(name, body, by: responder.connection.client)
+      case (.PATCH, "leases", let name?):
+        patchLease(name, body, token: request.bearerToken, by: responder.connection.client)
+      case (.PATCH, "replicasets", let name?): wake(name, body, by: responder.connection.client)
       case (.DELETE, "leases", let name?): deleteLease(name, body)
-      case (.PATCH, "pods", let name?): labelPod(name, body)
+      case (.PATCH, "pods", let name?): patchPod(name, body)
       case (.DELETE, "pods", let name?): deletePod(name, isForced: body["gracePeriodSeconds"] == 0)
       case (.POST, "tokenreviews", _): review(body)
       case (.POST, "serviceaccounts", let name?): issueToken(of: name, in: target.namespace, body)
+      case (.PATCH, "secrets", _): Self.ok(["metadata": ["uid": .string(Self.secretUID)]])
       case (_, "events", _): Self.ok(body)
       default: preconditionFailure("the model lacks \(request.method) \(request.target)")
       }
@@ -131,10 +142,13 @@ final class APIServer: HTTPService, @unchecked Sendable {
     }
   }
 
-  private func updateLease(_ name: String, _ lease: JSONValue) -> Response {
+  private func updateLease(
+    _ name: String, _ lease: JSONValue, by client: SimulatedProcess
+  ) -> Response {
     guard let stored = leases[name]?.object, satisfies(stored, lease["metadata"]) else {
       return Self.conflict
     }
+    recordOwner(from: stored, to: lease, by: client)
     var lease = lease
     lease[path: "metadata", "managedFields"] = nil
     for field in ["uid", "resourceVersion", "deletionTimestamp"] {
@@ -147,8 +161,24 @@ final class APIServer: HTTPService, @unchecked Sendable {
     return Response(body: leases.put(lease, as: name).encoded)
   }
 
-  /// A sidecar's patch, under the admission policy.
-  private func renewLease(_ name: String, _ patch: JSONValue, token text: String) -> Response {
+  private func recordOwner(from old: JSONValue, to new: JSONValue, by client: SimulatedProcess) {
+    let key = new[path: "metadata", "annotations", "hippocampus.kaidotio.github.io/key"]?.string
+    let (before, after) = (old[path: "spec", "holderIdentity"], new[path: "spec", "holderIdentity"])
+    guard before != after, key?.hasPrefix("_") == false,
+      new[path: "metadata", "name"]?.string?.hasPrefix("lock") == true
+    else { return }
+    let reason =
+      before == nil
+      ? "it was free" : after == nil ? "it is released or has expired" : "it has expired"
+    world.timeline.record(
+      Timeline.owner, "is \(after?.string ?? "nobody"), because \(client.name) finds that \(reason)"
+    )
+  }
+
+  /// A sidecar's renewal or release, under the admission policy.
+  private func patchLease(
+    _ name: String, _ patch: JSONValue, token text: String, by client: SimulatedProcess
+  ) -> Response {
     guard let token = ServiceAccountToken(text), isValid(token, for: Self.audience) else {
       return Self.failure(401, "Unauthorized")
     }
@@ -157,10 +187,20 @@ final class APIServer: HTTPService, @unchecked Sendable {
     guard renewers?.string?.split(separator: ",").contains("JTI=\(token.id ?? "")") == true else {
       return Self.failure(403, "only the lock's holder may renew this Lease")
     }
+    if let (annotation, value) = patch[path: "metadata", "annotations"]?.object?.members.first {
+      guard annotation == "released.hippocampus.kaidotio.github.io/\(token.id ?? "")" else {
+        return Self.failure(403, "a sidecar may only mark its own release")
+      }
+      lease[path: "metadata", "annotations", annotation] = value
+      world.timeline.record(Timeline.owner, "\(client.name) marks its release in the Lease")
+      world.timeline.onBranch(.releasedDirectly, client)
+      return Response(body: leases.put(lease, as: name).encoded)
+    }
     guard let old = lease[path: "spec", "renewTime"]?.string,
       let new = patch[path: "spec", "renewTime"]?.string, new > old
     else { return Self.failure(403, "a sidecar may only move renewTime forward") }
     lease[path: "spec", "renewTime"] = .string(new)
+    world.timeline.onBranch(.renewedDirectly, client)
     return Response(body: leases.put(lease, as: name).encoded)
   }
 
@@ -184,8 +224,17 @@ final class APIServer: HTTPService, @unchecked Sendable {
 
   // MARK: Pods
 
+  private func wake(_ name: String, _ patch: JSONValue, by client: SimulatedProcess) -> Response {
+    replicaSets.update(name) {
+      $0[path: "metadata", "annotations"] = patch[path: "metadata", "annotations"]
+    }
+    world.timeline.record(client.name, "wakes the controller")
+    world.timeline.onBranch(.controllerWoken, client)
+    return Self.ok([:])
+  }
+
   /// Names are never reused, so preconditions on the UID always hold.
-  private func labelPod(_ name: String, _ patch: JSONValue) -> Response {
+  private func patchPod(_ name: String, _ patch: JSONValue) -> Response {
     guard pods[name] != nil else { return Self.notFound }
     for (label, value) in patch[path: "metadata", "labels"]?.object?.members ?? [] {
       pods.update(name) { $0[path: "metadata", "labels", label] = value == .null ? nil : value }
@@ -203,7 +252,12 @@ final class APIServer: HTTPService, @unchecked Sendable {
 
   /// A Pod on a node stays until its kubelet has confirmed the deletion, unless that is forced.
   func delete(pod name: String, isForced: Bool) {
-    pods.update(name) { $0[path: "metadata", "deletionTimestamp"] = "2027-01-15T08:00:00Z" }
+    deletionTimes[name] = deletionTimes[name] ?? world.now
+    pods.update(name) {
+      $0[path: "metadata", "deletionTimestamp"] = "2027-01-15T08:00:00Z"
+      $0[path: "metadata", "deletionGracePeriodSeconds"] =
+        isForced ? 0 : $0[path: "spec", "terminationGracePeriodSeconds"]
+    }
     if isForced || pods[name]?.object[path: "spec", "nodeName"] == nil { pods.remove(name) }
     onPodChange(name)
   }
@@ -220,7 +274,8 @@ final class APIServer: HTTPService, @unchecked Sendable {
   private func issueToken(of name: String, in namespace: String, _ request: JSONValue) -> Response {
     let requested = request[path: "spec", "audiences"]?.array?.compactMap(\.string) ?? []
     let account = Account(
-      namespace: namespace, name: name, audiences: requested.isEmpty ? [Self.audience] : requested)
+      namespace: namespace, name: name, audiences: requested.isEmpty ? [Self.audience] : requested,
+      isBoundToSecret: request[path: "spec", "boundObjectRef"] != nil)
     let token = issue(account, seconds: request[path: "spec", "expirationSeconds"]?.integer ?? 3600)
     return Self.ok(["status": ["token": .string(token)]])
   }
@@ -230,6 +285,7 @@ final class APIServer: HTTPService, @unchecked Sendable {
     let claims: JSONValue = [
       "aud": .array(account.audiences.map(JSONValue.string)), "jti": .string(newUID()),
       "iat": .number(String(now)), "exp": .number(String(now + seconds)),
+      "kubernetes.io": account.isBoundToSecret ? ["secret": ["uid": .string(Self.secretUID)]] : [:],
     ]
     let payload = Data(claims.encoded).base64EncodedString()
       .replacing("+", with: "-").replacing("/", with: "_").replacing("=", with: "")

@@ -1,4 +1,6 @@
+import Coordination
 import NIOCore
+import PodContract
 import Redis
 import RedisModel
 
@@ -6,15 +8,20 @@ import RedisModel
 // Confined to the scheduler's thread.
 final class RedisServer: @unchecked Sendable {
   private static let pop = RedisScript(name: "pop", source: "return redis.call('LPOP', KEYS[1])")
+  private static let get = RedisScript(name: "get", source: "return redis.call('GET', KEYS[1])")
 
   let host: Host
   private let world: World
+  private let lockKey: String?
   private var data = RedisModel()
+  private var owner = "nobody"
   /// The digests of the scripts that this process has been sent.
   private var cachedScripts: Set<String> = []
   private var blockedClients: [(list: String, responder: Call<Bool>.Responder)] = []
 
-  init(_ name: String, in world: World) {
+  /// - Parameter lockKey: The lock whose owners appear in the timeline.
+  init(_ name: String, lockKey: String?, in world: World) {
+    self.lockKey = lockKey
     self.world = world
     host = Host(name, .server, in: world)
     host.program = { [unowned self] _ in cachedScripts = [] }
@@ -28,7 +35,9 @@ final class RedisServer: @unchecked Sendable {
   ) -> RESPValue {
     if includesSource { cachedScripts.insert(script.digest) }
     guard cachedScripts.contains(script.digest) else { return .simpleError("NOSCRIPT") }
+    recordOwner(because: "the key has expired or was lost")
     let reply = run(script, keys, arguments)
+    recordOwner(because: "of the script \(script.name)")
     if let error = reply.error { world.fail("the script \(script.name) fails: \(error)") }
     serveBlockedClients()
     return reply
@@ -42,6 +51,14 @@ final class RedisServer: @unchecked Sendable {
       blockedClients.removeAll { $0.responder.connection === responder.connection }
       responder.send(false)
     }
+  }
+
+  private func recordOwner(because reason: @autoclosure () -> String) {
+    guard world.timeline.detail > .nothing, let lockKey else { return }
+    let record = run(Self.get, [lockKey], []).string.map(LockRecord.init(parsing:))
+    let name = record.map { "\($0.holder?.pod ?? "") with token \($0.token.publicID)" } ?? "nobody"
+    guard exchange(&owner, with: name) != name else { return }
+    world.timeline.record(Timeline.owner, "on \(host.name) is \(name), because \(reason())")
   }
 
   private func serveBlockedClients() {

@@ -1,0 +1,29 @@
+/// A rare branch of the protocols, which a long run must take at least once.
+///
+/// The raw value is the message that the production code logs there, or else a description.
+enum Branch: String, CaseIterable {
+  case lockResumed = "lock resumed"
+  case lockLost = "lock lost"
+  case permitReclaimed = "permit was reclaimed"
+  case permitLost = "permit lost, and none is free"
+  case gaveWay = "giving way to a waiting Pod, because the application cannot run"
+  case stoppedWhenOverdue = "stopping, because the Pod is past its deletion deadline"
+  case reaped = "released the lock or permit of a stopped Pod"
+  case claimCollected = "released a claim without a Pod"
+  case evicted = "evicted a Pod from an unreachable node"
+  case controllerWoken = "the controller is woken"
+  case renewedDirectly = "a Lease is renewed directly"
+  case releasedDirectly = "a Lease is released directly"
+  case deposedLeaderRenewed = "a deposed leader renews a lease"
+
+  func isPossible(in kind: Scenario.Kind) -> Bool {
+    switch self {
+    case .lockResumed, .lockLost, .evicted: kind.hook == .lock
+    case .permitReclaimed, .permitLost: kind.hook == .semaphore
+    case .renewedDirectly: kind == .init(hook: .lock, store: .leases)
+    case .releasedDirectly: kind.store == .leases
+    case .deposedLeaderRenewed: kind.store == .etcd
+    case .gaveWay, .stoppedWhenOverdue, .reaped, .claimCollected, .controllerWoken: true
+    }
+  }
+}

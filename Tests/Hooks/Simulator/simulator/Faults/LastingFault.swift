@@ -1,0 +1,117 @@
+/// A fault that nobody repairs, or that outlasts what it has caused. Applications must run again
+/// within a stated time all the same.
+struct LastingFault {
+  private static let forever = Duration.seconds(86_400)
+  /// How long one Pod that cannot start keeps a lock or permit that another Pod wants.
+  private static let turn = Duration.seconds(25)
+
+  let cluster: Cluster
+  let nemesis: Nemesis
+
+  private var scenario: Scenario { cluster.scenario }
+
+  /// Injects one of them into a healthy cluster.
+  func run() async throws {
+    guard let holder = cluster.invariants.running.randomElement(), let node = holder.node else {
+      return
+    }
+    switch Int.random(in: 0..<7) {
+    case 0: try await stopKubeletAndApplication(of: holder, on: node)
+    case 1: try await stopKubeletAndDeletePods(on: node)
+    case 2: try await stopKubeletsOfWaiters(behind: holder)
+    case 3: try await powerOff(node)
+    case 4: try await breakImage(of: holder)
+    case 5: try await pullImagesSlowly()
+    default: try await deletePodsWithoutWebhooks()
+    }
+  }
+
+  private func sleep(_ duration: Duration) async throws {
+    try await cluster.world.scheduler.sleep(for: duration)
+  }
+
+  /// Makes sure that as many Pods on other nodes want to run as `node` has.
+  private func addPods(inPlaceOf node: Machine) {
+    cluster.replicas += cluster.activePods.count { $0.node === node }
+  }
+
+  private func stopKubeletAndApplication(of holder: Pod, on node: Machine) async throws {
+    nemesis.stopKubelet(of: node, for: Self.forever)
+    addPods(inPlaceOf: node)
+    holder.container?.exit("has crashed")
+    try await cluster.expectHolders(
+      within: Self.turn * scenario.replicas, after: "the end of a kubelet and its application")
+  }
+
+  /// The holder must survive until it is deleted.
+  private func stopKubeletAndDeletePods(on node: Machine) async throws {
+    nemesis.stopKubelet(of: node, for: Self.forever)
+    try await sleep(.seconds(Int.random(in: 1...90)))
+    let isForced = Bool.random()
+    nemesis.record("the Pods of \(node.name) are deleted\(isForced ? " by force" : "")")
+    for pod in cluster.activePods where pod.node === node {
+      cluster.api.delete(pod: pod.name, isForced: isForced)
+    }
+    try await cluster.expectHolders(
+      within: .seconds(scenario.gracePeriodSeconds) + Self.turn * 2,
+      after: "the deletion of Pods without a kubelet")
+  }
+
+  private func stopKubeletsOfWaiters(behind holder: Pod) async throws {
+    let waiter = cluster.activePods.first { $0.validGrant == nil && $0.node !== holder.node }
+    guard let node = waiter?.node else { return }
+    nemesis.stopKubelet(of: node, for: Self.forever)
+    addPods(inPlaceOf: node)
+    nemesis.record("\(holder.name) is deleted")
+    cluster.api.delete(pod: holder.name, isForced: false)
+    try await cluster.expectHolders(
+      within: Self.turn * scenario.replicas, after: "a handover to a Pod without a kubelet")
+  }
+
+  private func powerOff(_ node: Machine) async throws {
+    nemesis.record("\(node.name) has no power")
+    // Without further Pods, only an eviction can bring a lock's application back.
+    if scenario.kind.hook == .semaphore || scenario.kind.store == .leases {
+      addPods(inPlaceOf: node)
+    }
+    cluster.setPower(of: node, false)
+    try await cluster.expectHolders(
+      within: scenario.lifetime * 1.01 + Self.turn, after: "the loss of a node")
+  }
+
+  private func breakImage(of holder: Pod) async throws {
+    nemesis.record("\(holder.name)/app can never run again")
+    holder.cannotRun = true
+    holder.container?.exit("has crashed")
+    try await cluster.expectHolders(within: Self.turn, after: "the failure of an application")
+    // The broken Pod must not take a turn at the next handover.
+    try await sleep(.seconds(Int.random(in: 40...100)))
+    guard let next = cluster.invariants.running.randomElement() else { return }
+    nemesis.record("\(next.name) is deleted")
+    cluster.api.delete(pod: next.name, isForced: false)
+    try await cluster.expectHolders(within: .seconds(10), after: "a handover beside a broken Pod")
+  }
+
+  /// `Invariants` checks that no Pod gives way.
+  private func pullImagesSlowly() async throws {
+    cluster.imagePullTime = .seconds(Int.random(in: 20...90))
+    nemesis.record("all Pods are replaced, and images are slow")
+    deleteAllPods()
+    try await cluster.expectHolders(
+      within: cluster.imagePullTime + Self.turn, after: "a slow image pull began")
+  }
+
+  private func deletePodsWithoutWebhooks() async throws {
+    let outage = Duration.seconds(180)
+    let losesPower = Bool.random()
+    for host in cluster.webhooks.hosts { nemesis.crash(host, for: outage, losesPower: losesPower) }
+    nemesis.record("all Pods are deleted")
+    deleteAllPods()
+    try await sleep(outage)
+    try await cluster.expectHolders(within: .seconds(15), after: "the return of the webhooks")
+  }
+
+  private func deleteAllPods() {
+    for pod in cluster.activePods.reversed() { cluster.api.delete(pod: pod.name, isForced: false) }
+  }
+}
