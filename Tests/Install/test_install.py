@@ -390,6 +390,9 @@ class Installation(unittest.TestCase):
         # A replica on a dead node, where no kubelet confirms its deletion.
         self.add_pod(HOOK, {"name": "stranded", "labels": {chart.LABEL: HOOK}}, nodeName="dead")
 
+        # Saved image commands must not keep the hook's namespace.
+        self.api.create(f"/api/v1/namespaces/{HOOK}/configmaps", {"metadata": {"name": f"{HOOK}-images.default"}})
+
         self.assertTrue(self.writers_lease())
         self.succeed("make", "uninstall", "FORCE=1")
         self.assert_removed()

@@ -15,7 +15,7 @@ from testbed import TIMEOUT, eventually
 CONFIGURATIONS = f"{ADMISSION}/mutatingwebhookconfigurations"
 REDIS_POD = re.compile(r"[\w.-]+\.svc\.cluster\.local:6379")
 # The overlays' other objects need Istio, cert-manager or persistent volumes.
-OVERLAY_KINDS = ("ServiceAccount", "ClusterRole", "ClusterRoleBinding", "ValidatingAdmissionPolicy",
+OVERLAY_KINDS = ("ServiceAccount", "ClusterRole", "ClusterRoleBinding", "Role", "RoleBinding", "ValidatingAdmissionPolicy",
                  "ValidatingAdmissionPolicyBinding", "MutatingWebhookConfiguration", "Service", "Deployment")
 
 

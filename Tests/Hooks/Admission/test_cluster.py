@@ -10,6 +10,7 @@ import other_webhooks
 import outages
 import private_images
 import refused_pods
+import registry_outages
 import rights
 import rollouts
 import stopped_pods
@@ -22,8 +23,8 @@ WITHOUT_HOOKS = (uninstall.Finalizers,)
 WITH_THE_CHART = (
     uninstall.Check, bare_pods.Pods, workloads.Workloads, rollouts.Rollouts, rollouts.Releases, stopped_pods.Stopped,
     holder_label.LabelPolicy, outages.Outages, leases.Leases, leases.Variants, rights.Renewals, rights.Evictions,
-    private_images.PrivateImages, tenants.Tenants, rights.Tenants, namespace_policies.NamespacePolicies,
-    refused_pods.RetriesWithLeases, other_webhooks.OtherWebhooks)
+    private_images.PrivateImages, registry_outages.RegistryOutages, tenants.Tenants, rights.Tenants,
+    namespace_policies.NamespacePolicies, refused_pods.RetriesWithLeases, other_webhooks.OtherWebhooks)
 WITH_THE_OVERLAYS = (
     stopped_pods.StoppedWithRedis, holder_label.HolderLabel, outages.OutagesWithTheOverlays, other_webhooks.IstioWithRedis,
     refused_pods.RetriesWithRedis, refused_pods.RetriesWithEtcd)

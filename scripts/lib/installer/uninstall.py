@@ -32,6 +32,7 @@ def run():
         [("delete", cluster.resource(item["kind"]), item["metadata"].get("namespace", "")) for item in objects]
         + [(verb, "leases.coordination.k8s.io", hook) for hook in installed for verb in ("list", "patch", "delete")]
         + [(verb, "pods", hook) for hook in installed for verb in ("list", "delete")]
+        + [(verb, "configmaps", hook) for hook in installed for verb in ("list", "delete")]
         + [("delete", "secrets", hook) for hook in installed])
     print(f"Removing {' and '.join(installed)} from the kubectl context {context}.")
     remove(installed)
@@ -66,6 +67,7 @@ def remove(installed: dict):
         # Without its rights, a webhook that is still stopping cannot recreate Leases or its Secret.
         delete([item for item in objects if item not in admission and item["kind"] != "Namespace"])
         _delete_leases(hook)
+        _delete_saved_images(hook)
         issued = [item["spec"]["secretName"] for item in objects if item["kind"] == "Certificate"]
         kubectl("delete", "secrets", f"{hook}-certificates", *issued, f"--namespace={hook}", "--ignore-not-found")
         delete(admission)
@@ -109,6 +111,13 @@ def _delete_leases(hook: str):
         kubectl("delete", "--ignore-not-found", "--wait=false", objects=leases)
     if leases := _leases(hook):
         raise Failure(f"these Leases could not be deleted:{bullets(list(map(describe, leases)))}")
+
+
+def _delete_saved_images(hook: str):
+    """Deletes the ConfigMaps in which the webhook has saved the commands of images."""
+    saved = [item for item in get("configmaps", f"--namespace={hook}") if item["metadata"]["name"].startswith(f"{hook}-images.")]
+    if saved:
+        kubectl("delete", "--ignore-not-found", "--wait=false", objects=saved)
 
 
 def _is_empty(namespace: str) -> bool:

@@ -18,9 +18,14 @@ protocol ImageLookup: Sendable {
   /// The names in a ServiceAccount's `imagePullSecrets`; empty if it cannot be read.
   func pullSecrets(ofAccount name: String, in namespace: String, timeout: Duration) async
     -> [String]
+
+  /// Returns a look-up that changes nothing in the cluster, as a dry run requires.
+  func withoutSideEffects() -> any ImageLookup
 }
 
 extension ImageLookup {
+  func withoutSideEffects() -> any ImageLookup { self }
+
   /// Looks up several images concurrently, and returns each one's result.
   ///
   /// - Parameter deadline: When all look-ups must have ended, on `time`.

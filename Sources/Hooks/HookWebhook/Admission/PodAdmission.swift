@@ -63,7 +63,8 @@ struct PodAdmission: Sendable {
       var template = template
       if let storeRoutes { template.storeRoute = try storeRoutes.route() }
       let plan = try await plan(
-        guarded.manifest, annotations, namespace: request.namespace, deadline: deadline)
+        guarded.manifest, annotations, namespace: request.namespace, isDryRun: request.isDryRun,
+        deadline: deadline)
       return try await GuardedPodAdmission(
         claims: claims, claimCollector: claimCollector,
         injection: SidecarInjection(
@@ -98,7 +99,8 @@ struct PodAdmission: Sendable {
       guard let pod = try guardedPod(podTemplate, isTemplate: true) else { return [] }
       let annotations = try PodAnnotations(
         reading: pod.annotations, of: identity, by: claims.annotationRules)
-      let plan = try await plan(pod.manifest, annotations, namespace: namespace, deadline: deadline)
+      let plan = try await plan(
+        pod.manifest, annotations, namespace: namespace, isDryRun: true, deadline: deadline)
       return warnings(plan, annotations)
     } catch let error as PodRefusal {
       // The API server drops a warning that contains a line break.
@@ -110,7 +112,8 @@ struct PodAdmission: Sendable {
   }
 
   private func plan(
-    _ pod: PodManifest, _ annotations: PodAnnotations, namespace: String, deadline: Duration
+    _ pod: PodManifest, _ annotations: PodAnnotations, namespace: String, isDryRun: Bool,
+    deadline: Duration
   ) async throws -> PodPlan {
     var template = template
     template.resourcePolicies = resourcePolicies(namespace)
@@ -127,7 +130,8 @@ struct PodAdmission: Sendable {
         pullSecrets = await images.pullSecrets(
           ofAccount: account, in: namespace, timeout: (deadline - time.now) / 2)
       }
-      return await images.commands(
+      let lookup: any ImageLookup = isDryRun ? images.withoutSideEffects() : images
+      return await lookup.commands(
         ofImages: references, pullSecrets: pullSecrets, namespace: namespace, time: time,
         deadline: deadline)
     }

@@ -18,6 +18,8 @@ struct RegistryImageLookup: ImageLookup {
   private let keyringFile: ReloadingFile<RegistryKeyring>?
   /// `nil` without `--read-pull-secrets`.
   private let secrets: KubernetesClient?
+  private let archive: ImageArchive?
+  private var updatesArchive = true
   private let share = FairShare("reads of pull Secrets", slots: secretReads, waitingPerKey: 4096)
   private let logger: Logger
   private let outcomes = Dictionary(
@@ -28,7 +30,9 @@ struct RegistryImageLookup: ImageLookup {
 
   /// - Throws: `FatalError` if the file in `--registry-config` cannot be used, or `UsageError` if
   ///   pull secrets are to be read without access to the API server.
-  init(_ options: RegistryOptions, cluster: ClusterAccess, logger: Logger) throws {
+  init(
+    _ options: RegistryOptions, cluster: ClusterAccess, archive: ImageArchive? = nil, logger: Logger
+  ) throws {
     secrets =
       options.readsPullSecrets ? cluster.makeClient(maximumConnections: Self.secretReads) : nil
     if options.readsPullSecrets, secrets == nil {
@@ -46,7 +50,14 @@ struct RegistryImageLookup: ImageLookup {
         try RegistryKeyring(parsing: $0)
       }
     }
+    self.archive = archive
     self.logger = logger
+  }
+
+  func withoutSideEffects() -> any ImageLookup {
+    var lookup = self
+    lookup.updatesArchive = false
+    return lookup
   }
 
   func command(
@@ -54,22 +65,41 @@ struct RegistryImageLookup: ImageLookup {
   ) async throws(ImageLookupError) -> ImageCommand {
     let deadline = ContinuousClock.now + timeout
     let (keyring, problems) = await keyring(pullSecrets, in: namespace, before: .now + timeout / 2)
+    let key = ArchivedImages.key(image: image, pullSecrets: pullSecrets)
+    // A registry that hangs must leave time to read the archive.
+    let reserve: Duration = archive == nil ? .zero : min(ImageArchive.readTimeout, timeout / 4)
+    let registryDeadline = deadline - reserve
     do throws(RegistryError) {
       let reference = try ImageReference(image)
       let resolved = try await resolver.resolve(
-        reference, keyring: keyring, tenant: namespace, timeout: deadline - .now)
+        reference, keyring: keyring, tenant: namespace, timeout: registryDeadline - .now)
       outcomes[resolved.staleReason == nil ? "resolved" : "stale"]?.increment()
       if let reason = resolved.staleReason {
         logger.warning(
           "using the last known digest of an image",
           metadata: ["image": "\(image)", "digest": "\(resolved.digest)", "reason": "\(reason)"])
       }
-      return ImageCommand(
+      let found = ImageCommand(
         entrypoint: resolved.configuration.entrypoint, arguments: resolved.configuration.arguments,
         stopSignal: resolved.configuration.stopSignal,
         pinnedImage: reference.digest == nil ? "\(image)@\(resolved.digest)" : image,
         staleReason: resolved.staleReason?.description)
+      if updatesArchive, found.staleReason == nil { archive?.save(found, for: key, in: namespace) }
+      return found
     } catch {
+      if updatesArchive, error.kind == .denied || error.kind == .notFound {
+        archive?.save(nil, for: key, in: namespace)
+      }
+      if error.kind == .unavailable || error.kind == .timeout,
+        var saved = await archive?.command(for: key, in: namespace, timeout: deadline - .now)
+      {
+        outcomes["stale"]?.increment()
+        logger.warning(
+          "using the saved digest of an image",
+          metadata: ["image": "\(saved.pinnedImage)", "reason": "\(error.description)"])
+        saved.staleReason = error.description
+        return saved
+      }
       outcomes[error.kind.rawValue]?.increment()
       throw ImageLookupError(
         description: ([error.description] + problems).joined(separator: "; "),

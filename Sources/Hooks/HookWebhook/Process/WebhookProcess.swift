@@ -59,9 +59,13 @@ package struct WebhookProcess {
     let claims = FairClaimProvider(base: claims, share: share)
     let replica = ProcessEnvironment.current["HOSTNAME"] ?? ""
     let serviceName = options.serviceName ?? identity.serviceName
+    let archive =
+      options.registry.isEnabled
+      ? ImageArchive.make(service: serviceName, cluster: cluster, time: time, logger: logger) : nil
     let images =
       options.registry.isEnabled
-      ? try RegistryImageLookup(options.registry, cluster: cluster, logger: logger) : nil
+      ? try RegistryImageLookup(
+        options.registry, cluster: cluster, archive: archive, logger: logger) : nil
     let template = options.injection.template(for: identity, access: storeAccess)
     template.warn(logger)
     let (certificates, certificateService) = try options.certificates.makeCertificates(
@@ -117,6 +121,7 @@ package struct WebhookProcess {
       entries.append(.init(monitor, name: "store monitor", whenFinished: .keepRunning))
     }
     entries.append(.init(certificateService))
+    if let archive { entries.append(.init(archive, name: "image archive")) }
     if let secretPath { entries.append(.init(secretPath, name: "secret path")) }
     entries.append(.init(try metricsServer(readiness, certificates)))
     entries.append(.init(try probeServer(readiness, view)))

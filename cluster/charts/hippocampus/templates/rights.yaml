@@ -32,6 +32,10 @@ rules:
     resources: [nodes]
     verbs: [list, watch]
   {{- end }}
+  # A namespace owns the ConfigMap with its saved image commands.
+  - apiGroups: [""]
+    resources: [namespaces]
+    verbs: [get]
   # Sidecars are sized to fit their namespaces.
   - apiGroups: [""]
     resources: [limitranges, resourcequotas]
@@ -69,7 +73,6 @@ subjects:
   - kind: ServiceAccount
     name: {{ .name }}
     namespace: {{ .name }}
-{{- if or $usesLeases $managesCertificates }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
@@ -78,6 +81,10 @@ metadata:
   namespace: {{ .name }}
   labels: {{- include "hippocampus.labels" . | nindent 4 }}
 rules:
+  # The commands of images are saved for registry outages.
+  - apiGroups: [""]
+    resources: [configmaps]
+    verbs: [get, create, update]
   {{- if $usesLeases }}
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
@@ -117,5 +124,4 @@ subjects:
   - kind: ServiceAccount
     name: {{ .name }}
     namespace: {{ .name }}
-{{- end }}
 {{- end }}
