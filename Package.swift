@@ -198,7 +198,8 @@ let testable: [Target] = [
   .target(
     name: "FuzzTargets",
     dependencies: [
-      "ExpositionFormats", "Gateway", "HookTestSupport", "HookWebhook", "JSONPatchSupport",
+      "CSupervisor", "ExpositionFormats", "Gateway", "HookTestSupport", "HookWebhook",
+      "JSONPatchSupport", "ObjectStore",
     ],
     path: "Tests/Fuzzing/FuzzTargets", swiftSettings: settings()),
   .systemLibrary(name: "CLibFuzzer", path: "Tests/Fuzzing/CLibFuzzer"),

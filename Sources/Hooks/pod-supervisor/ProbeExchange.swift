@@ -55,7 +55,8 @@ struct ProbeExchange {
   private var isProbe: Bool {
     guard buffer.starts(with: "GET ".utf8) else { return false }
     let name = "user-agent:"
-    let header = buffer.split(separator: UInt8(ascii: "\n")).first { line in
+    let head = buffer.split(separator: UInt8(ascii: "\n")).prefix { !$0.elementsEqual("\r".utf8) }
+    let header = head.first { line in
       line.prefix(name.utf8.count).map { UInt8(tolower(Int32($0))) }.elementsEqual(name.utf8)
     }
     let value = (header ?? []).dropFirst(name.utf8.count).dropLast().drop {

@@ -6,14 +6,20 @@ import ExpositionFormats
 /// `Tests/Fuzzing/corpus/<name>`.
 package enum FuzzTarget: String, CaseIterable, Sendable {
   case admissionReview = "admission-review"
+  case bearerToken = "bearer-token"
+  case gzip
   case html
   case json
   case modelRequest = "model-request"
   case multipart
+  case probe
   case prometheusProtobuf = "prometheus-protobuf"
   case prometheusText = "prometheus-text"
+  case registry
   case resp
+  case s3XML = "s3-xml"
   case sse
+  case storeRequest = "store-request"
   case websocket
 
   /// Parses `input`, and uses the result as the product would.
@@ -23,14 +29,20 @@ package enum FuzzTarget: String, CaseIterable, Sendable {
   package func run(_ input: [UInt8]) async throws -> Bool {
     switch self {
     case .admissionReview: try await AdmissionReviewTarget.run(input)
+    case .bearerToken: try BearerTokenTarget.run(input)
+    case .gzip: try GzipTarget.run(input)
     case .html: try HTMLTarget.run(input)
     case .json: try JSONTarget.run(input)
     case .modelRequest: try ModelRequestTarget.run(input)
     case .multipart: try MultipartTarget.run(input)
+    case .probe: try ProbeTarget.run(input)
     case .prometheusProtobuf: try PrometheusTarget.run(input, as: [.protobuf])
     case .prometheusText: try PrometheusTarget.run(input, as: [.text, .openMetrics])
+    case .registry: try RegistryTarget.run(input)
     case .resp: try RESPTarget.run(input)
+    case .s3XML: try S3XMLTarget.run(input)
     case .sse: try EventStreamTarget.run(input)
+    case .storeRequest: try await StoreRequestTarget.run(input)
     case .websocket: try WebSocketTarget.run(input)
     }
   }

@@ -1,0 +1,1 @@
+../../../Sources/Hooks/pod-supervisor/ProbeExchange.swift

@@ -1,0 +1,1 @@
+<Result><Key>a&#x2;&#3;￿ é<![CDATA[<&]]></Key><UploadId/></Result>
