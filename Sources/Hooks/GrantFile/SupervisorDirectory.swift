@@ -99,9 +99,12 @@ package struct SupervisorDirectory: Sendable {
   }
 
   /// Whether any container's application may be running. `true` if that cannot be determined.
-  package var hasRunningApplication: Bool {
-    (try? isLocked(start: State.running.rawValue * Self.rangeLength, length: Self.rangeLength))
-      ?? true
+  package var hasRunningApplication: Bool { mayHaveContainer(in: .running) }
+  /// Whether any supervisor waits for a grant. `true` if that cannot be determined.
+  package var hasWaitingApplication: Bool { mayHaveContainer(in: .waiting) }
+
+  private func mayHaveContainer(in state: State) -> Bool {
+    (try? isLocked(start: state.rawValue * Self.rangeLength, length: Self.rangeLength)) ?? true
   }
 
   private func isLocked(start: Int64, length: Int64) throws(GrantFileError) -> Bool {

@@ -1,18 +1,29 @@
+import Coordination
 import Core
+import Logging
 import PodContract
 
-/// Decides when a holder whose application cannot run gives way to a waiting Pod.
+/// Decides when a holder passes its lock or permit to a Pod that wants it.
 ///
 /// The supervisors show that nothing runs, but not why: an image may just be slow to arrive. The
-/// webhook sees the reason in the Pod's status, and labels the Pod. Both must agree.
+/// webhook sees the reason in Kubernetes. It labels a Pod whose status shows a failure, and posts a
+/// `Notice` if the kubelet is away and could not pass a label on.
 struct FailureDetector: Sendable {
   /// What other Pods want of the lock or semaphore.
   enum Demand {
-    /// A Pod is in the wait queue.
+    /// A Pod is in the wait queue, or was refused.
     case awaited
     /// A Pod holds the lock or a permit, and nobody waits.
     case taken
     case unused
+  }
+
+  /// Why the Pod must stop holding.
+  enum Failure {
+    /// Its application cannot run, and it has been the holder for this long.
+    case cannotRun(turn: Duration)
+    /// Its kubelet should have stopped it by now.
+    case overdue
   }
 
   /// How long no guarded container must have run. The kubelet's second restart delay is 10 s.
@@ -23,38 +34,93 @@ struct FailureDetector: Sendable {
   static let backoffResetTime = Duration.seconds(600)
   private static let interval = Duration.seconds(1)
   private static let pausedInterval = Duration.seconds(5)
+  /// How often notices are read, and how often by a holder under which nothing runs.
+  private static let noticeInterval = Duration.seconds(15)
+  private static let idleNoticeInterval = Duration.seconds(3)
 
+  let configuration: SidecarConfiguration
   let effects: SidecarEffects
   let status: SidecarStatus
   let time: any TimeSource
-  let demand: @Sendable (_ deadline: Duration) async throws -> Demand
+  let logger: Logger
+  /// Reads the holders and the wait queue, which does not have the refused Pods.
+  let readQueue: @Sendable (_ deadline: Duration) async throws -> Demand
+  /// Whether the Pod has given way for lack of a kubelet, and nothing has run since. The webhook can
+  /// forget a Pod that has been deleted since then.
+  private let wasStranded = Observed(false)
+  private let hasReportedFailure = Observed(false)
 
-  /// Returns when the Pod should give way, with the time for which it has been the holder.
-  func waitForFailure() async throws -> Duration {
+  private var isLabeledAsFailing: Bool {
+    effects.readPodInfo(.condition) == PodCondition.failing.rawValue
+  }
+
+  /// Returns when the Pod should give way.
+  func waitForFailure() async throws -> Failure {
     var heldSince = time.now
     var idleSince = time.now
+    var noticesReadAt = time.now
+    var isOverdue = false
     while true {
       try await time.sleep(for: Self.interval)
       let now = time.now
       let isHeld = status.grant(at: now) != nil
       if !isHeld { heldSince = now }
-      if !isHeld || effects.supervisors.hasRunningApplication { idleSince = now }
-      guard now - idleSince >= Self.failureTimeout,
-        effects.readPodInfo(.condition) == PodCondition.failing.rawValue,
-        (try? await demand(now + StoreRetrier.attemptTimeout)) == .awaited,
-        !effects.supervisors.hasRunningApplication
-      else { continue }
-      return now - heldSince
+      let isRunning = effects.supervisors.hasRunningApplication
+      if isRunning { wasStranded.update { $0 = false } }
+      if !isHeld || isRunning { idleSince = now }
+      let isIdle = now - idleSince >= Self.failureTimeout
+      var isStranded = wasStranded.current
+      if now - noticesReadAt >= (isIdle ? Self.idleNoticeInterval : Self.noticeInterval) {
+        noticesReadAt = now
+        if !isOverdue { isOverdue = await isPosted(.overdue) }
+        if isIdle, !isStranded { isStranded = await isPosted(.stranded) }
+      }
+      let cannotRun = isIdle && (isStranded || isLabeledAsFailing)
+      // A permit that the store may have reclaimed still counts as held.
+      if isOverdue, now >= status.grant(at: now)?.validUntil ?? now { return .overdue }
+      guard isOverdue || cannotRun, await demand() == .awaited else { continue }
+      if isOverdue { return .overdue }
+      if effects.supervisors.hasRunningApplication { continue }
+      wasStranded.update { [isStranded] in $0 = isStranded }
+      return .cannotRun(turn: now - heldSince)
     }
   }
 
-  /// Waits after giving way. Returns early if the key is unused, as when the waiter was dead.
+  /// Waits after giving way. Returns early if the key is unused, as when the waiter was dead, and
+  /// late if no container could start.
   func pause(for duration: Duration) async throws {
     let end = time.now + duration
     while true {
-      try await time.sleep(until: min(end, time.now + Self.pausedInterval))
-      if time.now >= end { return }
-      if (try? await demand(time.now + StoreRetrier.attemptTimeout)) == .unused { return }
+      let next = time.now + Self.pausedInterval
+      try await time.sleep(until: time.now < end ? min(end, next) : next)
+      let canStart = effects.supervisors.hasWaitingApplication
+      if isLabeledAsFailing, !canStart { continue }
+      // A kubelet that has returned may start the containers only after the gate has opened.
+      if time.now >= end, canStart || !wasStranded.current { return }
+      if await demand() == .unused { return }
+    }
+  }
+
+  /// Returns nil if the store cannot tell.
+  private func demand() async -> Demand? {
+    let queue = try? await readQueue(time.now + StoreRetrier.attemptTimeout)
+    if queue == .awaited { return queue }
+    return await isPosted(.refused) ? .awaited : queue
+  }
+
+  /// Returns false if the store cannot tell, and logs the first of such failures in a row.
+  private func isPosted(_ kind: Notice.Kind) async -> Bool {
+    let notice = Notice(kind, key: configuration.key, podUID: configuration.podUID)
+    let deadline = time.now + StoreRetrier.attemptTimeout
+    do throws(StoreError) {
+      let isPosted = try await effects.notices?.isPosted(notice, deadline: deadline)
+      hasReportedFailure.update { $0 = false }
+      return isPosted == true
+    } catch {
+      if error.kind != .cancelled, !hasReportedFailure.update({ exchange(&$0, with: true) }) {
+        logger.warning("the webhook's notices could not be read", metadata: ["reason": "\(error)"])
+      }
+      return false
     }
   }
 }

@@ -39,9 +39,13 @@ struct SidecarProcess {
   ///
   /// - Parameters:
   ///   - store: The store that must run while the sidecar does. If it stops, the process exits.
+  ///   - notices: Reads the webhook's notices from that store.
   ///   - makeSidecar: Creates the sidecar with the real side effects.
   /// - Throws: `FatalError` if the probe address cannot be bound.
-  func run(store: any RunnableStore, makeSidecar: (SidecarEffects) -> any PodSidecar) async throws {
+  func run(
+    store: any RunnableStore, notices: (any NoticeReader)?,
+    makeSidecar: (SidecarEffects) -> any PodSidecar
+  ) async throws {
     let directory = SupervisorDirectory(path: configuration.sharedDirectory)
     directory.cancelTermination()
     let supervisors = SupervisorFiles(
@@ -50,7 +54,7 @@ struct SidecarProcess {
       time: SystemTime(), logger: logger)
     let sidecar = makeSidecar(
       SidecarEffects(
-        supervisors: supervisors,
+        supervisors: supervisors, notices: notices,
         readPodInfo: { file in
           (try? SmallFile.read(file.path, limit: 1024)).map { String(decoding: $0, as: UTF8.self) }
         }, didStart: ResidentCode.release,

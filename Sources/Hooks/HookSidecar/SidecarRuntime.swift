@@ -92,7 +92,7 @@ struct SidecarRuntime: Sendable {
       return status.beginShutdown()
     }
     let turns: @Sendable () async throws -> Void = {
-      // Only the kubelet can tell that the application is failing.
+      // Outside Kubernetes, nobody can tell that the application is failing.
       guard effects.readPodInfo(.condition) != nil else { return try await hold() }
       try await takeTurns(hold, demand: demand, release: attempt)
     }
@@ -121,26 +121,31 @@ struct SidecarRuntime: Sendable {
     await release(attempt)
   }
 
-  /// Runs `hold`, but gives way to a waiting Pod whenever the application cannot run. Ends only by
-  /// throwing.
+  /// Runs `hold`, but gives way to another Pod whenever the application cannot run, and for good once
+  /// the Pod is past its deletion deadline. Ends only by throwing.
   private func takeTurns(
     _ hold: @escaping @Sendable () async throws -> Void,
     demand: @escaping @Sendable (_ deadline: Duration) async throws -> FailureDetector.Demand,
     release attempt: (_ deadline: Duration) async throws -> Bool
   ) async throws {
     let detector = FailureDetector(
-      effects: effects, status: status, time: time, demand: demand)
+      configuration: configuration, effects: effects, status: status, time: time, logger: logger,
+      readQueue: demand)
     var backoff = FailureDetector.backoff
     while true {
-      let turn = try await withThrowingTaskGroup(of: Duration.self) { group in
+      let failure = try await withThrowingTaskGroup(of: FailureDetector.Failure.self) { group in
         defer { group.cancelAll() }
         group.addTask {
           try await hold()
-          return .zero
+          throw CancellationError()
         }
         group.addTask { try await detector.waitForFailure() }
-        return try await group.next() ?? .zero
+        return try await group.next()
       }
+      try Task.checkCancellation()
+      guard case .cannotRun(let turn) = failure else { return try await retire(release: attempt) }
+      // An application can start while the renewals end.
+      if effects.supervisors.hasRunningApplication { continue }
       if turn >= FailureDetector.backoffResetTime { backoff.reset() }
       let pause = backoff.next()
       timesGivenWay.increment()
@@ -150,6 +155,17 @@ struct SidecarRuntime: Sendable {
         "in \(pause.text), after giving way", ahead: 0, metadata: ["pause": "\(pause.text)"])
       try await detector.pause(for: pause)
     }
+  }
+
+  /// Does what the kubelet has failed to do: stops the applications, and releases. They get their
+  /// grace period, as far as the last renewal covers it. Ends only by throwing.
+  private func retire(release attempt: (_ deadline: Duration) async throws -> Bool) async throws {
+    logger.warning("stopping, because the Pod is past its deletion deadline")
+    let graceEnd = time.now + configuration.shutdownTimeout
+    let validUntil = status.grant(at: time.now)?.validUntil ?? graceEnd
+    await supervision.stopApplications(killingAt: min(graceEnd, validUntil))
+    if await supervision.revokeAndConfirm() { await release(attempt) } else { recordNotHeld() }
+    while true { try await time.sleep(for: .seconds(3600)) }
   }
 
   /// Updates the metrics and clears the termination message that was set while waiting.

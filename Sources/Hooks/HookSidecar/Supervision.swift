@@ -1,5 +1,6 @@
 import Coordination
 import Core
+import GrantFile
 
 /// Decides when a sidecar may, or must, release its lock or permit.
 ///
@@ -61,6 +62,16 @@ struct Supervision: Sendable {
     while supervisors.hasRunningApplication, time.now < limit {
       try await time.sleep(for: Self.applicationPollInterval)
     }
+  }
+
+  /// Makes the supervisors send the stop signal, and waits until the applications have exited or the
+  /// instant `limit` has come. This never extends the grant.
+  func stopApplications(killingAt limit: Duration) async {
+    guard var grant = supervisors.grant else { return }
+    let kill = min(limit, grant.deadlines?.kill ?? limit)
+    grant.deadlines = .init(stop: min(time.now, grant.deadlines?.stop ?? kill, kill), kill: kill)
+    supervisors.publish(grant)
+    try? await waitForApplications(until: kill)
   }
 
   /// Revokes the grant, and returns whether no application runs or can start.

@@ -23,9 +23,14 @@ struct SupervisorFiles: SupervisorLink {
   }
 
   var hasRunningApplication: Bool { directory.hasRunningApplication }
+  var hasWaitingApplication: Bool { directory.hasWaitingApplication }
   var isTerminating: Bool { directory.isTerminating }
   var hasPrerequisites: Bool {
-    prerequisites.allSatisfy { $0.grantFile.read()?.isValid(at: LocalGrant.now) == true }
+    prerequisites.allSatisfy { directory in
+      guard let grant = directory.grantFile.read() else { return false }
+      // Until then, the application may still be stopping under that grant.
+      return grant.deadlines.map { LocalGrant.now < $0.kill } ?? true
+    }
   }
 
   func remember(_ record: LockRecord) {

@@ -11,9 +11,11 @@ protocol SupervisorLink: Sendable {
   var history: GrantHistory { get }
   /// Whether any application may be running.
   var hasRunningApplication: Bool { get }
+  /// Whether any supervisor waits for a grant.
+  var hasWaitingApplication: Bool { get }
   /// Whether the Pod is known to be terminating. This can precede the sidecar's SIGTERM.
   var isTerminating: Bool { get }
-  /// Whether the grants of the sidecars that start before this one are all valid.
+  /// Whether the grants of the sidecars that start before this one are all in force.
   var hasPrerequisites: Bool { get }
 
   /// Sets ``history`` to a lock that was just acquired.

@@ -11,6 +11,8 @@ package struct AdmittedPod: Sendable, Hashable {
   let maximumTTL: Duration
   /// The token that it presented, if the webhook issued that.
   var issuedToken: ServiceAccountToken?
+  /// Whether it was deleted by force. Its key is then unknown.
+  var isGone = false
 
   /// - Parameters:
   ///   - reference: The Pod.

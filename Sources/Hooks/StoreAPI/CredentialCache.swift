@@ -11,7 +11,7 @@ final class CredentialCache: Sendable {
     static let maximumValues = 32
 
     var token: String?
-    var lease: LockLease?
+    var lease: HolderLease?
     /// How many milliseconds the webhook's time of day is ahead of this node's.
     var clockOffset = 0
   }
@@ -66,7 +66,7 @@ final class CredentialCache: Sendable {
 
   /// What the next direct renewal needs. Its time is later than that of all earlier renewals, even if
   /// this node's clock is behind or is set back.
-  func nextRenewal() -> (lease: LockLease, token: String, time: Int)? {
+  func nextRenewal() -> (lease: HolderLease, token: String, time: Int)? {
     state.withLock { state in
       guard let lease = state.saved.lease, let token = state.saved.token else { return nil }
       let now = time.unixMilliseconds + state.saved.clockOffset

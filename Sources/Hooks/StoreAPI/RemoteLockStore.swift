@@ -17,7 +17,8 @@ package struct RemoteLockStore: LockHolderStore {
   private let apiServer: KubernetesClient?
   private let directRenewals = Counter(label: "lock_direct_renewals_total")
 
-  /// - Parameter apiServer: A client without credentials, for renewals while the webhook fails.
+  /// - Parameter apiServer: A client without credentials, for renewals and releases while the
+  ///   webhook fails.
   package init(client: StoreAPIClient, apiServer: KubernetesClient? = nil) {
     self.client = client
     self.apiServer = apiServer
@@ -127,7 +128,7 @@ package struct RemoteLockStore: LockHolderStore {
     _ key: NamespacedKey, token: Token, podUID: String?, deadline: Duration
   ) async throws(StoreError) -> Bool {
     let request = StoreRequest(key: key, token: token, podUID: podUID)
-    return try await client.call(.releaseLock, request, deadline: deadline) { $0.done }
+    return try await client.release(.releaseLock, request, orAt: apiServer, deadline: deadline)
   }
 
   package func inspect(

@@ -1,5 +1,6 @@
 package import Coordination
 import Core
+package import Kubernetes
 package import PodContract
 import Synchronization
 
@@ -12,11 +13,15 @@ import Synchronization
 package final class RemoteSemaphoreStore: PermitHolderStore {
   package let staleAfter: Duration
   private let client: StoreAPIClient
+  private let apiServer: KubernetesClient?
   /// The holder of each key's failed `pop`, until its permit is known not to be in flight.
   private let failedPops = Mutex<[NamespacedKey: Holder]>([:])
 
-  /// - Parameter staleAfter: The webhook's `--stale-threshold-seconds`.
-  package init(client: StoreAPIClient, staleAfter: Duration) {
+  /// - Parameters:
+  ///   - apiServer: A client without credentials, for releases while the webhook fails.
+  ///   - staleAfter: The webhook's `--stale-threshold-seconds`.
+  package init(client: StoreAPIClient, apiServer: KubernetesClient? = nil, staleAfter: Duration) {
+    self.apiServer = apiServer
     self.client = client
     self.staleAfter = staleAfter
   }
@@ -96,7 +101,7 @@ package final class RemoteSemaphoreStore: PermitHolderStore {
   ) async throws(StoreError) -> Bool {
     try await undoFailedPop(key, deadline: deadline)
     let request = StoreRequest(key: key, token: token, podUID: podUID)
-    return try await client.call(.releasePermit, request, deadline: deadline) { $0.done }
+    return try await client.release(.releasePermit, request, orAt: apiServer, deadline: deadline)
   }
 
   package func releaseInBackground(_ key: NamespacedKey, token: Token, podUID: String?) {

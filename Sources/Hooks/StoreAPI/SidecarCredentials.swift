@@ -5,8 +5,8 @@ package import Coordination
 package struct SidecarCredentials: Sendable, Equatable, Codable {
   /// A token that replaces the present one.
   package var token: String?
-  /// The Lease that the token can renew once the Pod holds its lock.
-  package var lease: LockLease?
+  /// The Lease that the token can change once the Pod holds its lock or permit.
+  package var lease: HolderLease?
   /// The webhook's time of day in Unix milliseconds, which a Lease's `renewTime` follows.
   package var time: Int?
   /// The IDs of the present and the new token, as far as they can renew. They are not sent.

@@ -11,8 +11,9 @@ import Synchronization
 ///
 /// A sidecar starts with a token of its Pod's service account, which fails if that account is
 /// deleted. So it gets one of a *sidecar account* of the webhook, whose audience names the Pod.
-/// With locks, the API server accepts that token too, for `LockLease` renewals. Only an admission
-/// policy keeps it from changing every Lease, so each such token is tried against the policy first.
+/// The API server accepts that token too, for the requests of `HolderLease`. Only an admission policy
+/// keeps it from changing every Lease, so each such token is tried against the policy first. It is
+/// also bound to an empty Secret, whose deletion revokes all tokens if the policy goes missing.
 package final class SidecarTokens: TokenAuthority {
   /// Who the webhook is, and how long its tokens last.
   package struct Settings: Sendable {
@@ -33,6 +34,7 @@ package final class SidecarTokens: TokenAuthority {
     /// The audience of the tokens that the kubelet projects.
     package var serverName: String { "\(service).\(namespace).svc" }
     var account: String { "\(service)-sidecar" }
+    var secret: String { "\(service)-tokens" }
   }
 
   /// Which tokens can be issued.
@@ -40,19 +42,22 @@ package final class SidecarTokens: TokenAuthority {
     var canIssue = false
     /// The API server's audiences, or none unless the policy is enforced.
     var apiAudiences: [String] = []
+    /// The UID of the Secret that tokens for the API server are bound to.
+    var secretUID: String?
     /// Why tokens lack an ability.
     var problem: String?
   }
 
   /// How long a Pod that keeps sending an old token gets the same new one.
   private static let reissueInterval = Duration.seconds(10)
-  /// The number of sidecar accounts that the chart creates for locks. It is prime, because the low
+  /// The number of sidecar accounts that the chart creates. It is prime, because the low
   /// bits of the hash depend only on the low bits of each byte.
-  private static let lockAccounts: UInt32 = 17
+  private static let accounts: UInt32 = 17
+  private static let missingPolicy = "the admission policy for renewals is not enforced"
 
   private let settings: Settings
   private let client: KubernetesClient
-  private let locks: LeaseLockStore?
+  private let leases: any DirectLeaseAccess
   private let time: any TimeSource
   private let logger: Logger
   private let status = Mutex(Status())
@@ -62,15 +67,13 @@ package final class SidecarTokens: TokenAuthority {
   private let isHealthy = Gauge(label: "sidecar_tokens_available")
 
   /// Issues no tokens until ``probe()`` has run.
-  ///
-  /// - Parameter locks: The store whose holders may renew directly; nil for permits.
   package init(
-    _ settings: Settings, client: KubernetesClient, locks: LeaseLockStore?, time: any TimeSource,
-    logger: Logger
+    _ settings: Settings, client: KubernetesClient, leases: any DirectLeaseAccess,
+    time: any TimeSource, logger: Logger
   ) {
     self.settings = settings
     self.client = client
-    self.locks = locks
+    self.leases = leases
     self.time = time
     self.logger = logger
   }
@@ -103,9 +106,14 @@ package final class SidecarTokens: TokenAuthority {
     // Any tenant can request any audience for its own service accounts.
     let parts = podAudience.dropFirst(prefix.count).split(separator: "/").map(String.init)
     guard user.namespace == settings.namespace, parts.count == 3,
-      user.serviceAccount == account(for: parts[0]),
-      let pod = try await client.pod(.init(namespace: parts[0], name: parts[1], uid: parts[2]))
+      user.serviceAccount == account(for: parts[0])
     else { return nil }
+    let reference = PodReference(namespace: parts[0], name: parts[1], uid: parts[2])
+    guard let pod = try await client.pod(reference) else {
+      var gone = AdmittedPod(reference, key: .init(namespace: reference.namespace, key: ""))
+      gone.isGone = true
+      return gone
+    }
     var result = try admitted(pod)
     result?.issuedToken = token
     return result
@@ -143,7 +151,7 @@ package final class SidecarTokens: TokenAuthority {
     let renewers = [pod.issuedToken, new].compactMap(\.self).filter { $0.audiences.count > 1 }
     if !renewers.isEmpty {
       credentials.credentialIDs = renewers.compactMap(\.id)
-      credentials.lease = locks?.lease(of: pod.key)
+      credentials.lease = leases.lease(of: pod.key)
       credentials.time = time.unixMilliseconds
     }
     return credentials
@@ -152,6 +160,9 @@ package final class SidecarTokens: TokenAuthority {
   /// A token is replaced after a quarter of its lifetime, so that the rest covers an outage.
   private func isGood(_ token: ServiceAccountToken?, _ status: Status) -> Bool {
     guard let token, status.apiAudiences.allSatisfy(token.audiences.contains) else { return false }
+    // It may have been revoked since its last review.
+    let knowsSecret = status.secretUID != nil || status.problem == Self.missingPolicy
+    if knowsSecret, token.secretUID != status.secretUID { return false }
     let issuedAt = token.validity.lowerBound
     return time.unixSeconds < issuedAt + (token.validity.upperBound - issuedAt) / 4
   }
@@ -180,9 +191,10 @@ package final class SidecarTokens: TokenAuthority {
     for pod: PodReference, apiAudiences: [String]
   ) async throws(KubernetesError) -> ServiceAccountToken? {
     let audience = "\(settings.serverName)/\(pod.namespace)/\(pod.name)/\(pod.uid)"
-    let token = try await requestToken(
-      of: account(for: pod.namespace), audiences: [audience] + apiAudiences)
-    guard !apiAudiences.isEmpty, let problem = try await locks?.policyProblem(for: token) else {
+    let token = try await client.requestToken(
+      of: account(for: pod.namespace), in: settings.namespace, audiences: [audience] + apiAudiences,
+      lifetime: settings.lifetime, boundToSecret: apiAudiences.isEmpty ? nil : settings.secret)
+    guard !apiAudiences.isEmpty, let problem = try await policyProblem(for: token) else {
       return token
     }
     update(Status(canIssue: true, problem: problem))
@@ -190,43 +202,60 @@ package final class SidecarTokens: TokenAuthority {
   }
 
   /// The sidecar account of a tenant's namespace. API Priority and Fairness can tell direct
-  /// renewals apart only by their user, so namespaces are spread over several accounts.
+  /// requests apart only by their user, so namespaces are spread over several accounts.
   private func account(for namespace: String) -> String {
-    guard locks != nil else { return settings.account }
-    return "\(settings.account)-\(FNV1a.hash32(namespace.utf8) % Self.lockAccounts)"
+    "\(settings.account)-\(FNV1a.hash32(namespace.utf8) % Self.accounts)"
   }
 
-  private func requestToken(
-    of account: String, audiences: [String]
-  ) async throws(KubernetesError) -> ServiceAccountToken {
-    try await client.requestToken(
-      of: account, in: settings.namespace, audiences: audiences,
-      lifetime: settings.lifetime)
+  /// Returns nil if the admission policy limits this token. If nothing does, revokes all tokens.
+  private func policyProblem(
+    for token: ServiceAccountToken
+  ) async throws(KubernetesError) -> String? {
+    guard token.id != nil else {
+      return "the API server's tokens have no ID (the feature ServiceAccountTokenJTI)"
+    }
+    switch try await leases.checkPolicy(with: token) {
+    case .enforced: return nil
+    case .unusable(let reason): return reason
+    case .missing:
+      do throws(KubernetesError) {
+        try await client.deleteSecret(settings.secret, in: settings.namespace)
+      } catch {
+        logger.error("sidecar tokens could not be revoked", metadata: ["reason": "\(error)"])
+      }
+      return Self.missingPolicy
+    }
   }
 
   /// Reads the API server's keys, finds out which tokens can be issued, and logs a change. An
   /// outage changes nothing.
-  package func probe() async {
+  ///
+  /// - Returns: False if the API server gave no verdict.
+  package func probe() async -> Bool {
     do throws(KubernetesError) {
       let found = TokenKeys(try await client.tokenKeys())
       keys.withLock { $0 = found }
     } catch {
       logger.info("token signing keys could not be read", metadata: ["reason": "\(error.message)"])
     }
+    var status = Status()
     do throws(KubernetesError) {
-      let token = try await requestToken(of: account(for: settings.namespace), audiences: [])
-      guard let locks else { return update(Status(canIssue: true)) }
-      let problem =
-        token.id == nil
-        ? "the API server's tokens have no ID (the feature ServiceAccountTokenJTI)"
-        : try await locks.policyProblem(for: token)
-      update(
-        Status(
-          canIssue: true, apiAudiences: problem == nil ? token.audiences : [], problem: problem))
+      let token = try await client.requestToken(
+        of: account(for: settings.namespace), in: settings.namespace, audiences: [],
+        lifetime: settings.lifetime)
+      status.canIssue = true
+      status.problem = try await policyProblem(for: token)
+      if status.problem == nil {
+        status.secretUID = try await client.applyEmptySecret(
+          settings.secret, in: settings.namespace)
+        status.apiAudiences = token.audiences
+      }
     } catch {
-      let isRefusal = error.kind == .forbidden || error.kind == .notFound
-      if isRefusal { update(Status(problem: error.message)) }
+      guard error.kind == .forbidden || error.kind == .notFound else { return false }
+      status.problem = error.message
     }
+    update(status)
+    return true
   }
 
   private func update(_ new: Status) {
@@ -239,7 +268,7 @@ package final class SidecarTokens: TokenAuthority {
     guard let problem = new.problem else { return logger.notice("sidecar tokens can be issued") }
     logger.error(
       new.canIssue
-        ? "holders cannot renew their locks without the webhook"
+        ? "holders cannot renew or release without the webhook"
         : "sidecar tokens cannot be issued",
       metadata: ["reason": "\(problem)"])
   }

@@ -1,7 +1,8 @@
-import Coordination
+package import Coordination
 package import Core
 import CoreMetrics
 import HTTPClient
+import Kubernetes
 import Metrics
 package import NIOCore
 import NIOHTTP1
@@ -17,7 +18,7 @@ import Synchronization
 /// costs one attempt. It also reconnects if the webhook reports failures, because another replica
 /// may still reach the API server. If the address keeps failing, it sometimes tries the Service's
 /// DNS name.
-package final class StoreAPIClient: Sendable {
+package final class StoreAPIClient: NoticeReader {
   /// Where the store API is, and how each side proves who it is.
   package struct Settings: Sendable {
     let host: String
@@ -108,6 +109,37 @@ package final class StoreAPIClient: Sendable {
   /// Queues a release. If it fails a few times, the lock or permit is left to expire.
   func sendInBackground(_ operation: StoreOperation, _ request: StoreRequest) {
     background.continuation.yield((operation, request))
+  }
+
+  /// Releases through the webhook or, if that fails in half of the time, at the API server.
+  ///
+  /// - Throws: The webhook's error if both fail.
+  func release(
+    _ operation: StoreOperation, _ request: StoreRequest, orAt apiServer: KubernetesClient?,
+    deadline: Duration
+  ) async throws(StoreError) -> Bool {
+    // A claim has no credentials in its Lease.
+    guard let apiServer, let token = request.token, request.podUID != nil, credentials.canRenew
+    else { return try await call(operation, request, deadline: deadline) { $0.done } }
+    do throws(StoreError) {
+      return try await call(operation, request, deadline: (time.now + deadline) / 2) { $0.done }
+    } catch {
+      guard error.kind != .cancelled, let next = credentials.nextRenewal() else { throw error }
+      let released: Void? = try? await time.withDeadline(deadline) {
+        try await next.lease.release(
+          token, at: next.time, credential: next.token, client: apiServer)
+      }
+      guard released != nil else { throw error }
+      return true
+    }
+  }
+
+  /// This is left out of the store's metrics, because it succeeds without the API server.
+  package func isPosted(_ notice: Notice, deadline: Duration) async throws(StoreError) -> Bool {
+    let request = StoreRequest(key: notice.key, notice: notice.kind)
+    return try await send(.readNotice, request, timeout: max(deadline - time.now, .zero)) {
+      $0.done
+    }
   }
 
   /// Runs an operation whose response has no required field.

@@ -9,13 +9,17 @@ import ServiceLifecycle
 struct StoreAPIHandler: Sendable {
   let time: any TimeSource
   private let endpoint: StoreEndpoint
+  private let notices: any NoticeReader
   private let tokens: any TokenAuthority
   private let share: FairShare
   private let authenticator: PodAuthenticator
   private let rateLimit: PodRateLimit
 
-  init(endpoint: StoreEndpoint, tokens: any TokenAuthority, share: FairShare, time: any TimeSource)
-  {
+  init(
+    endpoint: StoreEndpoint, notices: any NoticeReader, tokens: any TokenAuthority,
+    share: FairShare, time: any TimeSource
+  ) {
+    self.notices = notices
     self.endpoint = endpoint
     self.tokens = tokens
     self.share = share
@@ -46,14 +50,20 @@ struct StoreAPIHandler: Sendable {
       return try await share.run(
         for: pod.key.namespace, isUrgent: operation.isRenewal, deadline: deadline
       ) {
+        if pod.isGone { return try await respond(to: operation, request, ofGone: pod, deadline) }
         var credentials = SidecarCredentials()
         if !operation.isWatch {
           let now = time.now
           credentials = await tokens.credentials(for: pod, deadline: now + (deadline - now) / 3)
         }
+        // This renewal must not restore the direct ones that the reaper has ended.
+        let overdue = Notice(.overdue, key: pod.key, podUID: pod.reference.uid)
+        if operation == .extend, try await notices.isPosted(overdue, deadline: deadline) {
+          credentials.credentialIDs = []
+        }
         let reply = try await endpoint.respond(
           to: operation, request, from: pod, credentialIDs: credentials.credentialIDs,
-          deadline: deadline)
+          notices: notices, deadline: deadline)
         guard case .body(var response) = reply else { return reply }
         response.credentials = credentials
         return .body(response)
@@ -63,6 +73,21 @@ struct StoreAPIHandler: Sendable {
     } catch let error as FairShare.Throttled {
       throw StoreAPIError(.throttled, error.description)
     }
+  }
+
+  /// A force-deleted Pod may still run, without a kubelet. It can only learn that it must stop, and
+  /// release what is bound to it.
+  private func respond(
+    to operation: StoreOperation, _ request: StoreRequest, ofGone pod: AdmittedPod,
+    _ deadline: Duration
+  ) async throws -> StoreEndpoint.Reply {
+    if operation == .readNotice { return .body(StoreResponse(done: true)) }
+    guard operation == .releaseLock || operation == .releasePermit, request.podUID != nil,
+      request.key.namespace == pod.key.namespace
+    else { throw StoreAPIError(.forbidden, "this Pod has been deleted") }
+    return try await endpoint.respond(
+      to: operation, request, from: AdmittedPod(pod.reference, key: request.key), deadline: deadline
+    )
   }
 
   /// Calls `notify` for each wakeup, until the watch times out or the server shuts down. The first

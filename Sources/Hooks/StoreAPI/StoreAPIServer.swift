@@ -1,3 +1,4 @@
+package import Coordination
 package import Core
 import CoreMetrics
 package import HTTPServer
@@ -29,12 +30,14 @@ package struct StoreAPIServer: Service {
   ///   - share: Divides the store between namespaces. Renewals go first in each.
   package init(
     socket: ListenSocket, tls: @escaping HTTPServer.TLSHandlerFactory, endpoint: StoreEndpoint,
-    tokens: any TokenAuthority, share: FairShare, time: any TimeSource, logger: Logger
+    notices: any NoticeReader, tokens: any TokenAuthority, share: FairShare, time: any TimeSource,
+    logger: Logger
   ) {
     self.socket = socket
     self.tls = tls
     self.logger = logger
-    handler = StoreAPIHandler(endpoint: endpoint, tokens: tokens, share: share, time: time)
+    handler = StoreAPIHandler(
+      endpoint: endpoint, notices: notices, tokens: tokens, share: share, time: time)
   }
 
   /// Serves until graceful shutdown or cancellation. Call it only once.

@@ -20,11 +20,13 @@ package enum StoreEndpoint: Sendable {
     case wakeups(Watch)
   }
 
-  /// - Parameter credentialIDs: The tokens with which the Pod may renew a lock that it gets.
+  /// - Parameters:
+  ///   - credentialIDs: The tokens with which the Pod may change its Lease while it is a holder.
+  ///   - notices: Without it, no notice is posted.
   /// - Throws: `StoreAPIError`, or `StoreError` if the store fails.
   func respond(
     to operation: StoreOperation, _ request: StoreRequest, from caller: AdmittedPod,
-    credentialIDs: [String] = [], deadline: Duration
+    credentialIDs: [String] = [], notices: (any NoticeReader)? = nil, deadline: Duration
   ) async throws -> Reply {
     let key = request.key
     let pod = caller.reference
@@ -120,6 +122,10 @@ package enum StoreEndpoint: Sendable {
     case (.watchPermitQueue, .permits(let store)):
       let watcher = try waiter
       return .wakeups { await store.watchWaitQueue(key, watcher, onWakeup: $0) }
+
+    case (.readNotice, _):
+      let notice = Notice(try Self.require(request.notice, "notice"), key: key, podUID: pod.uid)
+      response.done = try await notices?.isPosted(notice, deadline: deadline) ?? false
 
     default: throw StoreAPIError(.invalid, "this hook does not serve \(operation.path)")
     }

@@ -1,6 +1,6 @@
 /// An operation of the store API, through which sidecars use the webhook's Lease stores. Each is a
-/// POST to `/v1/<raw value>`, and corresponds to a method of `LockHolderStore` or
-/// `PermitHolderStore`.
+/// POST to `/v1/<raw value>`, and corresponds to a method of `LockHolderStore`,
+/// `PermitHolderStore` or `NoticeReader`.
 enum StoreOperation: String, CaseIterable, Sendable {
   case acquire = "locks/acquire"
   case extend = "locks/extend"
@@ -18,6 +18,7 @@ enum StoreOperation: String, CaseIterable, Sendable {
   case joinPermitQueue = "permits/join"
   case leavePermitQueue = "permits/leave"
   case watchPermitQueue = "permits/watch"
+  case readNotice = "notices/read"
 
   private static let prefix = "/v1/"
 

@@ -26,6 +26,7 @@ struct StoreRequest: StoreMessage, Equatable {
   var waiter: Waiter?
   var length: Int?
   var ahead: Int?
+  var notice: Notice.Kind?
   var timeout: Int64?
 
   /// How long the store may take.

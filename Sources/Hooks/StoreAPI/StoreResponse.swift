@@ -10,7 +10,7 @@ struct StoreResponse: StoreMessage {
 
   /// Why the request failed.
   var message: String?
-  /// Whether a release or a heartbeat had an effect.
+  /// Whether a release or a heartbeat had an effect, or a notice is posted.
   var done: Bool?
   /// The lock or permit that the caller now holds. A grant's end is not sent, because it is on the
   /// webhook's clock.

@@ -24,6 +24,7 @@ package final class ServingCertificates: Service, CustomStringConvertible {
     var lastFailure: String?
     /// Seconds since 1970.
     var expiry = 0
+    var chain: String?
     var trustBundle: String?
   }
 
@@ -83,6 +84,9 @@ package final class ServingCertificates: Service, CustomStringConvertible {
 
   /// When the certificate in use expires, in seconds since 1970.
   package var expiry: Int { state.withLock { $0.expiry } }
+
+  /// The certificates in use, in PEM form.
+  package var chain: String? { state.withLock { $0.chain } }
 
   /// The CAs that clients should trust, in PEM form. In a directory, this is the optional `ca.crt`.
   package var trustBundle: String? { state.withLock { $0.trustBundle } }
@@ -186,6 +190,7 @@ package final class ServingCertificates: Service, CustomStringConvertible {
     let isReload = state.withLock { state in
       defer { state.pair = pair }
       state.expiry = leaf.notValidAfter
+      state.chain = chain
       state.trustBundle = trustBundle
       return state.pair != nil
     }

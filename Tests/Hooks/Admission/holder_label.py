@@ -4,7 +4,7 @@ the service account to it.
 
 from cluster import path, poll
 from fixture import ChartCase, OverlayCase, wait_for_log
-from manifests import LOCK, guards, pod
+from manifests import LOCK, guards, job, pod
 
 
 class HolderLabel(OverlayCase):
@@ -56,3 +56,33 @@ class LabelPolicy(ChartCase):
                                {"apiVersion": "v1", "kind": "ConfigMap", "name": "a", "uid": "a"}]}}):
                 with self.subTest(hook=hook.name, change=change):
                     self.assertIn("may change only the label", patch(name, change).text)
+
+    def test_only_a_terminating_pod_of_a_replica_set_can_lose_its_owner(self):
+        for hook in self.hooks.values():
+            for kind, is_deleted, status in (("ReplicaSet", True, 200), ("ReplicaSet", False, 403), ("Job", True, 403)):
+                content = pod(self.unique("owned"), guards([hook.name], self.unique("key")))
+                # The garbage collector would delete a Pod whose missing owner is of a kind that it knows.
+                content["metadata"]["ownerReferences"] = [
+                    {"apiVersion": "example.test/v1", "kind": kind, "name": "app", "uid": "1", "controller": True}]
+                name = self.create(content)["metadata"]["name"]
+                if is_deleted:
+                    self.cluster.delete("pods", self.namespace_a, name)
+                response = self.api.send("PATCH", path("pods", self.namespace_a, name), {"metadata": {"ownerReferences": None}},
+                                         self.cluster.token(hook.name, hook.name))
+                self.assertEqual(response.status, status, f"{kind}, deleted: {is_deleted}: {response.text}")
+
+    def test_it_can_change_only_one_annotation_of_guarded_controllers(self):
+        wake = {"annotations": {"hippocampus.kaidotio.github.io/woken-at": "now"}}
+        for hook in self.hooks.values():
+            def patch(annotations, change):
+                content = job(self.unique("job"), annotations)
+                content["spec"]["suspend"] = True
+                target = path("jobs", self.namespace_a, self.create(content)["metadata"]["name"])
+                return self.api.send("PATCH", target, change, self.cluster.token(hook.name, hook.name))
+
+            guarded = guards([hook.name], self.unique("key"))
+            self.assertEqual(patch(guarded, {"metadata": wake}).status, 200)
+            self.assertIn("only the controllers of guarded Pods", patch({}, {"metadata": wake}).text)
+            for change in ({"spec": {"suspend": False}}, {"metadata": {"annotations": {"a": "b"}}},
+                           {"metadata": {"labels": {"a": "b"}}}, {"metadata": {"finalizers": ["example.test/keep"]}}):
+                self.assertIn("may change only the annotation", patch(guarded, change).text, change)

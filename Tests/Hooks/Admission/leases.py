@@ -1,7 +1,7 @@
 """The Lease store with real Pod-bound tokens: who may use it, its commands, and the rights that it needs."""
 
 import http_client
-from cluster import poll
+from cluster import path, poll
 from fixture import ChartCase, sidecar_of, wait_for_log
 from installation import CONFIGURATIONS, certificate_secret
 from manifests import LOCK, SEMAPHORE, guards, hook_annotations, pod
@@ -31,6 +31,27 @@ class Leases(ChartCase):
                       self.cluster.token(self.namespace_a, "default", audiences=[client.audience]),
                       pod_token(self.cluster, stranger, forged)):
             self.assertEqual(own.request("locks/inspect", bearer=wrong)[0], 401)
+
+    def test_a_force_deleted_pod_can_only_learn_that_it_must_stop_and_release(self):
+        hook, name = self.hooks[SEMAPHORE], self.unique("gone")
+        client = StoreClient(hook, self.create(pod(name, guards([SEMAPHORE], name))))
+        # The webhook has not reviewed this token yet.
+        client.bearer = poll(lambda: client.call("permits/heartbeat")["credentials"].get("token"), "it gets a token")
+        self.cluster.delete("pods", self.namespace_a, name, force=True)
+        self.assertEqual(client.request("permits/heartbeat"), (403, {"message": "this Pod has been deleted"}))
+        self.assertEqual(client.request("permits/release", podUID=None)[0], 403)
+        self.assertEqual(client.request("permits/release", key=f"{self.namespace_b}/{name}")[0], 403)
+        self.assertEqual(client.call("notices/read", notice="overdue"), {"done": True})
+        self.assertEqual(client.call("permits/release"), {"done": True})
+
+    def test_the_clock_of_one_permit_holder_cannot_block_the_direct_request_of_another(self):
+        name = self.unique("direct")
+        client = StoreClient(self.hooks[SEMAPHORE], self.create(pod(name, guards([SEMAPHORE], name))))
+        credentials = poll(lambda: (found := client.call("permits/heartbeat")["credentials"]).get("lease") and found,
+                           "it gets a token for the API server")
+        self.assertEqual(self.api.send("PATCH", path("leases", SEMAPHORE, credentials["lease"]["name"]), {
+            "metadata": {"managedFields": [{}]}, "spec": {"renewTime": "2000-01-01T00:00:00.000000Z"}},
+            credentials["token"]).status, 200)
 
     def hold(self, hook):
         """Returns the name of a Pod that holds a new key, and that key, once `status` shows the Pod."""

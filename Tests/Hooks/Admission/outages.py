@@ -21,6 +21,20 @@ class Outages(ChartCase):
         self.create(pod(self.unique("plain"), {}))
         self.create(pod(self.unique("other"), hook_annotations(SEMAPHORE, self.unique("key"), length="1")))
 
+    def test_replicas_on_one_node_are_reported_once_another_node_could_run_one(self):
+        hook = self.hooks[LOCK]
+        self.addCleanup(hook.restart)
+        self.assertEqual(hook.metric("webhook_replicas_share_node"), 0)
+        # The ReplicaSet leaves a Pod alone that has another controller.
+        twin = pod("twin", {}) | {"spec": hook.pod.object["spec"] | {"topologySpreadConstraints": None}}
+        twin["metadata"] |= {"labels": hook.pod.labels, "ownerReferences": [
+            {"apiVersion": "example.test/v1", "kind": "Other", "name": "other", "uid": "1", "controller": True}]}
+        self.create(twin, LOCK)
+        container = hook.pod.container("webhook")
+        hook.pod.backoff, starts = 0, container.starts
+        container.process.kill()
+        hook.pod.wait_until(lambda: container.starts > starts and hook.metric("webhook_replicas_share_node"), "it reports")
+
 
 class OutagesWithTheOverlays(OverlayCase):
     def wait_for_refusal(self, content, text):

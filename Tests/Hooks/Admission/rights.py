@@ -13,6 +13,7 @@ from store_client import StoreClient
 DOMAIN = f"{LOCK}.kaidotio.github.io"
 LEASES = path("leases", LOCK)
 BINDINGS = f"{ADMISSION}/validatingadmissionpolicybindings"
+RELEASED = "released.hippocampus.kaidotio.github.io/"
 LATER = {"metadata": {"managedFields": [{}]}, "spec": {"renewTime": "2200-01-01T00:00:00.000000Z"}}
 
 
@@ -50,7 +51,7 @@ class RightsCase(ChartCase):
 
         def has_verdict():
             response = self.api.send("PATCH", f"{LEASES}/canary?dryRun=All", LATER, token)
-            return "only the lock's holder" in response.text if is_enforced else response.status == 200
+            return "only a holder" in response.text if is_enforced else response.status == 200
 
         poll(has_verdict, f"the policy is enforced: {is_enforced}")
 
@@ -121,6 +122,18 @@ class Renewals(RightsCase):
                                      ("PUT", own, self.lease("own")), ("POST", LEASES, {"metadata": {"name": "new"}})):
             self.assertEqual(self.status(token, method, target, body), 403, method)
 
+    def test_a_token_can_mark_only_its_own_release_and_only_of_its_present_lock(self):
+        holder = self.start("marked")
+        token, target = issued_token(holder), self.lease_path("marked")
+        own = RELEASED + json.loads(base64.urlsafe_b64decode(token.split(".")[1] + "=="))["jti"]
+
+        def mark(name, value):
+            return self.status(token, "PATCH", target, LATER | {"metadata": LATER["metadata"] | {"annotations": {name: value}}})
+
+        self.assertEqual([mark(RELEASED + "other", "0"), mark(own, "0" * 65), mark(own, "earlier")], [403, 403, 200])
+        poll(lambda: own not in self.lease("marked")["metadata"]["annotations"], "the webhook has read the mark")
+        self.assertEqual(self.lease("marked")["spec"]["holderIdentity"], f"{self.namespace_a}/{holder.name}")
+
     def test_a_pod_cannot_be_guarded_or_change_its_key_after_admission(self):
         for annotations in (hook_annotations(LOCK, "fixed"), {}):
             name = self.create(pod(self.unique("fixed"), annotations))["metadata"]["name"]
@@ -147,7 +160,8 @@ class Renewals(RightsCase):
             self.assertEqual(self.status(issued_token(holder), "PATCH", f"{self.lease_path('deleted')}?dryRun=All", LATER), 200)
         self.wait_for_revocation(holder, "deleted")
 
-    def test_no_token_for_the_api_server_is_issued_without_the_policy(self):
+    def test_no_token_works_at_the_api_server_without_the_policy(self):
+        earlier = issued_token(self.start("earlier"))
         self.addCleanup(self.remove_global(f"{BINDINGS}/{LOCK}-renewal"))
         self.wait_for_policy(False)
         holder = self.start("unprotected")
@@ -155,6 +169,14 @@ class Renewals(RightsCase):
         self.assertEqual(self.status(issued_token(holder), "PATCH", self.lease_path("unprotected"), LATER), 401)
         self.assertEqual(self.hook.metric("sidecar_tokens_available"), 0)
         self.assertIn("the admission policy for renewals is not enforced", self.hook.output)
+        poll(lambda: self.status(earlier, "PATCH", f"{LEASES}/canary?dryRun=All", LATER) == 401, "earlier tokens are revoked")
+
+    def test_a_sidecar_with_an_obsolete_ca_is_reported_with_the_remedy(self):
+        stored = self.create(pod(self.unique("stale"), hook_annotations(LOCK, "stale")))
+        with self.outage():
+            self.cluster.delete("secrets", LOCK, f"{LOCK}-certificates")
+        self.start_pod(stored)
+        self.assertIn("Delete this Pod", self.event(stored["metadata"]["name"], "trusts only a CA"))
 
 
 class Tenants(RightsCase):

@@ -15,7 +15,7 @@ FOLDER = "/heartbeats"
 PORT = 8080
 LABELS = {"app": "scenario"}
 SELECTOR = "app=scenario"
-KINDS = "deployments,statefulsets,jobs,services,pods"
+KINDS = "deployments,statefulsets,cronjobs,jobs,services,pods"
 
 
 def lock(key=KEY, policy="wait", expiration=EXPIRATION, **annotations):
@@ -24,10 +24,10 @@ def lock(key=KEY, policy="wait", expiration=EXPIRATION, **annotations):
                         **annotations)
 
 
-def permit(length):
+def permit(length, key=KEY, policy="wait"):
     """Returns the annotations of at-least-semaphore-pod-hook."""
-    return _annotations(SEMAPHORE_DOMAIN, at_least_semaphore_pod="true", key=KEY, length=length, expiration=10,
-                        policy="wait")
+    return _annotations(SEMAPHORE_DOMAIN, at_least_semaphore_pod="true", key=key, length=length, expiration=10,
+                        policy=policy)
 
 
 def _annotations(domain, **values):
@@ -83,6 +83,10 @@ def _replicated(kind, template, replicas, fields):
 
 def job(template, **fields):
     return _object("batch/v1", "Job", template=template, **fields)
+
+
+def cron_job(template):
+    return _object("batch/v1", "CronJob", schedule="* * * * *", jobTemplate={"spec": {"template": template}})
 
 
 def service(selector):

@@ -1,5 +1,6 @@
 import Coordination
 import Core
+import GrantFile
 import PodContract
 import ServiceKit
 import TestSupport
@@ -100,6 +101,72 @@ import Testing
       try await expectHolding(fixture, for: 1)
       fixture.supervisors.hasRunningApplication = false
       try await expectReleaseAfter15Seconds(fixture)
+    }
+  }
+
+  /// Advances the clock by one second, in which the webhook keeps these notices posted.
+  private func tick(_ fixture: LockSidecarFixture, posting kinds: [Notice.Kind]) async throws {
+    await fixture.time.settle(2)
+    for kind in kinds {
+      let notice = Notice(kind, key: LockSidecarFixture.key, podUID: LockSidecarFixture.uid)
+      try await LockNoticeBoard(fixture.store.memory).post(notice, deadline: .zero)
+    }
+    fixture.time.advance(by: .seconds(1))
+  }
+
+  @Test(arguments: [[Notice.Kind.stranded], [.refused], [.overdue]])
+  func oneNoticeAloneMovesNoLock(kinds: [Notice.Kind]) async throws {
+    podInfo.update { $0[.condition] = "" }
+    let fixture = LockSidecarFixture(podInfo: podInfo)
+    try await fixture.whileRunning { () async throws in
+      for _ in 0..<60 { try await tick(fixture, posting: kinds) }
+      await fixture.time.settle(2)
+      #expect(fixture.isHeld)
+    }
+  }
+
+  @Test func anIdleHolderWithoutAKubeletGivesWayToARefusedPod() async throws {
+    podInfo.update { $0[.condition] = "" }
+    let fixture = LockSidecarFixture(podInfo: podInfo)
+    try await fixture.whileRunning { () async throws in
+      for _ in 0..<15 { try await tick(fixture, posting: [.stranded, .refused]) }
+      try await waitUntil("the sidecar gives way") { fixture.sidecar.status.waitReason != nil }
+      #expect(try await fixture.owner() == nil)
+    }
+  }
+
+  @Test func anOverdueHolderReleasesOnlyAfterItsApplicationHasStopped() async throws {
+    let fixture = LockSidecarFixture(grace: .seconds(3600), podInfo: podInfo)
+    try await fixture.whileRunning { () async throws in
+      try await fixture.sidecar.status.waitForGate()
+      fixture.supervisors.hasRunningApplication = true
+      for _ in 0..<14 { try await tick(fixture, posting: [.overdue, .refused]) }
+      await fixture.time.settle(2)
+      let promised = fixture.supervisors.grant?.deadlines?.kill
+      try await tick(fixture, posting: [.overdue, .refused])
+      try await waitUntil("the stop signal is due") {
+        fixture.supervisors.grant?.deadlines?.stop == fixture.time.now
+      }
+      #expect(fixture.supervisors.grant?.deadlines?.kill == promised)
+      #expect(try await fixture.owner() != nil)
+      await fixture.time.settle()
+      fixture.supervisors.hasRunningApplication = false
+      await fixture.time.step()
+      try await waitUntil("the lock is released") { fixture.store.calls.contains(.release) }
+    }
+  }
+
+  @Test func aPodThatCannotStartAContainerStaysOutOfTheQueue() async throws {
+    let fixture = LockSidecarFixture(podInfo: podInfo)
+    fixture.supervisors.hasWaitingApplication = false
+    try await fixture.whileRunning { () async throws in
+      try await expectReleaseAfter15Seconds(fixture)
+      for _ in 0..<100 { await fixture.time.step() }
+      await fixture.time.settle()
+      #expect(!fixture.isHeld)
+      fixture.supervisors.hasWaitingApplication = true
+      await fixture.time.step()
+      try await waitUntil("the sidecar has the lock again") { fixture.isHeld }
     }
   }
 

@@ -13,7 +13,7 @@ import Testing
   private var credentials: SidecarCredentials {
     var credentials = SidecarCredentials()
     credentials.token = "issued"
-    credentials.lease = LockLease(namespace: "hook", name: "lock-1")
+    credentials.lease = HolderLease(namespace: "hook", name: "lock-1")
     credentials.time = time.unixMilliseconds + 3_600_000
     return credentials
   }

@@ -68,7 +68,8 @@ import Testing
         socket: socket,
         tls: try ServingCertificates(
           directory: directory, metrics: PrometheusRegistry(), logger: logger
-        ).handlerFactory(server: "test"), endpoint: endpoint ?? .locks(locks), tokens: tokens,
+        ).handlerFactory(server: "test"), endpoint: endpoint ?? .locks(locks),
+        notices: LockNoticeBoard(MemoryLockStore()), tokens: tokens,
         share: share, time: time, logger: logger)
       let tokenFile = "\(directory)/token"
       try "good\n".write(toFile: tokenFile, atomically: true, encoding: .utf8)
@@ -166,7 +167,10 @@ import Testing
       timeLeft.update { $0 = deadline - time.now }
       return true
     }
-    let handler = StoreAPIHandler(endpoint: .locks(store), tokens: tokens, share: share, time: time)
+    let handler = StoreAPIHandler(
+      endpoint: .locks(store), notices: LockNoticeBoard(MemoryLockStore()), tokens: tokens,
+      share: share,
+      time: time)
     let request = StoreRequest(
       key: Self.key, token: Token("t"), holder: Self.holder, ttl: 9000, timeout: 10_000)
     _ = try await handler.respond(

@@ -15,7 +15,8 @@ import Testing
   /// Has every field, so that it is valid for every operation.
   private static let request = StoreRequest(
     key: NamespacedKey(namespace: "demo", key: "k/é"), token: Token("t"), holder: holder,
-    podUID: "uid-0", ttl: 60_000, waiter: Waiter(id: "w", arrival: 7), length: 2, ahead: 0)
+    podUID: "uid-0", ttl: 60_000, waiter: Waiter(id: "w", arrival: 7), length: 2, ahead: 0,
+    notice: .refused)
 
   private let locks = StoreEndpoint.locks(MemoryLockStore())
   private let permits = StoreEndpoint.permits(MemorySemaphoreStore())
@@ -88,7 +89,9 @@ import Testing
 
   @Test(arguments: StoreOperation.allCases)
   func aHookServesOnlyItsOwnOperations(operation: StoreOperation) async throws {
-    #expect(try await refusal(operation, Self.request.encoded(), atOtherHook: true) == .invalid)
+    let refusal = try await refusal(operation, Self.request.encoded(), atOtherHook: true)
+    // Both hooks have notices.
+    #expect(refusal == (operation == .readNotice ? nil : .invalid))
   }
 
   @Test(arguments: [StoreOperation.acquire, .extend, .pop, .heartbeat, .joinPermitQueue])

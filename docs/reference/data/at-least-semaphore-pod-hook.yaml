@@ -19,6 +19,7 @@ tables:
     rows:
       WaitingForPermit: "The Pod is waiting for a permit."
       StoreUnreachable: "The sidecar runs, but has not reached the store."
+      SidecarCAObsolete: "The sidecar trusts none of the webhook's present CAs. Delete the Pod."
       PermitAcquired: "The application can start."
       PermitLost: "The application was fenced."
       PermitReleased: "The webhook released the permit of a stopped Pod."

@@ -20,6 +20,7 @@ tables:
     rows:
       WaitingForLock: "The Pod is waiting for the lock."
       StoreUnreachable: "The sidecar runs, but has not reached the store."
+      SidecarCAObsolete: "The sidecar trusts none of the webhook's present CAs. Delete the Pod."
       LockAcquired: "The application can start."
       LockLost: "The application was fenced."
       LockReleased: "The webhook released the lock of a stopped Pod."

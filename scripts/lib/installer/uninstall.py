@@ -69,7 +69,8 @@ def remove(installed: dict):
         _delete_leases(hook)
         _delete_saved_images(hook)
         issued = [item["spec"]["secretName"] for item in objects if item["kind"] == "Certificate"]
-        kubectl("delete", "secrets", f"{hook}-certificates", *issued, f"--namespace={hook}", "--ignore-not-found")
+        kubectl("delete", "secrets", f"{hook}-certificates", f"{hook}-tokens", *issued, f"--namespace={hook}",
+                "--ignore-not-found")
         delete(admission)
         print(f"{hook} is removed.")
         if any(item["kind"] == "Namespace" for item in objects) and _is_empty(hook):

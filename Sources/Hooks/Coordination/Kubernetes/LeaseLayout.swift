@@ -13,8 +13,10 @@ struct LeaseLayout<State: LeaseState>: Sendable {
   static var label: String { "hippocampus.kaidotio.github.io/store" }
   static var keyAnnotation: String { "hippocampus.kaidotio.github.io/key" }
   static var stateAnnotation: String { "hippocampus.kaidotio.github.io/state" }
-  /// The credential IDs from which the admission policy accepts a renewal, separated by commas.
+  /// The credential IDs from which the admission policy accepts a change, separated by commas.
   static var renewersAnnotation: String { "hippocampus.kaidotio.github.io/renewers" }
+  /// With a credential ID, the annotation in which a holder names the token that it has released.
+  static var releasePrefix: String { "released.hippocampus.kaidotio.github.io/" }
   /// Gets a random value when a write must change the version although the state is the same.
   static var nonceAnnotation: String { "hippocampus.kaidotio.github.io/nonce" }
   /// Keeps a held Lease from being deleted, which would make it look free.
@@ -45,6 +47,7 @@ struct LeaseLayout<State: LeaseState>: Sendable {
     }
     var lease = lease
     lease.labels[Self.label] = State.kind
+    for name in releaseMarks(in: lease).keys { lease.annotations[name] = nil }
     lease.annotations[Self.keyAnnotation] = key.description
     lease.annotations[Self.stateAnnotation] = String(decoding: json, as: UTF8.self)
     lease.annotations[Self.renewersAnnotation] =
@@ -82,6 +85,14 @@ struct LeaseLayout<State: LeaseState>: Sendable {
           + "Pods that use this key, remove the Lease's finalizer and delete it")
     }
     if let renewedAt = lease.renewedAt { state.observeRenewal(at: renewedAt, observer) }
+    for (name, tokenID) in releaseMarks(in: lease) {
+      state.observeRelease(of: tokenID, by: String(name.dropFirst(Self.releasePrefix.count)))
+    }
     return state
+  }
+
+  /// The annotations of the releases that are part of the decoded state, but not yet of the stored one.
+  func releaseMarks(in lease: KubernetesLease) -> [String: String] {
+    lease.annotations.filter { $0.key.hasPrefix(Self.releasePrefix) }
   }
 }

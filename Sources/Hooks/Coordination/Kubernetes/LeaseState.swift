@@ -1,4 +1,5 @@
 package import Kubernetes
+import PodContract
 
 /// A ``KeyState`` that can be kept in a Lease.
 package protocol LeaseState: KeyState {
@@ -6,12 +7,14 @@ package protocol LeaseState: KeyState {
   static var kind: String { get }
   /// Describes the holders for `kubectl get leases`. Nil if nothing is held.
   func leaseHolder(in namespace: String) -> KubernetesLease.Holder?
-  /// The IDs of the tokens that may renew the Lease directly.
+  /// The IDs of the tokens that may change the Lease directly.
   var credentialIDs: [String] { get }
   /// The number of waiters and permits, which make the Lease grow.
   var entryCount: Int { get }
   /// Counts a `renewTime` that the holder has set directly as a renewal.
   mutating func observeRenewal(at unixMilliseconds: Int, _ observer: TimestampObserver)
+  /// Applies a release that a holder has marked directly, if that credential is the holder's.
+  mutating func observeRelease(of tokenID: String, by credentialID: String)
   /// Drops everything that has expired, and returns whether the rest can be deleted.
   mutating func cleanUp(_ context: ChangeContext) -> Bool
   /// Begins or ends the wait queue's roll call. Every change ends with this.
@@ -36,6 +39,10 @@ extension LockState: LeaseState {
     owner?.renewal.at = Timestamp(last, movedTo: unixMilliseconds, observer: observer)
   }
 
+  package mutating func observeRelease(of tokenID: String, by credentialID: String) {
+    if owner?.token.publicID == tokenID, credentialIDs.contains(credentialID) { owner = nil }
+  }
+
   package mutating func cleanUp(_ context: ChangeContext) -> Bool {
     removeExpired(now: context.now)
     return isEmpty
@@ -58,11 +65,18 @@ extension SemaphoreState: LeaseState {
     }
   }
 
-  /// Permits share their Lease, so they are renewed only through the webhook.
-  package var credentialIDs: [String] { [] }
+  package var credentialIDs: [String] { inFlight.flatMap { $0.credentialIDs ?? [] } }
   package var entryCount: Int { inFlight.count + waitQueue.ids.count }
 
+  /// Permits share their Lease, so they are renewed only through the webhook.
   package mutating func observeRenewal(at unixMilliseconds: Int, _ observer: TimestampObserver) {}
+
+  package mutating func observeRelease(of tokenID: String, by credentialID: String) {
+    for permit in inFlight
+    where permit.credentialIDs?.contains(credentialID) == true && permit.token.publicID == tokenID {
+      _ = release(permit.token, podUID: permit.holder.podUID, now: .zero)
+    }
+  }
 
   package mutating func cleanUp(_ context: ChangeContext) -> Bool {
     reclaim(context)

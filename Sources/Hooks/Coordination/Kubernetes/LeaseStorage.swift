@@ -359,9 +359,14 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
     }
   }
 
-  /// Drops expired holders from idle and deleted Leases, which removes their finalizer, and deletes
-  /// the idle ones that are unused.
+  /// Stores the releases that holders have marked, drops expired holders from idle and deleted Leases,
+  /// and deletes the idle ones that are unused. A Lease loses its finalizer with its last holder.
   func cleanUp() async throws(StoreError) {
+    for (key, entry) in cache.all where !layout.releaseMarks(in: entry.lease).isEmpty {
+      try await request(key, deadline: time.now + BackgroundReleaser.timeout) {
+        try await self.compareAndSwap(key, alwaysWrites: true) { _, _ in }
+      }
+    }
     let idleSince = time.now - configuration.idleTimeout
     for (key, entry) in cache.all where entry.lease.isTerminating || entry.seenAt <= idleSince {
       var state = entry.state

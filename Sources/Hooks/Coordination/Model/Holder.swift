@@ -20,7 +20,7 @@ package struct Holder: Sendable, Hashable {
   package var issuer: String?
   /// When the lock or permit was taken, in Unix seconds by the holder's clock.
   package var since: Int
-  /// The IDs of the tokens with which the sidecar may renew a lock directly. Only the webhook sets
+  /// The IDs of the tokens with which the sidecar may change a Lease directly. Only the webhook sets
   /// them, and they are not part of the stored or transmitted description.
   package var credentialIDs: [String] = []
 
@@ -43,6 +43,17 @@ package struct Holder: Sendable, Hashable {
 
   /// Whether the lock or permit is a claim or is bound to this Pod.
   func isAvailable(to podUID: String?) -> Bool { self.podUID == nil || self.podUID == podUID }
+
+  /// Removes ``credentialIDs``, and returns the newest `limit` of them and of `earlier` ones, or nil
+  /// if there are none.
+  ///
+  /// The sidecar may have missed the response that brought its next token, and a request with its
+  /// previous one may arrive late.
+  mutating func takeCredentialIDs(after earlier: [String]?, limit: Int) -> [String]? {
+    let current = exchange(&credentialIDs, with: [])
+    let all = (earlier ?? []).filter { !current.contains($0) } + current
+    return all.isEmpty ? nil : all.suffix(limit)
+  }
 
   /// Parses ``text``. Returns nil for anything else, such as another implementation's value.
   package init?(parsing text: String) {

@@ -39,15 +39,19 @@ package struct LockSidecarOptions: ParsableArguments, Sendable {
   ///   the probe address cannot be bound.
   package func run() async throws {
     let process = SidecarProcess(sidecar, identity: .exactlyOne(variant: nil))
-    let locks: any LockHolderStore =
-      if store.usesLeases {
-        RemoteLockStore(
-          client: try sidecar.remote.makeClient(on: process.eventLoopGroup),
-          apiServer: sidecar.remote.makeAPIServerClient(on: process.eventLoopGroup))
-      } else {
-        try process.stores.makeLockStore(store)
-      }
-    try await process.run(store: locks) { effects in
+    let locks: any LockHolderStore
+    let notices: any NoticeReader
+    if store.usesLeases {
+      let client = try sidecar.remote.makeClient(on: process.eventLoopGroup)
+      locks = RemoteLockStore(
+        client: client, apiServer: sidecar.remote.makeAPIServerClient(on: process.eventLoopGroup))
+      notices = client
+    } else {
+      let direct = try process.stores.makeLockStore(store)
+      locks = direct
+      notices = LockNoticeBoard(direct)
+    }
+    try await process.run(store: locks, notices: notices) { effects in
       LockSidecar(
         configuration: process.configuration, timing: timing, store: locks, effects: effects,
         logger: process.logger)

@@ -35,16 +35,20 @@ package struct PermitSidecarOptions: ParsableArguments, Sendable {
     let identity = HookIdentity.atLeastSemaphore(variant: nil)
     let process = SidecarProcess(sidecar, identity: identity)
     let queue = permit.queue
-    let store: any PermitHolderStore =
-      if queue.locks.usesLeases {
-        RemoteSemaphoreStore(
-          client: try sidecar.remote.makeClient(on: process.eventLoopGroup),
-          staleAfter: queue.staleAfter)
-      } else {
-        try process.stores.makePermitStore(queue)
-      }
+    let store: any PermitHolderStore
+    let notices: (any NoticeReader)?
+    if queue.locks.usesLeases {
+      let client = try sidecar.remote.makeClient(on: process.eventLoopGroup)
+      store = RemoteSemaphoreStore(
+        client: client, apiServer: sidecar.remote.makeAPIServerClient(on: process.eventLoopGroup),
+        staleAfter: queue.staleAfter)
+      notices = client
+    } else {
+      store = try process.stores.makePermitStore(queue)
+      notices = store as? any NoticeReader
+    }
     let semaphore = try process.stores.makeSemaphore(over: store, queue, name: identity.hookName)
-    try await process.run(store: semaphore) { effects in
+    try await process.run(store: semaphore, notices: notices) { effects in
       PermitSidecar(
         configuration: process.configuration, settings: settings, semaphore: semaphore,
         effects: effects, logger: process.logger)

@@ -42,13 +42,14 @@ struct ArchivedImages {
   }
 
   /// Sets an entry's value, or removes the entry if `value` is nil or too large. An entry that
-  /// already has the same command keeps its time.
+  /// already has the same command keeps its time for a day, so that most look-ups cause no write.
   mutating func set(_ value: String?, for key: String) {
     guard let value, value.utf8.count <= Self.maximumEntryBytes else {
       data[key] = nil
       return
     }
-    if command(for: key) != Self.decode(value) { data[key] = value }
+    let isOld = Self.savedAt(value) - 86_400 > Self.savedAt(data[key] ?? "")
+    if isOld || command(for: key) != Self.decode(value) { data[key] = value }
   }
 
   /// Removes the oldest entries until the rest is within the limits.
@@ -57,14 +58,17 @@ struct ArchivedImages {
     var ages: [(savedAt: Int, key: String)] = []
     for (key, value) in data {
       bytes += key.utf8.count + value.utf8.count
-      let entry = try? JSONValue(parsing: value)
-      ages.append((savedAt: entry?["savedAt"]?.integer ?? 0, key: key))
+      ages.append((savedAt: Self.savedAt(value), key: key))
     }
     for age in ages.sorted(by: { $0.savedAt < $1.savedAt }) {
       if bytes <= Self.maximumBytes, data.count <= Self.maximumEntries { return }
       let value = data.removeValue(forKey: age.key) ?? ""
       bytes -= age.key.utf8.count + value.utf8.count
     }
+  }
+
+  private static func savedAt(_ text: String) -> Int {
+    (try? JSONValue(parsing: text))?["savedAt"]?.integer ?? 0
   }
 
   private static func decode(_ text: String) -> ImageCommand? {

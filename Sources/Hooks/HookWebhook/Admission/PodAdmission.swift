@@ -31,6 +31,8 @@ struct PodAdmission: Sendable {
   let claims: any ClaimProvider
   /// `nil` if the webhook cannot look for Pods.
   var claimCollector: OrphanedClaimCollector?
+  /// Told of each decision; `nil` without the reaper.
+  var waker: ControllerWaker?
   /// Finds the commands of containers that have none; `nil` if look-ups are off.
   var images: (any ImageLookup)?
   /// Whether the reaper runs, and so can set the `holder` label that `standby: ready` needs.
@@ -46,6 +48,17 @@ struct PodAdmission: Sendable {
   ///
   /// - Parameter deadline: The deadline for store operations, on the monotonic clock.
   func review(_ request: AdmissionRequest, deadline: Duration) async -> Verdict {
+    var owner: String?
+    let verdict = await decide(request, owner: &owner, deadline: deadline)
+    if let key = verdict.key, !request.isDryRun {
+      waker?.record(verdict.outcome, for: key, owner: owner)
+    }
+    return verdict
+  }
+
+  private func decide(
+    _ request: AdmissionRequest, owner: inout String?, deadline: Duration
+  ) async -> Verdict {
     var pod = ""
     var key: NamespacedKey?
     do {
@@ -53,6 +66,7 @@ struct PodAdmission: Sendable {
         return Verdict(response: .allowed, outcome: .notGuarded, pod: request.name)
       }
       pod = guarded.displayName
+      owner = guarded.owner
       let annotations = try PodAnnotations(
         reading: guarded.annotations, of: identity, by: claims.annotationRules)
       guard !request.namespace.isEmpty else {

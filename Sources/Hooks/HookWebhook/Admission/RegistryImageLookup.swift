@@ -87,7 +87,8 @@ struct RegistryImageLookup: ImageLookup {
       if updatesArchive, found.staleReason == nil { archive?.save(found, for: key, in: namespace) }
       return found
     } catch {
-      if updatesArchive, error.kind == .denied || error.kind == .notFound {
+      // A denial proves nothing if a pull Secret could not be read.
+      if updatesArchive, problems.isEmpty, error.kind == .denied || error.kind == .notFound {
         archive?.save(nil, for: key, in: namespace)
       }
       if error.kind == .unavailable || error.kind == .timeout,

@@ -77,6 +77,15 @@ extension CertificateSet {
   /// Returns the server's private key in PEM form.
   func leafKey() throws -> String { try leaf.key.serializeAsPEM().pemString + "\n" }
 
+  /// Whether one of the CAs in `trustBundle` has signed a certificate of `chain`. Both are in PEM form.
+  static func trustBundle(_ trustBundle: String, hasSigned chain: String) -> Bool {
+    let served = (try? certificates(chain)) ?? []
+    // The bundle comes from a Pod, which could have any number.
+    return ((try? certificates(trustBundle)) ?? []).prefix(16).contains { authority in
+      served.contains { authority.publicKey.isValidSignature($0.signature, for: $0) }
+    }
+  }
+
   private static func pem(_ certificates: [Certificate]) throws -> String {
     try certificates.map { try $0.serializeAsPEM().pemString + "\n" }.joined()
   }

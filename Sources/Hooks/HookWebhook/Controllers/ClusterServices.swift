@@ -7,14 +7,16 @@ import PodContract
 import PodInjection
 import ServiceLifecycle
 import StoreAccess
+import TLS
 
 /// The reaper's services, which use the Kubernetes API to release locks and permits that Pods left
-/// behind, and the caches of the namespaces' resource policies.
+/// behind, the waker of refused controllers, and the caches of the namespaces' resource policies.
 struct ClusterServices: Sendable {
   /// The most searches for the Pods of claims that run at once. Two watches share their client.
   private static let podSearches = 16
 
   let claimCollector: OrphanedClaimCollector
+  let waker: ControllerWaker
   let policyCaches: [ResourcePolicyCache]
   /// Everything that must run.
   let services: [any Service]
@@ -28,11 +30,11 @@ struct ClusterServices: Sendable {
   init?(
     _ cluster: ClusterAccess, identity: HookIdentity,
     claims: any ClaimProvider, store: HookStore, storePorts: [Int],
-    replica: String,
+    replica: String, certificates: ServingCertificates,
     time: any TimeSource, logger: Logger
   ) {
     // Admissions have their own connections, so that they cannot hold up the reaper.
-    guard let client = cluster.makeClient(),
+    guard let client = cluster.makeClient(), let wakerClient = cluster.makeClient(),
       let admissionClient = cluster.makeClient(maximumConnections: Self.podSearches + 2)
     else {
       logger.warning(
@@ -41,9 +43,15 @@ struct ClusterServices: Sendable {
       return nil
     }
     let metrics = ReaperMetrics()
+    waker = ControllerWaker(
+      client: wakerClient, identity: identity, rules: claims.annotationRules, store: store,
+      time: time, logger: logger)
     let reaper = PodReaper(
       client: client, identity: identity, store: store, storePorts: storePorts, replica: replica,
-      metrics: metrics,
+      waker: waker,
+      isTrusted: { bundle in
+        certificates.chain.map { CertificateSet.trustBundle(bundle, hasSigned: $0) } ?? true
+      }, metrics: metrics,
       time: time, logger: logger)
     let label = identity.lockIDLabel
     let share = FairShare(
@@ -65,6 +73,8 @@ struct ClusterServices: Sendable {
         try ResourcePolicy(quota: $0)
       },
     ]
-    services = [reaper] + policyCaches
+    let placement = ReplicaPlacementMonitor(
+      client: client, replica: replica, namespace: cluster.namespace, time: time, logger: logger)
+    services = [reaper, waker, placement] + policyCaches
   }
 }

@@ -26,6 +26,37 @@ extension HookStore {
     if case .locks(let store) = self { store as? LeaseLockStore } else { nil }
   }
 
+  /// The Leases that sidecars may change while the webhook is out of reach.
+  var directAccess: (any DirectLeaseAccess)? {
+    guard case .semaphores(let permits, _, _) = self else { return lockLeases?.directAccess }
+    return (permits as? LeaseSemaphoreStore)?.directAccess
+  }
+
+  var notices: any NoticeBoard {
+    if case .semaphores(let permits as any NoticeBoard, _, _) = self { return permits }
+    return LockNoticeBoard(lockStore)
+  }
+
+  /// About how many Pods an admission would let in now.
+  ///
+  /// - Parameter now: Unix time in seconds.
+  func vacancies(in key: NamespacedKey, now: Int, deadline: Duration) async throws(StoreError)
+    -> Int
+  {
+    // An admission takes over a claim whose Pod a later step has refused.
+    func mayBeOrphaned(_ holder: Holder) -> Bool { holder.podUID == nil && now - holder.since > 10 }
+    switch self {
+    case .locks(let store):
+      return try await store.recentHolder(key, deadline: deadline).map(mayBeOrphaned) ?? true
+        ? 1 : 0
+    case .semaphores(let store, _, _):
+      let counts = try await store.counts(key, deadline: deadline)
+      let free = (counts.length ?? .max) - (counts.inFlight - counts.stale) - counts.waiting
+      if free > 0 { return free }
+      return try await store.recentHolders(key, deadline: deadline).count(where: mayBeOrphaned)
+    }
+  }
+
   func role(of pod: ManagedPod, deadline: Duration) async throws(StoreError) -> Role {
     let waiters: [Holder]
     switch self {
@@ -38,7 +69,9 @@ extension HookStore {
     case .semaphores(let store, _, _):
       // In this order, a Pod that gets a permit in between is not missed.
       waiters = try await store.waiters(pod.key, deadline: deadline)
+      // A stale permit stays until another Pod asks for one.
       let permits = try await store.permits(pod.key, deadline: deadline)
+        .filter { $0.heartbeatAge <= store.staleAfter }
       if let permit = permits.first(where: { pod.holds($0.token, $0.holder) }) {
         return permit.holder?.podUID == nil ? .claimant : .holder
       }

@@ -43,6 +43,9 @@ struct ManagedPod: Sendable, Hashable {
   let isStandbyReady: Bool
   let hasHolderLabel: Bool
   let isBeingDeleted: Bool
+  /// How long its kubelet may take to stop it after its deletion.
+  let gracePeriod: Duration
+  let controller: ControllerReference?
   /// The container runs that a supervisor ended because the lock or permit was lost.
   let fencedRuns: [ContainerStatus.Termination]
   let isSidecarRunning: Bool
@@ -66,6 +69,8 @@ struct ManagedPod: Sendable, Hashable {
     isStandbyReady = try pod.annotation(identity.standbyAnnotation) == "ready"
     hasHolderLabel = try pod.label(identity.holderLabel) == "true"
     isBeingDeleted = pod.isBeingDeleted
+    gracePeriod = .seconds(try pod.gracePeriodSeconds())
+    controller = try pod.controller()
     let sidecar = pod.containers.first { $0.name == identity.containerName }
     // The containers run even while the Pod waits, so their state says nothing.
     let isHolding = isStandbyReady ? hasHolderLabel : sidecar?.isReady == true
@@ -97,12 +102,12 @@ struct ManagedPod: Sendable, Hashable {
   private static func eviction(
     of pod: KubernetesPod, _ identity: HookIdentity
   ) throws(JSONError) -> Eviction {
-    guard let controller = try pod.controllerKind() else { return .never }
+    guard let controller = try pod.controller()?.kind else { return .never }
     // A longer toleration is the owner's decision to wait for the node, until the Pod is deleted.
     let toleration = try pod.tolerationSeconds(for: KubernetesNode.unreachableTaint)
     if toleration > defaultTolerationSeconds, !pod.isBeingDeleted { return .never }
     if try pod.annotation(identity.forceDeleteAnnotation) == "true" { return .forced }
-    // A terminating Pod would block the next update of a Deployment with the strategy `Recreate`.
+    // Without attached volumes, nothing is gained by leaving the Pod terminating.
     if controller == "ReplicaSet", try !pod.hasPersistentVolume() { return .forced }
     // A StatefulSet waits until the Pod is gone.
     return controller == "StatefulSet" || pod.isBeingDeleted ? .never : .graceful

@@ -27,6 +27,12 @@ struct PodEventReporter: Sendable {
           "The sidecar cannot reach the store to request a \(subject). Allow egress from this Pod "
             + "to TCP port \(ports), or see the sidecar's log for another cause."
         )
+      case .obsoleteCA:
+        (
+          "SidecarCAObsolete", "Wait",
+          "The sidecar trusts only a CA that the webhook no longer uses, so it can never request a "
+            + "\(subject). Delete this Pod; its replacement gets the present CA."
+        )
       case .gaveWay:
         (
           "\(name)GivenUp", "Release",

@@ -6,12 +6,13 @@ import JSON
 import Kubernetes
 import Logging
 import PodContract
+import PodInjection
 import ServiceLifecycle
 import Synchronization
 
 /// Watches Pods and releases their locks or permits as soon as they have provably stopped. It also
-/// maintains their labels, publishes Events, and evicts them from dead nodes. Only the elected replica
-/// does this.
+/// maintains their labels, publishes Events, and looks after those without a kubelet. Only the elected
+/// replica does this.
 ///
 /// Sidecars normally release on their own. The reaper covers those that were killed or never
 /// started. A forced deletion, a lost node or Pod garbage collection does not prove that a Pod has
@@ -20,6 +21,8 @@ final class PodReaper: Service {
   private let client: KubernetesClient
   private let identity: HookIdentity
   private let store: HookStore
+  private let waker: ControllerWaker
+  private let isTrusted: @Sendable (_ trustBundle: String) -> Bool
   private let election: LeaderElection
   private let events: PodEventReporter
   private let metrics: ReaperMetrics
@@ -33,14 +36,18 @@ final class PodReaper: Service {
   /// - Parameters:
   ///   - storePorts: The TCP ports at which sidecars reach the store.
   ///   - replica: The name of this webhook Pod.
+  ///   - isTrusted: Whether a sidecar with these CAs accepts the webhook's certificate.
   init(
     client: KubernetesClient, identity: HookIdentity, store: HookStore, storePorts: [Int],
-    replica: String,
+    replica: String, waker: ControllerWaker,
+    isTrusted: @escaping @Sendable (_ trustBundle: String) -> Bool,
     metrics: ReaperMetrics, time: any TimeSource, logger: Logger
   ) {
     self.client = client
     self.identity = identity
     self.store = store
+    self.waker = waker
+    self.isTrusted = isTrusted
     self.metrics = metrics
     self.time = time
     self.logger = logger
@@ -79,6 +86,14 @@ final class PodReaper: Service {
       if wasHolding { self.didRelease(pod) }
     }
     let evictor = DeadNodeEvictor(store, time: time, logger: logger) { try await self.evict($0) }
+    let stranded = StrandedPodMonitor(
+      store,
+      effects: .init(
+        isGone: { try await self.client.pod($0.reference) == nil },
+        didDelete: { self.waker.expectReplacement(of: $0) }, orphan: { try await self.orphan($0) }),
+      time: time, logger: logger)
+    // The previous leader may have died with the refusals that it remembered.
+    waker.requestSearch()
     try await withThrowingTaskGroup(of: Void.self) { group in
       group.addTask { try await self.watch(releasingTo: releases) }
       group.addTask { try await releases.run() }
@@ -87,10 +102,16 @@ final class PodReaper: Service {
       group.addTask {
         try await self.every(.seconds(1)) { await self.labelConditions(evictor.survivors(of: $0)) }
       }
-      if case .locks = store { group.addTask { try await self.run(evictor) } }
+      group.addTask { try await self.watchNodes(for: evictor, stranded) }
+      group.addTask { try await self.every(.seconds(1)) { await stranded.check($0) } }
+      if case .locks = store {
+        group.addTask { try await self.every(.seconds(2)) { await evictor.evictExpired(of: $0) } }
+      }
       if let leases = store.lockLeases {
         group.addTask {
-          try await self.every(.seconds(5)) { await self.revokeCredentials(leases, $0) }
+          try await self.every(.seconds(5)) {
+            await self.revokeCredentials(leases, $0, overdue: stranded.overduePods)
+          }
         }
       }
       defer { group.cancelAll() }
@@ -151,8 +172,14 @@ final class PodReaper: Service {
       guard let role = try? await store.role(of: pod, deadline: time.now + Self.storeTimeout),
         let kind = tracker.withLock({ $0.explainWait(of: pod, role: role) })
       else { return }
-      events.report(kind, pod)
+      events.report(kind == .cutOff ? await causeOfCutOff(pod) : kind, pod)
     }
+  }
+
+  private func causeOfCutOff(_ pod: ManagedPod) async -> PodTracker.EventKind {
+    let bundle = try? await client.pod(pod.reference)?
+      .variable(StoreRoute.trustBundleVariable, ofContainer: identity.containerName)
+    return bundle.map(isTrusted) == false ? .obsoleteCA : .cutOff
   }
 
   /// Tells sidecars whether their applications cannot run, so that holders can give way.
@@ -191,22 +218,39 @@ final class PodReaper: Service {
     events.report(.evicted, pod)
   }
 
-  private func run(_ evictor: DeadNodeEvictor) async throws {
+  /// A Deployment with the strategy `Recreate` waits for its old Pods, and one on a dead node never
+  /// ends. Unlike a forced deletion, this leaves the Pod's volumes attached.
+  private func orphan(_ pod: ManagedPod) async throws {
+    guard let replicaSet = pod.controller else { return }
+    try await client.orphan(pod.reference)
+    // The Deployment does not watch for this change, so it is woken once its cache has it.
+    try await time.sleep(for: .seconds(1))
+    try await waker.wake(replicaSet)
+  }
+
+  private func watchNodes(for evictor: DeadNodeEvictor, _ stranded: StrandedPodMonitor) async throws
+  {
     let nodes = Reflector<KubernetesNode>(client, time: time, logger: logger) {
       self.metrics.watchFailures.increment()
     }
-    async let watching: Void = nodes.run { evictor.apply($0) }
-    try await every(.seconds(2)) { await evictor.evictExpired(of: $0) }
-    try await watching
+    try await nodes.run { change in
+      evictor.apply(change)
+      stranded.apply(change)
+    }
   }
 
-  /// Keeps a force-deleted Pod whose containers still run from renewing its lock at the API server.
-  private func revokeCredentials(_ leases: LeaseLockStore, _ pods: [ManagedPod]) async {
+  /// Keeps a Pod that is gone or overdue from renewing its lock at the API server, where it would not
+  /// see its notice.
+  private func revokeCredentials(
+    _ leases: LeaseLockStore, _ pods: [ManagedPod], overdue: Set<String>
+  ) async {
     let known = Set(pods.map(\.reference.uid))
-    let unknown = leases.directRenewers.filter { !known.contains($0.pod.uid) }
-    await concurrentForEach(unknown) { [self] key, pod in
+    let suspects = leases.directRenewers.filter {
+      !known.contains($0.pod.uid) || overdue.contains($0.pod.uid)
+    }
+    await concurrentForEach(suspects) { [self] key, pod in
       do {
-        guard try await client.pod(pod) == nil else { return }
+        if !known.contains(pod.uid), try await client.pod(pod) != nil { return }
         try await leases.revokeCredentials(
           key, podUID: pod.uid, deadline: time.now + Self.storeTimeout)
       } catch {

@@ -21,6 +21,8 @@ struct PodTracker: Sendable {
     case waiting
     /// The sidecar runs, but the store does not know it.
     case cutOff
+    /// It is cut off because it trusts none of the webhook's present CAs.
+    case obsoleteCA
     /// The Pod has passed its lock or permit on, because its application could not run.
     case gaveWay
     case released

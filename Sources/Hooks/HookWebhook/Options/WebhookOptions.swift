@@ -66,7 +66,8 @@ package struct WebhookOptions: ParsableArguments, Sendable {
     "enable-reaper",
     help: """
       Watch Pods. This releases the locks and permits of stopped Pods early, records Events, \
-      labels holders, lets failing holders give way, and evicts Pods from dead nodes. Also watch \
+      labels holders, lets failing holders give way, wakes refused controllers, and evicts Pods from \
+      dead nodes. Also watch \
       LimitRanges and ResourceQuotas, to fit sidecars into them.
       """)
   var isReaperEnabled = false

@@ -14,7 +14,9 @@ extension MetricCatalog {
     "image_lookups_total": "Lookups of an image's command in its registry, by outcome.",
     "store_api_requests_total": "Requests of sidecars to the store API, by operation and outcome.",
     "sidecar_tokens_available":
-      "With Leases, 0 if sidecars get no tokens, or none that can renew a lock directly.",
+      "With Leases, 0 if sidecars get no tokens, or none that the API server accepts.",
+    "controller_wakes_total": "Times that a controller was made to create its missing Pods again.",
+    "webhook_replicas_share_node": "1 if all replicas are on one node, and another could run one.",
     "at_least_semaphore_queue": "Free permits of a semaphore.",
     "at_least_semaphore_inflight": "Permits of a semaphore that Pods hold.",
     "at_least_semaphore_length": "The most recently set number of permits.",

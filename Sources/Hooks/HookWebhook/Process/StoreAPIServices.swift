@@ -38,7 +38,9 @@ struct StoreAPIServices: Sendable {
     let serverName = settings.serverName
     // A client of its own, so that reviews of invalid tokens cannot delay renewals.
     let connections = StoreAPIServer.reviewConnections + StoreFactory.maximumTenantOperations
-    guard let client = cluster.makeClient(maximumConnections: connections) else {
+    guard let client = cluster.makeClient(maximumConnections: connections),
+      let leases = store.directAccess
+    else {
       throw cluster.missingAccess(for: "lock-mode", value: "kubernetes")
     }
     let endpoint: StoreEndpoint =
@@ -47,12 +49,13 @@ struct StoreAPIServices: Sendable {
       case .semaphores(let permits, _, _): .permits(permits)
       }
     let tokens = SidecarTokens(
-      settings, client: client, locks: store.lockLeases, time: time, logger: logger)
+      settings, client: client, leases: leases, time: time, logger: logger)
     server = StoreAPIServer(
       socket: try ListenSocket(
         .tcp(host: options.host, port: options.storePort), option: "store-port"),
       tls: try certificates.handlerFactory(server: "store API"),
-      endpoint: endpoint, tokens: tokens, share: share, time: time, logger: logger)
+      endpoint: endpoint, notices: store.notices, tokens: tokens, share: share, time: time,
+      logger: logger)
     monitor = StoreRouteMonitor(
       serverName: serverName,
       check: {

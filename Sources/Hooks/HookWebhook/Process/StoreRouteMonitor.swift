@@ -20,12 +20,13 @@ struct StoreRouteMonitor: Service {
   let serverName: String
   /// Verifies the rights that the stores and the authentication need.
   let check: @Sendable () async throws -> Void
-  /// Finds out which tokens sidecars can get. Admission does not depend on that.
-  var probeTokens: @Sendable () async -> Void = {}
+  /// Finds out which tokens sidecars can get, or returns false. Admission does not depend on that.
+  var probeTokens: @Sendable () async -> Bool = { true }
   let findAddress: @Sendable () async throws -> ListenAddress
   let trustBundle: @Sendable () -> String?
   let time: any TimeSource
   let logger: Logger
+  private let isProbed = Observed(false)
   private let address = Observed<Result<ListenAddress, NotReady>>(
     .failure(NotReady(description: "the API server has not been checked yet")))
 
@@ -50,12 +51,17 @@ struct StoreRouteMonitor: Service {
       while await !start() {
         guard (try? await time.sleep(for: .seconds(1))) != nil else { return }
       }
-      // A Service that is created again gets another ClusterIP.
-      while (try? await time.sleep(for: .seconds(30))) != nil {
-        await probeTokens()
+      // Until a probe has succeeded, new holders get no tokens and depend on the webhook.
+      while (try? await time.sleep(for: .seconds(isProbed.current ? 30 : 1))) != nil {
+        await probe()
+        // A Service that is created again gets another ClusterIP.
         if let found = try? await findAddress() { address.update { $0 = .success(found) } }
       }
     }
+  }
+
+  private func probe() async {
+    if await probeTokens() { isProbed.update { $0 = true } }
   }
 
   /// Runs the startup checks once, and logs the result if it is new.
@@ -63,7 +69,7 @@ struct StoreRouteMonitor: Service {
     do {
       try await check()
       let found = try await findAddress()
-      await probeTokens()
+      await probe()
       address.update { $0 = .success(found) }
       logger.notice("Leases can be used", metadata: ["storeAddress": "\(found)"])
       return true

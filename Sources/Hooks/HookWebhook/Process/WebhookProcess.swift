@@ -82,10 +82,11 @@ package struct WebhookProcess {
       ? ClusterServices(
         cluster, identity: identity, claims: claims, store: store,
         storePorts: api == nil ? template.storePorts : [options.storePort], replica: replica,
-        time: time, logger: logger) : nil
+        certificates: certificates, time: time, logger: logger) : nil
     let admission = PodAdmission(
       identity: identity, template: template, claims: claims,
-      claimCollector: reaper?.claimCollector, images: images, canLabelHolders: reaper != nil,
+      claimCollector: reaper?.claimCollector, waker: reaper?.waker, images: images,
+      canLabelHolders: reaper != nil,
       storeRoutes: api?.monitor,
       resourcePolicies: { namespace in
         reaper?.policyCaches.flatMap { $0.policies(in: namespace) } ?? []

@@ -46,16 +46,21 @@ extension KubernetesClient {
   /// - Parameters:
   ///   - audiences: If empty, those of the API server.
   ///   - lifetime: At least 10 minutes. The API server may shorten it.
+  ///   - secret: A Secret in the same namespace, whose deletion revokes the token.
   /// - Throws: `.notFound` if there is no such account, or `.malformed` if the token is not a JWT.
   package func requestToken(
-    of serviceAccount: String, in namespace: String, audiences: [String], lifetime: Duration
+    of serviceAccount: String, in namespace: String, audiences: [String], lifetime: Duration,
+    boundToSecret secret: String? = nil
   ) async throws(KubernetesError) -> ServiceAccountToken {
-    let request: JSONValue = [
+    var request: JSONValue = [
       "spec": [
         "audiences": .array(audiences.map(JSONValue.string)),
         "expirationSeconds": .number(String(lifetime.components.seconds)),
       ]
     ]
+    request["spec"]?["boundObjectRef"] = secret.map {
+      ["apiVersion": "v1", "kind": "Secret", "name": .string($0)]
+    }
     let body = try await perform(
       Request(
         method: .POST,
@@ -66,6 +71,36 @@ extension KubernetesClient {
       throw KubernetesError(.malformed, "the response is not a TokenRequest with a JWT")
     }
     return token
+  }
+
+  /// Creates a Secret without data unless it exists, and returns its UID. With server-side apply, RBAC
+  /// can limit the right to this name.
+  ///
+  /// - Throws: `KubernetesError` if the request is refused or takes more than 3 seconds.
+  package func applyEmptySecret(
+    _ name: String, in namespace: String
+  ) async throws(KubernetesError) -> String {
+    let secret: JSONValue = [
+      "apiVersion": "v1", "kind": "Secret", "metadata": ["name": .string(name)], "type": "Opaque",
+    ]
+    let body = try await perform(
+      Request(
+        method: .PATCH,
+        target: Self.path("secrets", name, in: namespace) + "?fieldManager=hippocampus",
+        body: secret.encoded, contentType: "application/apply-patch+yaml", timeout: .seconds(3)))
+    guard let uid = (try? JSONValue(parsing: body))?["metadata"]?["uid"]?.string else {
+      throw KubernetesError(.malformed, "the response is not a Secret")
+    }
+    return uid
+  }
+
+  /// Deletes a Secret if it exists.
+  ///
+  /// - Throws: `KubernetesError` if the request is refused or takes more than 3 seconds.
+  package func deleteSecret(_ name: String, in namespace: String) async throws(KubernetesError) {
+    _ = try await performIfFound(
+      Request(
+        method: .DELETE, target: Self.path("secrets", name, in: namespace), timeout: .seconds(3)))
   }
 
   /// Reads a Service's primary ClusterIP and the number of one of its ports.

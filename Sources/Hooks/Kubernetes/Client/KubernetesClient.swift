@@ -98,8 +98,21 @@ package final class KubernetesClient: Sendable {
     _ name: String, to value: String?, of pod: PodReference
   ) async throws(KubernetesError) {
     let labels: JSONValue = [name: value.map(JSONValue.string) ?? .null]
+    try await patchMetadata("labels", to: labels, of: pod)
+  }
+
+  /// Removes the owners of the Pod with this UID. No controller adopts a Pod that is being deleted.
+  ///
+  /// - Throws: `KubernetesError` if the patch is refused or takes more than 5 seconds.
+  package func orphan(_ pod: PodReference) async throws(KubernetesError) {
+    try await patchMetadata("ownerReferences", to: .null, of: pod)
+  }
+
+  private func patchMetadata(
+    _ field: String, to value: JSONValue, of pod: PodReference
+  ) async throws(KubernetesError) {
     // The UID is immutable, so it acts as a precondition.
-    let patch: JSONValue = ["metadata": ["uid": .string(pod.uid), "labels": labels]]
+    let patch: JSONValue = ["metadata": ["uid": .string(pod.uid), field: value]]
     _ = try await performIfFound(
       Request(
         method: .PATCH, target: Self.path("pods", pod.name, in: pod.namespace), body: patch.encoded,

@@ -12,8 +12,11 @@ package struct KubernetesNode: Sendable {
   /// not at all if most nodes fail together
   /// (https://kubernetes.io/docs/concepts/architecture/nodes/#rate-limits-on-eviction).
   package let isUnreachable: Bool
+  /// Whether its kubelet reports, and can run containers. The taints that say otherwise come at once.
+  package let isReady: Bool
 
   package init(name: String, isUnreachable: Bool) {
+    isReady = !isUnreachable
     self.name = name
     self.isUnreachable = isUnreachable
   }
@@ -26,6 +29,9 @@ package struct KubernetesNode: Sendable {
     self.name = name
     isUnreachable = taints.contains {
       $0["key"]?.string == Self.unreachableTaint && $0["effect"]?.string == "NoExecute"
+    }
+    isReady = !taints.contains {
+      [Self.unreachableTaint, "node.kubernetes.io/not-ready"].contains($0["key"]?.string)
     }
   }
 }

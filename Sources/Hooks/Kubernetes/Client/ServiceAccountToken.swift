@@ -11,6 +11,8 @@ package struct ServiceAccountToken: Sendable, Hashable {
   package let namespace: String?
   /// The UID of the service account.
   let accountUID: String?
+  /// The UID of the Secret that the token is bound to.
+  package let secretUID: String?
   package let audiences: [String]
   /// From `iat` to `exp`, in Unix seconds.
   package let validity: ClosedRange<Int>
@@ -27,6 +29,7 @@ package struct ServiceAccountToken: Sendable, Hashable {
     id = claims["jti"]?.string
     namespace = claims["kubernetes.io"]?["namespace"]?.string
     accountUID = claims["kubernetes.io"]?["serviceaccount"]?["uid"]?.string
+    secretUID = claims["kubernetes.io"]?["secret"]?["uid"]?.string
     self.audiences = audiences.compactMap(\.string)
     validity = issuedAt...expiresAt
   }

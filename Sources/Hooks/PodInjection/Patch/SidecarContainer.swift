@@ -67,7 +67,7 @@ struct SidecarContainer {
     for variable in Self.podVariables { list.raw(variable) }
     guard let route = template.storeRoute else { return }
     list.object { variable in
-      variable.field("name", "STORE_CA")
+      variable.field("name", StoreRoute.trustBundleVariable)
       variable.field("value", route.trustBundle.escapingDollars)
     }
   }

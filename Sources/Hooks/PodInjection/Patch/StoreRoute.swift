@@ -9,6 +9,8 @@ package struct StoreRoute: Sendable {
   /// The PEM of the CAs that the sidecar trusts for its whole life.
   let trustBundle: String
 
+  /// The sidecar's environment variable with ``trustBundle``.
+  package static let trustBundleVariable = "STORE_CA"
   /// Where the projected service account token is mounted in the sidecar.
   static let tokenDirectory = "/var/run/secrets/hippocampus-store"
   static let tokenFileName = "token"

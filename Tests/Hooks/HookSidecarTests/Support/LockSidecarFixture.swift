@@ -47,7 +47,9 @@ struct LockSidecarFixture: SidecarFixture {
     let capture = logs
     let samePod = other?.configuration.podUID == uid ? other : nil
     supervisors = samePod?.supervisors ?? MemorySupervisors()
-    let effects = SidecarEffects(supervisors: supervisors, readPodInfo: { podInfo.current[$0] })
+    let effects = SidecarEffects(
+      supervisors: supervisors, notices: LockNoticeBoard(self.store.memory),
+      readPodInfo: { podInfo.current[$0] })
     sidecar = LockSidecar(
       configuration: configuration,
       timing: LockTiming(

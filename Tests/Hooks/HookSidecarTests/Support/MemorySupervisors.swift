@@ -12,6 +12,7 @@ final class MemorySupervisors: SupervisorLink {
     var published: [LocalGrant] = []
     var revocations = 0
     var isRunning = false
+    var isWaiting = true
     var isTerminating = false
     var hasPrerequisites = true
     var isFull = false
@@ -28,6 +29,10 @@ final class MemorySupervisors: SupervisorLink {
   var hasRunningApplication: Bool {
     get { state.current.isRunning }
     set { state.update { $0.isRunning = newValue } }
+  }
+  var hasWaitingApplication: Bool {
+    get { state.current.isWaiting }
+    set { state.update { $0.isWaiting = newValue } }
   }
 
   var isTerminating: Bool {

@@ -8,6 +8,8 @@ final class Invariants: @unchecked Sendable {
   var pods: [Pod] = []
   /// Whether the present faults are all of a kind that must not stop a holder.
   var protectsHolders = true
+  /// Whether all sidecars reach the store and have no reason to leave the wait queue.
+  var protectsWaiters = false
   /// The Pods whose applications run, in the order of their starts.
   private(set) var running: [Pod] = []
   private(set) var starts = 0
@@ -57,6 +59,9 @@ final class Invariants: @unchecked Sendable {
   /// A Pod that gets the lock just after the reaper has read the store may be evicted. Others may not.
   func didEvict(_ name: String) {
     world.timeline.record(name, "is evicted by the reaper")
+    if protectsWaiters {
+      return world.fail("\(name) is evicted, although only its kubelet is down")
+    }
     guard running.contains(where: { $0.name == name && $0.validGrant != nil }),
       protectsHolders || blameless.contains(name)
     else { return }

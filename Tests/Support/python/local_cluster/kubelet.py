@@ -89,6 +89,8 @@ class Kubelet:
         node = f"node-{next(self._nodes)}"
         self.api.request("POST", "/api/v1/nodes", {
             "metadata": {"name": node}, "status": {"conditions": [{"type": "Ready", "status": "True"}]}})
+        # The API server taints a new node as not ready, until the node controller has seen its status.
+        self.api.request("PATCH", f"/api/v1/nodes/{node}", {"spec": {"taints": None}})
         status, reply = self.api.request("POST", "/api/v1/namespaces/{namespace}/pods/{name}/binding".format(**metadata), {
             "metadata": {"name": metadata["name"], "uid": metadata["uid"]}, "target": {"name": node}})
         if status == 429 or status >= 500:

@@ -29,6 +29,7 @@ class Pod:
         # Seconds before a container's second and later restarts.
         self.backoff = 1
         self.is_ending, self.is_dead, self.is_cut_off = threading.Event(), threading.Event(), False
+        self._has_kubelet = True
         self._start_time, self._deadline, self._reported, self._conditions = timestamp(), None, None, {}
         self.thread = threading.Thread(target=self._run, daemon=True)
 
@@ -85,6 +86,12 @@ class Pod:
         self.is_ending.set()
         self.thread.join()
 
+    def stop_kubelet(self):
+        """Leaves the processes and the network alone, but never follows or reports the Pod again."""
+        self._has_kubelet = False
+        taint = {"key": "node.kubernetes.io/unreachable", "effect": "NoSchedule"}
+        self.api.request("PATCH", f"/api/v1/nodes/{self.node}", {"spec": {"taints": [taint]}})
+
     def partition(self):
         """Cuts the node off from the API server, all Services and the stores."""
         self.is_cut_off = True
@@ -109,13 +116,13 @@ class Pod:
         while not self.is_dead.is_set():
             # The API server may be down.
             with contextlib.suppress(OSError, http.client.HTTPException, volumes.Missing):
-                if not self.is_cut_off:
+                if self._has_kubelet and not self.is_cut_off:
                     if self._synchronize():
                         break
                     has_volumes = has_volumes or self._write_volumes(lambda _: True)
             if has_volumes and not self.is_ending.is_set():
                 self._start_next(pending)
-            if self._has_finished():
+            if self._has_kubelet and self._has_finished():
                 self._end(self.object["spec"]["terminationGracePeriodSeconds"])
             self.is_dead.wait(TICK)
         for container in self.containers:

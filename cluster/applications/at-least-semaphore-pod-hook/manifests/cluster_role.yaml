@@ -8,10 +8,28 @@ metadata:
     app.kubernetes.io/component: webhook
     app.kubernetes.io/part-of: hippocampus
 rules:
-  # The reaper watches Pods that have the sidecar. A policy limits `patch` to two labels.
+  # The reaper watches Pods that have the sidecar. A policy limits `patch` to two labels, and to
+  # removing a terminating Pod from its ReplicaSet.
   - apiGroups: [""]
     resources: [pods]
     verbs: [get, list, watch, patch]
+  - apiGroups: [""]
+    resources: [nodes]
+    verbs: [list, watch]
+  # Wakes controllers whose Pods were refused. A policy limits `patch` to one annotation of guarded ones.
+  - apiGroups: [apps]
+    resources: [daemonsets, replicasets, statefulsets]
+    verbs: [get, list, patch]
+  - apiGroups: [batch]
+    resources: [jobs]
+    verbs: [get, list, patch]
+  - apiGroups: [""]
+    resources: [replicationcontrollers]
+    verbs: [get, list, patch]
+  # A namespace owns the ConfigMap with its saved image commands.
+  - apiGroups: [""]
+    resources: [namespaces]
+    verbs: [get]
   # Sidecars are sized to fit their namespaces.
   - apiGroups: [""]
     resources: [limitranges, resourcequotas]

@@ -11,6 +11,8 @@ resources:
   - issuer.yaml
   - mutating_webhook_configuration.yaml
   - pod_disruption_budget.yaml
+  - role.yaml
+  - role_binding.yaml
   - service.yaml
   - service_account.yaml
   - validating_admission_policy.yaml

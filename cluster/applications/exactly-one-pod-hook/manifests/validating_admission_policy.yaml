@@ -239,6 +239,11 @@ spec:
   variables:
     - name: allowed
       expression: "['exactly-one-pod-hook.kaidotio.github.io/holder', 'exactly-one-pod-hook.kaidotio.github.io/condition']"
+    # A terminating Pod on a dead node would otherwise block the updates of its Deployment.
+    - name: leavesReplicaSet
+      expression: >-
+        'deletionTimestamp' in dyn(oldObject.metadata) && !('ownerReferences' in dyn(object.metadata)) &&
+        dyn(oldObject.metadata).?ownerReferences.orValue([]).exists(owner, owner.kind == 'ReplicaSet')
     - name: metadata
       expression: dyn(object.metadata)
     - name: oldMetadata
@@ -254,7 +259,7 @@ spec:
     - expression: >-
         object.spec == oldObject.spec &&
         [variables.metadata, variables.oldMetadata].all(fields, fields.all(name,
-        name in ['labels', 'managedFields'] ||
+        name in ['labels', 'managedFields'] || (name == 'ownerReferences' && variables.leavesReplicaSet) ||
         (name in variables.metadata && name in variables.oldMetadata &&
         variables.metadata[name] == variables.oldMetadata[name]))) &&
         [variables.labels, variables.oldLabels].all(labels, labels.all(name,
@@ -262,6 +267,49 @@ spec:
         (name in variables.labels && name in variables.oldLabels &&
         variables.labels[name] == variables.oldLabels[name])))
       message: exactly-one-pod-hook may change only the labels holder and condition of exactly-one-pod-hook.kaidotio.github.io
+      reason: Forbidden
+---
+# RBAC cannot limit `patch` to one annotation. Without this policy, the webhook's service account could
+# run anything in any namespace.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: exactly-one-pod-hook-wake
+  labels:
+    app.kubernetes.io/name: exactly-one-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - apiGroups: ["", apps, batch]
+        apiVersions: [v1]
+        operations: [UPDATE]
+        resources: [daemonsets, jobs, replicasets, replicationcontrollers, statefulsets]
+  matchConditions:
+    # In any namespace, so that the policy still applies if an overlay moves the webhook.
+    - name: by-the-webhook
+      expression: request.userInfo.username.matches('^system:serviceaccount:[^:]+:exactly-one-pod-hook$')
+  variables:
+    - name: metadata
+      expression: "[dyn(object).metadata, dyn(oldObject).metadata]"
+    - name: annotations
+      expression: "[object.metadata.?annotations.orValue({}), oldObject.metadata.?annotations.orValue({})]"
+  validations:
+    - expression: >-
+        oldObject.spec.template.?metadata.?annotations[?'exactly-one-pod-hook.kaidotio.github.io/exactly-one-pod'].orValue('') == 'true'
+      message: exactly-one-pod-hook may wake only the controllers of guarded Pods
+      reason: Forbidden
+    - expression: >-
+        object.spec == oldObject.spec &&
+        variables.metadata.all(fields, fields.all(name, name in ['annotations', 'managedFields'] ||
+        (name in variables.metadata[0] && name in variables.metadata[1] &&
+        variables.metadata[0][name] == variables.metadata[1][name]))) &&
+        variables.annotations.all(fields, fields.all(name, name == 'hippocampus.kaidotio.github.io/woken-at' ||
+        (name in variables.annotations[0] && name in variables.annotations[1] &&
+        variables.annotations[0][name] == variables.annotations[1][name])))
+      message: exactly-one-pod-hook may change only the annotation hippocampus.kaidotio.github.io/woken-at
       reason: Forbidden
 ---
 # RBAC cannot limit `patch` to one field. Without this policy, the webhook's service account could

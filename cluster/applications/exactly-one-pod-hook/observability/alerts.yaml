@@ -127,7 +127,7 @@ groups:
           description: >-
             Sidecars get no tokens for renewals at the API server, so an outage of the webhooks would stop their
             applications. The webhook's log says which policy or right is missing.
-          runbook: docs/troubleshooting.md#holders-cannot-renew-their-locks-without-the-webhook
+          runbook: docs/troubleshooting.md#holders-cannot-renew-or-release-without-the-webhook
 
       - alert: ExactlyOneReaperAway
         # No replica is the leader, or the leader cannot reach the API server.
@@ -158,3 +158,16 @@ groups:
             the API server's response. Run:
             kubectl -n {{ $labels.namespace }} logs -l app.kubernetes.io/name=exactly-one-pod-hook --tail=-1
           runbook: docs/troubleshooting.md#could-not-update-the-holder-label
+
+      - alert: ExactlyOneReplicasShareNode
+        expr: |
+          max by (namespace) (webhook_replicas_share_node and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}) == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: All webhooks in {{ $labels.namespace }} run on one node, although another could run one
+          description: >-
+            If that node fails, no guarded Pod is replaced until the webhooks have moved. To spread them, run:
+            kubectl -n {{ $labels.namespace }} rollout restart deployment/exactly-one-pod-hook
+          runbook: docs/troubleshooting.md#the-webhooks-replicas-share-a-node

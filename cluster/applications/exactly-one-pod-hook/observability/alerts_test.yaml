@@ -258,3 +258,19 @@ tests:
         exp_samples:
           - labels: ALERTS{alertname="ExactlyOneHolderLabelFailing",alertstate="firing",namespace="hippocampus",severity="critical"}
             value: 1
+
+  - name: the replicas share a node during a short drain, and later for good
+    interval: 1m
+    input_series:
+      - series: hippocampus_build_info{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",component="exactly-one-pod-hook",version="v1"}
+        values: 1x50
+      - series: webhook_replicas_share_node{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+        values: 1x10 0x10 1x30
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertstate="firing"}[30m])
+        eval_time: 30m
+      - expr: ALERTS{alertname="ExactlyOneReplicasShareNode"}
+        eval_time: 45m
+        exp_samples:
+          - labels: ALERTS{alertname="ExactlyOneReplicasShareNode",alertstate="firing",namespace="hippocampus",severity="warning"}
+            value: 1

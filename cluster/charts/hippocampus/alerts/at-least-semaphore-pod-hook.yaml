@@ -121,3 +121,16 @@ groups:
             the API server's response. Run:
             kubectl -n {{ $labels.namespace }} logs -l app.kubernetes.io/name=at-least-semaphore-pod-hook --tail=-1
           runbook: docs/troubleshooting.md#could-not-update-the-holder-label
+
+      - alert: AtLeastSemaphoreReplicasShareNode
+        expr: |
+          max by (namespace) (webhook_replicas_share_node and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"}) == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: All webhooks in {{ $labels.namespace }} run on one node, although another could run one
+          description: >-
+            If that node fails, no guarded Pod is replaced until the webhooks have moved. To spread them, run:
+            kubectl -n {{ $labels.namespace }} rollout restart deployment/at-least-semaphore-pod-hook
+          runbook: docs/troubleshooting.md#the-webhooks-replicas-share-a-node

@@ -137,6 +137,11 @@ spec:
   variables:
     - name: allowed
       expression: "['{{ .name }}.kaidotio.github.io/holder', '{{ .name }}.kaidotio.github.io/condition']"
+    # A terminating Pod on a dead node would otherwise block the updates of its Deployment.
+    - name: leavesReplicaSet
+      expression: >-
+        'deletionTimestamp' in dyn(oldObject.metadata) && !('ownerReferences' in dyn(object.metadata)) &&
+        dyn(oldObject.metadata).?ownerReferences.orValue([]).exists(owner, owner.kind == 'ReplicaSet')
     - name: metadata
       expression: dyn(object.metadata)
     - name: oldMetadata
@@ -152,7 +157,7 @@ spec:
     - expression: >-
         object.spec == oldObject.spec &&
         [variables.metadata, variables.oldMetadata].all(fields, fields.all(name,
-        name in ['labels', 'managedFields'] ||
+        name in ['labels', 'managedFields'] || (name == 'ownerReferences' && variables.leavesReplicaSet) ||
         (name in variables.metadata && name in variables.oldMetadata &&
         variables.metadata[name] == variables.oldMetadata[name]))) &&
         [variables.labels, variables.oldLabels].all(labels, labels.all(name,

@@ -16,7 +16,8 @@ metadata:
   name: {{ .name }}
   labels: {{- include "hippocampus.labels" . | nindent 4 }}
 rules:
-  # The reaper watches Pods that have the sidecar. A policy limits `patch` to two labels.
+  # The reaper watches Pods that have the sidecar. A policy limits `patch` to two labels, and to
+  # removing a terminating Pod from its ReplicaSet.
   - apiGroups: [""]
     resources: [pods]
     verbs: [get, list, watch, patch]
@@ -28,10 +29,20 @@ rules:
   - apiGroups: [""]
     resources: [pods/status]
     verbs: [patch]
+  {{- end }}
   - apiGroups: [""]
     resources: [nodes]
     verbs: [list, watch]
-  {{- end }}
+  # Wakes controllers whose Pods were refused. A policy limits `patch` to one annotation of guarded ones.
+  - apiGroups: [apps]
+    resources: [daemonsets, replicasets, statefulsets]
+    verbs: [get, list, patch]
+  - apiGroups: [batch]
+    resources: [jobs]
+    verbs: [get, list, patch]
+  - apiGroups: [""]
+    resources: [replicationcontrollers]
+    verbs: [get, list, patch]
   # A namespace owns the ConfigMap with its saved image commands.
   - apiGroups: [""]
     resources: [namespaces]
@@ -93,6 +104,11 @@ rules:
     resources: [serviceaccounts/token]
     resourceNames: {{ include "hippocampus.sidecarAccounts" . }}
     verbs: [create]
+  # Those tokens are bound to this empty Secret, so that its deletion revokes them.
+  - apiGroups: [""]
+    resources: [secrets]
+    resourceNames: [{{ .name }}-tokens]
+    verbs: [create, patch, delete]
   # Sidecars get the Service's ClusterIP, so that they do not depend on DNS.
   - apiGroups: [""]
     resources: [services]

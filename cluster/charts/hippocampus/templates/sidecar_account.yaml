@@ -1,11 +1,11 @@
 {{- include "hippocampus.forEachHook" (list . "hippocampus.sidecar_account") }}
-{{- /* Locks have several, so that API Priority and Fairness can tell namespaces apart. The webhook knows their number. */}}
+{{- /* There are several, so that API Priority and Fairness can tell namespaces apart. The webhook knows their number. */}}
 {{- define "hippocampus.sidecarAccounts" -}}
 {{- $accounts := list }}
 {{- range until 17 }}
 {{- $accounts = append $accounts (printf "%s-sidecar-%d" $.name .) }}
 {{- end }}
-{{- ternary $accounts (list (printf "%s-sidecar" .name)) (eq .key "exactlyOne") | toJson }}
+{{- toJson $accounts }}
 {{- end }}
 {{- define "hippocampus.sidecar_account" -}}
 {{- if eq .Values.store.type "kubernetes" }}
@@ -24,10 +24,9 @@ metadata:
   labels: {{- include "hippocampus.labels" $ | nindent 4 }}
 automountServiceAccountToken: false
 {{- end }}
-{{- if eq .key "exactlyOne" }}
 ---
-# Lets a holder renew its lock while the webhook is out of reach. The policy below limits this right,
-# and the webhook issues no token that has it unless that policy is enforced.
+# Lets a holder renew its lock, or release its lock or permit, while the webhook is out of reach. The
+# policy below limits this right, and the webhook revokes all tokens unless that policy is enforced.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -80,24 +79,36 @@ spec:
       expression: dyn(oldObject)
     - name: renewers
       expression: oldObject.metadata.?annotations[?'hippocampus.kaidotio.github.io/renewers'].orValue('').split(',')
+    - name: credential
+      expression: (request.userInfo.?extra[?'authentication.kubernetes.io/credential-id'].orValue([]) + [''])[0]
+    # The annotation in which this sidecar names the token that it has released.
+    - name: mark
+      expression: "'released.hippocampus.kaidotio.github.io/' + variables.credential.replace('JTI=', '')"
+    - name: annotations
+      expression: "[object.metadata.?annotations.orValue({}), oldObject.metadata.?annotations.orValue({})]"
   validations:
     # The webhook recognizes this message.
-    - expression: >-
-        request.userInfo.?extra[?'authentication.kubernetes.io/credential-id'].orValue([])
-        .exists(id, id != '' && id in variables.renewers)
-      message: only the lock's holder may renew this Lease
+    - expression: variables.credential != '' && variables.credential in variables.renewers
+      message: only a holder may change this Lease
       reason: Forbidden
     - expression: >-
         !('managedFields' in variables.new.metadata) &&
         [variables.new.metadata, variables.old.metadata].all(fields, fields.all(name,
-        name == 'managedFields' ||
+        name in ['managedFields', 'annotations'] ||
         (name in variables.new.metadata && name in variables.old.metadata &&
         variables.new.metadata[name] == variables.old.metadata[name]))) &&
+        variables.annotations.all(fields, fields.all(name,
+        name == variables.mark ? size(fields[name]) <= 64 :
+        (name in variables.annotations[0] && name in variables.annotations[1] &&
+        variables.annotations[0][name] == variables.annotations[1][name]))) &&
         [variables.new.spec, variables.old.spec].all(fields, fields.all(name,
         name in variables.new.spec && name in variables.old.spec &&
-        (name == 'renewTime' || variables.new.spec[name] == variables.old.spec[name]))) &&
+        (name == 'renewTime' || variables.new.spec[name] == variables.old.spec[name])))
+        {{- /* A semaphore's time means nothing, and its holders' clocks must not block each other's releases. */}}
+        {{- if eq .key "exactlyOne" }} &&
         timestamp(variables.new.spec.renewTime) > timestamp(variables.old.spec.renewTime)
-      message: a sidecar may only move renewTime forward
+        {{- end }}
+      message: a sidecar may only move renewTime forward, and mark its own release
       reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1
@@ -154,6 +165,5 @@ spec:
       nonResourceRules:
         - nonResourceURLs: ["*"]
           verbs: ["*"]
-{{- end }}
 {{- end }}
 {{- end }}

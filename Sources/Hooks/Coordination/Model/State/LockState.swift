@@ -9,16 +9,11 @@ package struct LockState: KeyState {
     /// The IDs of the service account tokens that may renew the lock directly, the newest last.
     var credentialIDs: [String]?
 
-    /// - Parameter earlierIDs: A few are kept. The sidecar may have missed the response that
-    ///   brought its next token, and a request with its previous one may arrive late.
     init(token: Token, holder: Holder, renewal: Renewal, earlierIDs: [String]? = nil) {
       self.token = token
       self.holder = holder
-      self.holder.credentialIDs = []
       self.renewal = renewal
-      let all =
-        (earlierIDs ?? []).filter { !holder.credentialIDs.contains($0) } + holder.credentialIDs
-      credentialIDs = all.isEmpty ? nil : all.suffix(4)
+      credentialIDs = self.holder.takeCredentialIDs(after: earlierIDs, limit: 4)
     }
   }
 

@@ -8,6 +8,15 @@ package struct SemaphoreState: KeyState {
     var holder: Holder
     /// The permit is stale once this has expired.
     var renewal: Renewal
+    /// The IDs of the service account tokens that may release the permit directly.
+    var credentialIDs: [String]?
+
+    init(token: Token, holder: Holder, renewal: Renewal, earlierIDs: [String]? = nil) {
+      self.token = token
+      self.holder = holder
+      self.renewal = renewal
+      credentialIDs = self.holder.takeCredentialIDs(after: earlierIDs, limit: 2)
+    }
   }
 
   /// Remembers a reclaimed permit, in case its holder is still alive.
@@ -105,9 +114,11 @@ package struct SemaphoreState: KeyState {
     guard inFlight[index].holder.isAvailable(to: holder.podUID) else {
       return .lost(overLength: .zero)
     }
-    inFlight.remove(at: index)
+    let earlierIDs = inFlight.remove(at: index).credentialIDs
     inFlight.append(
-      InFlightPermit(token: token, holder: holder, renewal: Renewal(ttl: staleAfter, context)))
+      InFlightPermit(
+        token: token, holder: holder, renewal: Renewal(ttl: staleAfter, context),
+        earlierIDs: earlierIDs))
     return .alive
   }
 

@@ -53,6 +53,8 @@ struct WaitQueueState: Sendable, Equatable, Codable {
   ///
   /// - Parameter isFree: Whether the first waiter could acquire now.
   mutating func updateRollCall(isFree: Bool, _ context: ChangeContext) {
+    // An entry that has missed the roll call must not return when that ends.
+    if rollCall != nil, !isFree { removeExpired(now: context.now) }
     guard isFree, !entries.isEmpty, let timeout = context.rollCallTimeout else {
       return rollCall = nil
     }

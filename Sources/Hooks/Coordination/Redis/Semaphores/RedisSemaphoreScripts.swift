@@ -21,8 +21,16 @@ enum RedisSemaphoreScripts {
   /// Every script; ``RedisStoreCheck`` verifies that their commands are allowed.
   static let all: [RedisScript] = [
     reconcile, pop, heartbeat, release, counts, joinWaitQueue, leaveWaitQueue, waiters, permit,
-    permits,
+    permits, postNotice, readNotice,
   ]
+
+  /// KEYS: only the notice. ARGV: its lifetime in ms.
+  static let postNotice = RedisScript(
+    name: "postNotice", source: "redis.call('SET', KEYS[1], 1, 'PX', ARGV[1]) return 1")
+
+  /// KEYS: only the notice. Returns 1 if it is posted.
+  static let readNotice = RedisScript(
+    name: "readNotice", source: "return redis.call('EXISTS', KEYS[1])")
 
   /// Names the keys, and defines:
   ///

@@ -9,7 +9,7 @@ import Redis
 ///
 /// Reconciling reclaims the permits of stale holders, which have stopped sending heartbeats, and
 /// refills the free permits so that there are `length` in total.
-package final class RedisSemaphoreStore: SemaphoreStore {
+package final class RedisSemaphoreStore: SemaphoreStore, NoticeBoard {
   /// The settings of a ``RedisSemaphoreStore``.
   package struct Configuration: Sendable {
     /// The prefix of every key in Redis.
@@ -193,6 +193,30 @@ package final class RedisSemaphoreStore: SemaphoreStore {
     _ key: NamespacedKey, deadline: Duration
   ) async throws(StoreError) -> [Holder] {
     try await run(RedisSemaphoreScripts.waiters, key, [], deadline).holders
+  }
+
+  // MARK: Notices
+
+  /// Notices are kept beside the permits, so that a sidecar needs no connection to the lock store.
+  package func post(_ notice: Notice, deadline: Duration) async throws(StoreError) {
+    let lifetime = String(Notice.lifetime.inMilliseconds)
+    _ = try await run(RedisSemaphoreScripts.postNotice, on: notice, [lifetime], deadline)
+  }
+
+  package func isPosted(_ notice: Notice, deadline: Duration) async throws(StoreError) -> Bool {
+    try await run(RedisSemaphoreScripts.readNotice, on: notice, [], deadline).integer == 1
+  }
+
+  private func run(
+    _ script: RedisScript, on notice: Notice, _ arguments: [String], _ deadline: Duration
+  ) async throws(StoreError) -> RESPValue {
+    do throws(RedisError) {
+      return try await connections[connections.currentIndex].run(
+        script, ["\(configuration.keyPrefix)\(notice.storageKey)"], arguments,
+        timeout(until: deadline))
+    } catch {
+      throw failure(error, notice.key)
+    }
   }
 
   // MARK: Reading

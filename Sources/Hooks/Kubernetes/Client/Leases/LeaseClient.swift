@@ -41,19 +41,22 @@ package struct LeaseClient: Sendable {
       await client.perform(.init(method: .PUT, target: path(of: lease.name), body: lease.encoded)))
   }
 
-  /// Sets only `spec.renewTime`, with `token` instead of the client's own credentials.
+  /// Sets only `spec.renewTime` and at most one annotation, with `token` instead of the client's own
+  /// credentials.
   ///
   /// - Parameter unixMilliseconds: From 0 to the year 9999.
   /// - Returns: The Lease after the change.
   /// - Throws: `.forbidden` if `token` is not accepted, or `.notFound` if the Lease is gone.
   package func renew(
-    _ name: String, at unixMilliseconds: Int, token: String, isDryRun: Bool = false
+    _ name: String, at unixMilliseconds: Int, token: String,
+    annotation: (name: String, value: String)? = nil, isDryRun: Bool = false
   ) async throws(KubernetesError) -> KubernetesLease {
-    let patch: JSONValue = [
+    var patch: JSONValue = [
       // One empty entry removes the managed fields, which the admission policy requires.
       "metadata": ["managedFields": [[:]]],
       "spec": ["renewTime": .string(KubernetesLease.microTime(unixMilliseconds))],
     ]
+    if let (name, value) = annotation { patch["metadata"]?["annotations"] = [name: .string(value)] }
     return try decode(
       await client.perform(
         .init(

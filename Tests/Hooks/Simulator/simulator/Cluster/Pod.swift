@@ -10,6 +10,9 @@ import PodContract
 final class Pod: @unchecked Sendable {
   let name: String
   let uid: String
+  /// The name that its sidecar reports. As in a StatefulSet, it can be that of a Pod that was deleted
+  /// by force and still runs.
+  let reportedName: String
   private(set) var node: Machine?
   private(set) var sidecar: SimulatedProcess?
   private(set) var container: GuardedContainer?
@@ -44,6 +47,8 @@ final class Pod: @unchecked Sendable {
     else { preconditionFailure("the Pod has no sidecar: \(object)") }
     self.name = name
     self.uid = uid
+    let predecessor = cluster.pods.last { $0.object == nil && !$0.isGone }
+    reportedName = (Bool.random() ? predecessor?.reportedName : nil) ?? name
     self.settings = settings
     self.cluster = cluster
     pullsImageUntil = cluster.world.now + cluster.imagePullTime

@@ -14,6 +14,7 @@ final class SharedVolume: @unchecked Sendable {
     var grant: LocalGrant? { volume.grant }
     var history: GrantHistory { volume.history }
     var hasRunningApplication: Bool { volume.hasRunningReport }
+    var hasWaitingApplication: Bool { volume.hasWaitingReport }
     var isTerminating: Bool { volume.isTerminating }
     var hasPrerequisites: Bool { true }
     private var canWrite: Bool { sidecar.isAlive && !volume.isFull }

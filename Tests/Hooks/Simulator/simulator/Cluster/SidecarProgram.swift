@@ -33,17 +33,18 @@ struct SidecarProgram {
       key: settings.key, token: settings.token, gracePeriod: .seconds(settings.gracePeriodSeconds),
       sharedDirectory: settings.sharedDirectory,
       holder: Holder(
-        pod: pod.name, podUID: pod.uid, node: process.machine.name, since: process.unixSeconds))
-    let effects = SidecarEffects(
-      supervisors: SharedVolume.Link(volume: volume, sidecar: process),
+        pod: pod.reportedName, podUID: pod.uid, node: process.machine.name,
+        since: process.unixSeconds))
+    let client = usesLeases ? storeAPIClient(process) : nil
+    var effects = SidecarEffects(
+      supervisors: SharedVolume.Link(volume: volume, sidecar: process), notices: client,
       readPodInfo: { [pod] in $0 == .guarded ? "true" : pod.conditionLabel })
     switch settings.terms {
     case .lock(let terms):
       let store: any LockHolderStore =
-        usesLeases
-        ? RemoteLockStore(
-          client: storeAPIClient(process), apiServer: cluster.api.makeClient(for: process))
-        : cluster.stores.makeLockStore(for: process)
+        client.map { RemoteLockStore(client: $0, apiServer: cluster.api.makeClient(for: process)) }
+        ?? cluster.stores.makeLockStore(for: process)
+      if let direct = store as? any LockStore { effects.notices = LockNoticeBoard(direct) }
       let observed = ObservedLockStore(base: store) { [pod, cluster] in
         if process.isAlive { cluster.invariants.didDenyLock($0, to: pod) }
       }
@@ -56,7 +57,14 @@ struct SidecarProgram {
         logger: process.logger)
       process.run([store, sidecar])
     case .permit(let terms):
-      let semaphore = makeSemaphore(terms, for: process)
+      let permits: any PermitHolderStore =
+        client.map {
+          RemoteSemaphoreStore(
+            client: $0, apiServer: cluster.api.makeClient(for: process),
+            staleAfter: .seconds(terms.staleThresholdSeconds))
+        } ?? cluster.stores.makePermitStore(for: process)
+      if let direct = permits as? any NoticeReader { effects.notices = direct }
+      let semaphore = makeSemaphore(over: permits, for: process)
       let permitSettings = PermitSettings(
         length: terms.length, lockTTL: .seconds(terms.lockSeconds),
         heartbeatInterval: .seconds(terms.heartbeatIntervalSeconds))
@@ -67,12 +75,9 @@ struct SidecarProgram {
     }
   }
 
-  private func makeSemaphore(_ terms: PermitTerms, for process: SimulatedProcess) -> Semaphore {
-    let permits: any PermitHolderStore =
-      usesLeases
-      ? RemoteSemaphoreStore(
-        client: storeAPIClient(process), staleAfter: .seconds(terms.staleThresholdSeconds))
-      : cluster.stores.makePermitStore(for: process)
+  private func makeSemaphore(over permits: any PermitHolderStore, for process: SimulatedProcess)
+    -> Semaphore
+  {
     let observed = ObservedPermitStore(base: permits, scheduler: cluster.world.scheduler) {
       [pod, cluster] in
       if process.isAlive { cluster.invariants.didObserve($0, of: pod) }

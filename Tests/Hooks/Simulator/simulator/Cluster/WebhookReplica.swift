@@ -26,9 +26,12 @@ struct WebhookReplica: Sendable {
     let share = FairShare("store requests", slots: 64, waitingPerKey: 4096, time: process)
     let client = api.makeClient(for: process)
     let metrics = ReaperMetrics()
+    let waker = ControllerWaker(
+      client: client, identity: identity, rules: claims.annotationRules, store: store,
+      time: process, logger: logger)
     let reaper = PodReaper(
       client: client, identity: identity, store: store, storePorts: [], replica: process.name,
-      metrics: metrics, time: process, logger: logger)
+      waker: waker, isTrusted: { _ in true }, metrics: metrics, time: process, logger: logger)
     let collector = OrphanedClaimCollector(
       claims, issuer: identity.serviceName,
       findPods: {
@@ -38,18 +41,19 @@ struct WebhookReplica: Sendable {
     template.usesNativeSidecar = scenario.usesNativeSidecar
     var admission = PodAdmission(
       identity: identity, template: template, claims: FairClaimProvider(base: claims, share: share),
-      claimCollector: collector, time: process)
-    var services: [any Service] = claims.stores + [reaper]
-    if scenario.kind.store == .leases {
+      claimCollector: collector, waker: waker, time: process)
+    var services: [any Service] = claims.stores + [reaper, waker]
+    if let leases = store.directAccess {
       let settings = Webhooks.tokenSettings(scenario)
       let tokens = SidecarTokens(
-        settings, client: client, locks: store.lockLeases, time: process, logger: logger)
+        settings, client: client, leases: leases, time: process, logger: logger)
       let endpoint: StoreEndpoint =
         switch store {
         case .locks(let locks): .locks(locks)
         case .semaphores(let permits, _, _): .permits(permits)
         }
-      storeAPI = StoreAPIHandler(endpoint: endpoint, tokens: tokens, share: share, time: process)
+      storeAPI = StoreAPIHandler(
+        endpoint: endpoint, notices: store.notices, tokens: tokens, share: share, time: process)
       let monitor = StoreRouteMonitor(
         serverName: settings.serverName,
         check: { try await store.lockStore.check(deadline: process.now + .seconds(5)) },

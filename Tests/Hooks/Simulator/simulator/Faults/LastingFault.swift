@@ -43,10 +43,12 @@ struct LastingFault {
       within: Self.turn * scenario.replicas, after: "the end of a kubelet and its application")
   }
 
-  /// The holder must survive until it is deleted.
+  /// Holders and waiters must survive until they are deleted.
   private func stopKubeletAndDeletePods(on node: Machine) async throws {
     nemesis.stopKubelet(of: node, for: Self.forever)
+    cluster.invariants.protectsWaiters = true
     try await sleep(.seconds(Int.random(in: 1...90)))
+    cluster.invariants.protectsWaiters = false
     let isForced = Bool.random()
     nemesis.record("the Pods of \(node.name) are deleted\(isForced ? " by force" : "")")
     for pod in cluster.activePods where pod.node === node {

@@ -185,22 +185,21 @@ final class APIServer: HTTPService, @unchecked Sendable {
     guard var lease = leases[name]?.object else { return Self.notFound }
     let renewers = lease[path: "metadata", "annotations", "hippocampus.kaidotio.github.io/renewers"]
     guard renewers?.string?.split(separator: ",").contains("JTI=\(token.id ?? "")") == true else {
-      return Self.failure(403, "only the lock's holder may renew this Lease")
+      return Self.failure(403, "only a holder may change this Lease")
     }
-    if let (annotation, value) = patch[path: "metadata", "annotations"]?.object?.members.first {
+    guard let old = lease[path: "spec", "renewTime"]?.string,
+      let new = patch[path: "spec", "renewTime"]?.string, new > old || !name.hasPrefix("lock")
+    else { return Self.failure(403, "a sidecar may only move renewTime forward") }
+    lease[path: "spec", "renewTime"] = .string(new)
+    let marks = patch[path: "metadata", "annotations"]?.object?.members ?? []
+    for (annotation, value) in marks {
       guard annotation == "released.hippocampus.kaidotio.github.io/\(token.id ?? "")" else {
         return Self.failure(403, "a sidecar may only mark its own release")
       }
       lease[path: "metadata", "annotations", annotation] = value
       world.timeline.record(Timeline.owner, "\(client.name) marks its release in the Lease")
-      world.timeline.onBranch(.releasedDirectly, client)
-      return Response(body: leases.put(lease, as: name).encoded)
     }
-    guard let old = lease[path: "spec", "renewTime"]?.string,
-      let new = patch[path: "spec", "renewTime"]?.string, new > old
-    else { return Self.failure(403, "a sidecar may only move renewTime forward") }
-    lease[path: "spec", "renewTime"] = .string(new)
-    world.timeline.onBranch(.renewedDirectly, client)
+    world.timeline.onBranch(marks.isEmpty ? .renewedDirectly : .releasedDirectly, client)
     return Response(body: leases.put(lease, as: name).encoded)
   }
 
@@ -238,6 +237,9 @@ final class APIServer: HTTPService, @unchecked Sendable {
     guard pods[name] != nil else { return Self.notFound }
     for (label, value) in patch[path: "metadata", "labels"]?.object?.members ?? [] {
       pods.update(name) { $0[path: "metadata", "labels", label] = value == .null ? nil : value }
+    }
+    if patch[path: "metadata", "ownerReferences"] == .null {
+      pods.update(name) { $0[path: "metadata", "ownerReferences"] = nil }
     }
     onPodChange(name)
     return Self.ok([:])

@@ -1,12 +1,13 @@
 package import Kubernetes
 package import PodContract
 
-/// The Lease of one lock, as its holder knows it. With it, the holder renews the lock directly at
-/// the API server while the webhook is out of reach.
+/// The Lease of one lock or semaphore, as a holder knows it. With it, the holder renews a lock, or
+/// releases a lock or permit, directly at the API server while the webhook is out of reach.
 ///
 /// The webhook stores the ID of the holder's token in the Lease, and replaces it in the write that
-/// changes the holder. An admission policy accepts from that token only a later `renewTime`.
-package struct LockLease: Sendable, Hashable, Codable {
+/// changes the holder. An admission policy accepts from that token only a later `renewTime`, and
+/// the annotation that marks its own release.
+package struct HolderLease: Sendable, Hashable, Codable {
   let namespace: String
   let name: String
 
@@ -30,5 +31,19 @@ package struct LockLease: Sendable, Hashable, Codable {
       throw KubernetesError(.conflict, "the Lease \(name) has another holder")
     }
     return (state.fencingToken, owner.renewal.ttl)
+  }
+
+  /// Releases a lock or permit. The mark names the token, so a late request cannot free a later one.
+  ///
+  /// The parameters are those of ``renew(_:at:credential:client:)``.
+  ///
+  /// - Throws: If the caller holds nothing in this Lease, or the outcome is unknown.
+  package func release(
+    _ token: Token, at unixMilliseconds: Int, credential: String, client: KubernetesClient
+  ) async throws(KubernetesError) {
+    let id = ServiceAccountToken(credential)?.id ?? ""
+    _ = try await LeaseClient(client, namespace: namespace).renew(
+      name, at: unixMilliseconds, token: credential,
+      annotation: (LeaseLayout<LockState>.releasePrefix + id, token.publicID))
   }
 }

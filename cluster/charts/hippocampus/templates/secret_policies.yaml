@@ -1,6 +1,6 @@
-{{- include "hippocampus.forEachHook" (list . "hippocampus.certificate_policies") }}
-{{- define "hippocampus.certificate_policies" -}}
-{{- if eq .Values.certificates "self-managed" }}
+{{- include "hippocampus.forEachHook" (list . "hippocampus.secret_policies") }}
+{{- define "hippocampus.secret_policies" -}}
+{{- if or (eq .Values.certificates "self-managed") (eq .Values.store.type "kubernetes") }}
 # RBAC cannot limit `create` to one name. A Secret of another type could request a service account's token.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -19,8 +19,10 @@ spec:
     - name: by-the-webhook
       expression: request.userInfo.username == 'system:serviceaccount:{{ .name }}:{{ .name }}'
   validations:
-    - expression: object.metadata.name == '{{ .name }}-certificates' && object.type in ['Opaque', 'kubernetes.io/tls']
-      message: {{ .name }} may create only the Secret {{ .name }}-certificates, of type Opaque or kubernetes.io/tls
+    - expression: >-
+        object.metadata.name in ['{{ .name }}-certificates', '{{ .name }}-tokens'] &&
+        object.type in ['Opaque', 'kubernetes.io/tls']
+      message: {{ .name }} may create only the Secret {{ .name }}-certificates or {{ .name }}-tokens, of type Opaque or kubernetes.io/tls
       reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1

@@ -1,0 +1,21 @@
+/// Keeps each notice as a lock that belongs to no Pod, so that any replica can extend it.
+package struct LockNoticeBoard: NoticeBoard {
+  private let store: any LockStore
+
+  package init(_ store: any LockStore) { self.store = store }
+
+  package func post(_ notice: Notice, deadline: Duration) async throws(StoreError) {
+    let key = notice.storageKey
+    let holder = Holder(pod: notice.kind.rawValue, since: 0)
+    let result = try await store.acquire(key, as: holder, ttl: Notice.lifetime, deadline: deadline)
+    guard case .taken(let owner) = result else { return }
+    _ = try await store.extend(
+      key, .init(token: owner.record.token), as: holder, ttl: Notice.lifetime, deadline: deadline)
+  }
+
+  package func isPosted(_ notice: Notice, deadline: Duration) async throws(StoreError) -> Bool {
+    // Every sidecar asks, and most notices do not exist. That must not load the API server.
+    if let leases = store as? LeaseLockStore { return leases.isCachedAsHeld(notice.storageKey) }
+    return try await store.inspect(notice.storageKey, deadline: deadline).owner != nil
+  }
+}

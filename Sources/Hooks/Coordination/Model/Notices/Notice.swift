@@ -1,0 +1,38 @@
+package import PodContract
+
+/// A fact that the webhook tells sidecars through the store, so that it needs no kubelet.
+///
+/// A notice lasts for ``lifetime`` after it was last posted. It frees nothing: it only lets a holder
+/// decide to stop and release.
+package struct Notice: Sendable, Hashable {
+  /// What a notice says.
+  package enum Kind: String, Sendable, Codable {
+    /// The key is wanted for a Pod that does not exist, as after a refusal. This concerns all holders.
+    case refused
+    /// The Pod's node is not ready, so no kubelet starts its containers.
+    case stranded
+    /// The Pod is past its deletion deadline.
+    case overdue
+  }
+
+  package static let lifetime = Duration.seconds(20)
+  /// How often a notice that still applies is posted.
+  package static let interval = Duration.seconds(5)
+
+  package let kind: Kind
+  package let key: NamespacedKey
+  let podUID: String
+
+  /// - Parameter podUID: The Pod that the notice is for. ``Kind/refused`` ignores it.
+  package init(_ kind: Kind, key: NamespacedKey, podUID: String = "") {
+    self.kind = kind
+    self.key = key
+    self.podUID = podUID
+  }
+
+  /// Where the notice is stored. The tenant's namespace comes first, for the stores' access rules.
+  var storageKey: NamespacedKey {
+    NamespacedKey(
+      namespace: "_notice.\(key.namespace)", key: "\(kind)/\(kind == .refused ? key.key : podUID)")
+  }
+}

@@ -1,0 +1,205 @@
+import Coordination
+import Core
+import HookStatus
+import JSON
+import Kubernetes
+import Logging
+import Metrics
+import PodContract
+import PodInjection
+import ServiceLifecycle
+import Synchronization
+
+/// Makes refused Pods count as Pods that want their key, and wakes their controllers when they can be
+/// admitted. A controller doubles its delay after each refusal, up to 16 minutes.
+///
+/// Each replica remembers its own refusals. It cannot see those of an outage, so it also lists all
+/// controllers when it starts or becomes the leader, and follows those whose Pods are deleted.
+final class ControllerWaker: Service {
+  private static let interval = Duration.seconds(1)
+  /// Limits the reads of the store. Further keys take turns.
+  private static let keysPerInterval = 50
+  /// The time between two wakes of one controller grows with the time that it has waited.
+  private static let wakeIntervals = Duration.seconds(2)...Duration.seconds(8)
+  /// How often to confirm that a controller still lacks Pods, while nothing is free.
+  private static let verificationInterval = Duration.seconds(10)
+  /// The delays between the wakes whose only purpose is a refusal, which shows that the key is wanted.
+  private static let probeBackoff = Backoff(.seconds(10) ... .seconds(60))
+  /// The least time between two searches.
+  private static let searchInterval = Duration.seconds(30)
+  private static let storeTimeout = Duration.seconds(2)
+
+  private let controllers: ControllerClient
+  private let identity: HookIdentity
+  private let rules: PodAnnotations.Rules
+  private let store: HookStore
+  private let time: any TimeSource
+  private let logger: Logger
+  private let queue = Mutex(WakeQueue())
+  private let searchRequested = WakeupSignal()
+  private let wakes = Counter(label: "controller_wakes_total")
+
+  init(
+    client: KubernetesClient, identity: HookIdentity, rules: PodAnnotations.Rules, store: HookStore,
+    time: any TimeSource, logger: Logger
+  ) {
+    controllers = ControllerClient(client)
+    self.identity = identity
+    self.rules = rules
+    self.store = store
+    self.time = time
+    self.logger = logger
+  }
+
+  /// Takes note of an admission that was no dry run.
+  ///
+  /// - Parameter owner: The Pod's controller, as `Kind/name`.
+  func record(_ outcome: AdmissionOutcome, for key: NamespacedKey, owner: String?) {
+    let parts = (owner ?? "").split(separator: "/", maxSplits: 1).map(String.init)
+    let controller = ControllerReference(
+      kind: parts.first ?? "", namespace: key.namespace, name: parts.dropFirst().first ?? "")
+    queue.withLock { queue in
+      switch outcome {
+      case .taken, .exhausted, .storeUnavailable:
+        queue.add(
+          controller, for: key, wantsKey: outcome != .storeUnavailable, delay: .seconds(1),
+          now: time.now)
+      case .granted:
+        queue.remove(controller, for: key) { !$0.canBeWoken }
+        // Others go first, in case a later step refuses its Pods again and again.
+        queue.update(controller, for: key) { $0.since = time.now }
+      default: break
+      }
+    }
+  }
+
+  /// Follows the controller of a Pod that is ending, in case the API server cannot reach the webhook.
+  func expectReplacement(of pod: ManagedPod) {
+    guard let controller = pod.controller else { return }
+    queue.withLock {
+      $0.add(controller, for: pod.key, wantsKey: false, delay: .seconds(3), now: time.now)
+    }
+  }
+
+  /// Looks for all guarded controllers that lack Pods, in the background.
+  func requestSearch() { searchRequested.signal() }
+
+  /// Makes a controller reconcile now.
+  func wake(_ controller: ControllerReference) async throws(KubernetesError) {
+    try await controllers.wake(controller, at: time.unixMilliseconds)
+    wakes.increment()
+  }
+
+  func run() async throws {
+    try? await cancelWhenGracefulShutdown {
+      try await withThrowingTaskGroup(of: Void.self) { group in
+        group.addTask { try await self.searchOnRequest() }
+        group.addTask { try await self.visitKeys() }
+        defer { group.cancelAll() }
+        try await group.next()
+      }
+    }
+    // Another replica then refuses and remembers them.
+    let refused = queue.withLock { $0.refused }
+    try? await time.withDeadline(time.now + .seconds(2)) {
+      await concurrentForEach(refused) { try? await self.wake($0) }
+    }
+  }
+
+  // MARK: Searching
+
+  private func searchOnRequest() async throws {
+    var backoff = Backoff(.seconds(1) ... .seconds(300))
+    while true {
+      do throws(KubernetesError) {
+        try await search()
+      } catch {
+        try Task.checkCancellation()
+        logger.warning("controllers could not be listed", metadata: ["reason": "\(error)"])
+        try await time.sleep(for: backoff.next())
+        continue
+      }
+      backoff.reset()
+      try await time.sleep(for: Self.searchInterval)
+      try await searchRequested.wait()
+    }
+  }
+
+  private func search() async throws(KubernetesError) {
+    try await controllers.list { controller in
+      guard let key = request(of: controller)?.key else { return }
+      queue.withLock {
+        $0.add(controller.reference, for: key, wantsKey: false, delay: .zero, now: time.now)
+      }
+    }
+  }
+
+  /// What the missing Pods of a controller ask for, or nil if it lacks no guarded Pods.
+  private func request(
+    of controller: PodController
+  ) -> (key: NamespacedKey, policy: PodAnnotations.Policy)? {
+    guard controller.lacksPods, let node = controller.podAnnotations,
+      (try? node.field(identity.guardAnnotation))?.string == "true",
+      let annotations = try? PodAnnotations(reading: node, of: identity, by: rules)
+    else { return nil }
+    let key = NamespacedKey(namespace: controller.reference.namespace, key: annotations.key)
+    return (key, annotations.policy)
+  }
+
+  // MARK: Waking
+
+  private func visitKeys() async throws {
+    while true {
+      try await time.sleep(for: Self.interval)
+      let keys = queue.withLock { $0.takeKeys(Self.keysPerInterval, now: time.now) }
+      // `StoreMonitor` reports an outage of the store, and the key is visited again.
+      await concurrentForEach(keys) { try? await self.visit($0) }
+    }
+  }
+
+  private func visit(_ key: NamespacedKey) async throws(StoreError) {
+    let vacancies = try await store.vacancies(
+      in: key, now: time.unixSeconds, deadline: time.now + Self.storeTimeout)
+    for entry in queue.withLock({ $0.due(for: key, vacancies: vacancies, now: time.now) }) {
+      do throws(KubernetesError) {
+        try await visit(entry, for: key, isFree: vacancies > 0)
+      } catch {
+        logger.warning(
+          "a controller could not be woken",
+          metadata: ["key": "\(key)", "name": "\(entry.controller.name)", "reason": "\(error)"])
+      }
+    }
+    guard queue.withLock({ $0.takeNotice(for: key, now: time.now) }) else { return }
+    try await store.notices.post(Notice(.refused, key: key), deadline: time.now + Self.storeTimeout)
+  }
+
+  private func visit(
+    _ entry: WakeQueue.Entry, for key: NamespacedKey, isFree: Bool
+  ) async throws(KubernetesError) {
+    func update(_ change: (inout WakeQueue.Entry) -> Void) {
+      queue.withLock { $0.update(entry.controller, for: key, change) }
+    }
+    let now = time.now
+    let intervals = Self.wakeIntervals
+    let retryAt =
+      now + min(max((now - entry.since) / 10, intervals.lowerBound), intervals.upperBound)
+    update { $0.verifyAt = isFree ? retryAt : now + Self.verificationInterval }
+    if isFree { update { $0.wakeAt = retryAt } }
+    guard let controller = try await controllers.get(entry.controller) else {
+      return update { $0.canBeWoken = false }
+    }
+    guard let request = request(of: controller), request.key == key else {
+      return queue.withLock { $0.remove(entry.controller, for: key) { $0.seenAt == entry.seenAt } }
+    }
+    if request.policy == .wait {
+      update { $0.verifyAt = retryAt }
+    } else if !isFree {
+      if entry.wantsKey { return }
+      update { entry in
+        entry.verifyAt = now + Self.probeBackoff.delay(forRetry: entry.probes)
+        entry.probes += 1
+      }
+    }
+    try await wake(entry.controller)
+  }
+}

@@ -1,0 +1,57 @@
+import Core
+import JSON
+import NIOHTTP1
+
+/// Reads and wakes the built-in controllers of Pods. Reads are consistent, and nothing is cached.
+package struct ControllerClient: Sendable {
+  /// The only field that the chart's admission policy lets the webhook change.
+  private static let wakeAnnotation = "hippocampus.kaidotio.github.io/woken-at"
+
+  private let client: KubernetesClient
+
+  package init(_ client: KubernetesClient) { self.client = client }
+
+  /// Returns a controller, or nil if it does not exist or its kind is not built in.
+  ///
+  /// - Throws: `KubernetesError` if the request is refused or takes more than 5 seconds.
+  package func get(_ reference: ControllerReference) async throws(KubernetesError) -> PodController?
+  {
+    guard let path = reference.path,
+      let body = try await client.performIfFound(
+        .init(target: path, maximumResponseBytes: 8 << 20, timeout: .seconds(5)))
+    else { return nil }
+    guard let root = try? JSONDocument(parsing: body, limits: ObjectPage.limits).root else {
+      throw KubernetesError(.malformed, "the response is not a \(reference.kind)")
+    }
+    return try PodController(kind: reference.kind, decoding: root)
+  }
+
+  /// Passes each controller of the cluster to `receive`, page by page.
+  ///
+  /// - Throws: `KubernetesError` at the first kind that cannot be listed.
+  package func list(_ receive: (PodController) -> Void) async throws(KubernetesError) {
+    for (kind, group) in ControllerReference.groups {
+      let selector = ObjectSelector(path: "\(group)/\(kind.lowercased())s", label: "")
+      _ = try await client.list(selector) { node throws(KubernetesError) in
+        receive(try PodController(kind: kind, decoding: node))
+      }
+    }
+  }
+
+  /// Changes an annotation, so that the controller tries at once to create its Pods, whatever its
+  /// backoff. Does nothing if ``get(_:)`` would return nil.
+  ///
+  /// - Throws: `KubernetesError` if the patch is refused or takes more than 5 seconds.
+  package func wake(
+    _ reference: ControllerReference, at unixMilliseconds: Int
+  ) async throws(KubernetesError) {
+    guard let path = reference.path else { return }
+    let time = RFC3339Timestamp.text(unixMilliseconds: unixMilliseconds)
+    let patch: JSONValue = ["metadata": ["annotations": [Self.wakeAnnotation: .string(time)]]]
+    _ = try await client.performIfFound(
+      .init(
+        method: .PATCH, target: path, body: patch.encoded,
+        contentType: "application/merge-patch+json", maximumResponseBytes: 8 << 20,
+        timeout: .seconds(5)))
+  }
+}

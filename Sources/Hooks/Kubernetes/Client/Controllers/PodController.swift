@@ -1,0 +1,36 @@
+package import JSON
+
+/// A ReplicaSet, StatefulSet, DaemonSet, ReplicationController or Job. It retains its whole response.
+package struct PodController: Sendable {
+  package let reference: ControllerReference
+  /// The annotations of its Pod template.
+  package let podAnnotations: JSONNode?
+  /// Whether its status shows fewer Pods than it should create.
+  package let lacksPods: Bool
+
+  init(kind: String, decoding node: JSONNode) throws(KubernetesError) {
+    func field(_ section: String, _ name: String) -> JSONNode? { try? node.field(section, name) }
+    func count(_ name: String) -> Int { field("status", name)?.integer ?? 0 }
+    guard let namespace = field("metadata", "namespace")?.string,
+      let name = field("metadata", "name")?.string
+    else { throw KubernetesError(.malformed, "the response is not a \(kind)") }
+    reference = ControllerReference(kind: kind, namespace: namespace, name: name)
+    podAnnotations = try? node.field("spec", "template", "metadata", "annotations")
+    let isShort: Bool
+    switch kind {
+    case "DaemonSet": isShort = count("currentNumberScheduled") < count("desiredNumberScheduled")
+    case "Job":
+      // Each condition of a Job means that it is suspended, ending or over.
+      let isHalted = (field("status", "conditions")?.elements ?? []).contains {
+        (try? $0.field("status"))?.string == "True"
+      }
+      // Without `completions`, the first success ends the creation of Pods.
+      let left =
+        field("spec", "completions")?.integer.map { $0 - count("succeeded") }
+        ?? (count("succeeded") > 0 ? 0 : .max)
+      isShort = !isHalted && count("active") < min(field("spec", "parallelism")?.integer ?? 1, left)
+    default: isShort = count("replicas") < field("spec", "replicas")?.integer ?? 1
+    }
+    lacksPods = isShort && field("metadata", "deletionTimestamp")?.string == nil
+  }
+}

@@ -1,0 +1,21 @@
+import Testing
+
+@testable import Coordination
+
+@Suite struct WaitQueueStateTests {
+  private func context(at seconds: Int) -> ChangeContext {
+    var context = ChangeContext(now: .seconds(seconds))
+    context.waiterLifetime = .seconds(360)
+    context.rollCallTimeout = .seconds(10)
+    return context
+  }
+
+  @Test(arguments: [9, 10])
+  func aWaiterThatMissedTheRollCallDoesNotReturnWhenItEnds(end: Int) {
+    var queue = WaitQueueState()
+    _ = queue.join(Waiter(id: "dead"), Holder(pod: "dead", since: 0), context(at: 0))
+    queue.updateRollCall(isFree: true, context(at: 0))
+    queue.updateRollCall(isFree: false, context(at: end))
+    #expect(queue.waitingPods(now: .seconds(11)).count == (end < 10 ? 1 : 0))
+  }
+}

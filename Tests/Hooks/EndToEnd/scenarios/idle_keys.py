@@ -1,0 +1,139 @@
+"""A key is never left with nothing running: without a kubelet, after a webhook outage, or behind a broken Job."""
+
+import datetime
+import time
+
+from case import require, scenario
+from installation import HOOKS
+from workloads import (
+    PORT,
+    application,
+    beat_script,
+    container,
+    cron_job,
+    deployment,
+    job,
+    lock,
+    permit,
+    probe,
+    shell,
+    stateful_set,
+)
+
+from .evictions import EXPIRATION, fault, move_leader_to_holder_node, start
+
+GUARDS = {"lock": lambda key, policy: lock(key, policy, EXPIRATION), "permit": lambda key, policy: permit(1, key, policy)}
+POLICIES = ("deny", "wait")
+
+
+def figures(seconds):
+    return ", ".join(f"{name} {value:.0f} s" for name, value in seconds.items())
+
+
+def second_start(case, key, timeout):
+    """Returns when the second run of a key began. It compares runs, because a StatefulSet reuses the Pod's name."""
+    case.wait(f"a second run of {key}", lambda: len(case.history(key).runs) > 1, timeout, interval=0.5)
+    first, second = case.history(key).runs[:2]
+    require(first.end < second.start, f"{key} has the overlapping runs {first} and {second}")
+    return second.start
+
+
+@scenario(alone=True, limit=900)
+def dead_kubelet(case):
+    """Some applications exit and have a standby. The others stay healthy until Kubernetes deletes their Pods."""
+    move_leader_to_holder_node(case)
+    healthy = {f"{guard}-{policy}": (deployment, annotate(f"{guard}-{policy}", policy))
+               for guard, annotate in GUARDS.items() for policy in POLICIES}
+    start(case, healthy | {"unguarded": (deployment, {})})
+    for guard, annotate in GUARDS.items():
+        for name, node in ((guard, case.holder_node), (f"{guard}-standby", case.standby_node)):
+            case.start_standby(name, application(key=guard), annotations=annotate(guard, "wait"), node=node)
+            case.wait_for_heartbeat(guard, key=guard)
+    # The first waiter for this lock needs its kubelet to start, and the holder is on the healthy node.
+    probed = application(key="probed", startupProbe=probe({"tcpSocket": {"port": PORT}}))
+    for name, content, node in (("first", application(key="probed"), case.standby_node), ("second", probed, case.holder_node),
+                                ("third", application(key="probed"), case.standby_node)):
+        case.start_standby(name, content, annotations=lock("probed", "wait", EXPIRATION), node=node)
+        case.sleep(3)
+    exiting = [process for guard in GUARDS for process in case.cluster.processes(case.pod(guard), "app")]
+    with fault(case, "stop the kubelet", case.cluster.stop_kubelet, case.cluster.start_kubelet) as stopped:
+        for process in exiting:
+            process.signal()
+        case.delete("first")
+        standbys = {key: second_start(case, key, 180) - stopped for key in (*GUARDS, "probed")}
+        twin = case.wait("the unguarded replacement", lambda: case.history("unguarded").runs[1:], 420)[0].start
+        for name in healthy:
+            require(case.history(name).runs[0].end > twin - 10, f"{name} was stopped before Kubernetes deleted it")
+        replacements = {name: second_start(case, name, 200) - twin for name in healthy}
+    case.sleep(10)
+    for key in (*standbys, *healthy):
+        case.history(key).require_no_overlap(pods=2)
+    text = f"standbys ran after: {figures(standbys)}; after the unguarded twin: {figures(replacements)}"
+    require(max(standbys.values()) <= 90 and max(replacements.values()) <= 100, f"too slow: {text}")
+    return f"{text}; overlap 0"
+
+
+@scenario(alone=True, limit=600)
+def webhook_outage(case):
+    """The Pods of each kind of workload are deleted at the start of three minutes without webhooks."""
+    def scale(replicas):
+        for hook in HOOKS:
+            case.cluster.kubectl("scale", f"deployment/{hook}", f"--namespace={hook}", f"--replicas={replicas}")
+
+    def retried_job(template, _):
+        template["spec"]["restartPolicy"] = "Never"
+        return job(template, manualSelector=True)
+
+    builders = {"deployment": deployment, "stateful": stateful_set, "job": retried_job}
+    workloads = {(name := f"{guard}-{kind}-{policy}"): (build, annotate(name, policy))
+                 for guard, annotate in GUARDS.items() for kind, build in builders.items() for policy in POLICIES}
+    start(case, workloads)
+    try:
+        scale(0)
+        case.wait("the webhooks to end", lambda: not any(map(case.cluster.hooks.webhooks, HOOKS)))
+        case.kubectl("delete", "pods", "--all", "--wait=false")
+        case.sleep(180)
+    finally:
+        with case.cluster.hooks.on_first_node():
+            scale(2)
+            case.wait("the webhooks' nodes", lambda: all(
+                sum("nodeName" in pod["spec"] for pod in case.cluster.hooks.webhooks(hook)) == 2 for hook in HOOKS), interval=0.2)
+    starts = {name: second_start(case, name, 120) for name in workloads}
+    case.cluster.hooks.wait_until_ready()
+    # A hook is back when its first replica is ready. Kubernetes rounds that time down.
+    returns = {guard: min(instant(condition["lastTransitionTime"]) for pod in case.cluster.hooks.webhooks(hook)
+                          for condition in pod["status"]["conditions"] if condition["type"] == "Ready")
+               for guard, hook in zip(GUARDS, HOOKS, strict=True)}
+    seconds = {name: started - returns[name.partition("-")[0]] for name, started in starts.items()}
+    require(max(seconds.values()) <= 15, f"too slow: {figures(seconds)}")
+    return f"ran again after: {figures(seconds)}; overlap 0"
+
+
+def instant(text):
+    return datetime.datetime.fromisoformat(text).timestamp()
+
+
+def correct_cron_job(case, annotations):
+    """Three runs have a missing image, and their Pods stay."""
+    def apply(**fields):
+        run = container(command=shell(f"timeout 3 {beat_script('app')}; exit 0"), **fields)
+        case.apply(cron_job(case.template(run, annotations=annotations, restartPolicy="Never")))
+
+    apply(image="images.test/missing:1")
+    case.wait("three broken Jobs", lambda: len(case.list("jobs")) == 3, timeout=200)
+    apply()
+    scheduled = (time.time() // 60 + 1) * 60
+    seconds = [case.wait_for_heartbeat(since=due, timeout=180).start - due for due in (scheduled, scheduled + 60)]
+    case.history().require_no_overlap(pods=2)
+    require(max(seconds) <= 60, f"the runs were {seconds} s late")
+    return f"the next two runs started {seconds[0]:.0f} s and {seconds[1]:.0f} s after their schedules"
+
+
+@scenario(limit=480)
+def cron_job_with_a_lock(case):
+    return correct_cron_job(case, lock(policy=None, expiration=EXPIRATION))
+
+
+@scenario(limit=480)
+def cron_job_with_a_permit(case):
+    return correct_cron_job(case, permit(1, policy=None))

@@ -1,0 +1,15 @@
+# Generated from cluster/charts/hippocampus by `make hook-manifests`. Do not edit.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: exactly-one-pod-hook
+  namespace: exactly-one-pod-hook
+  labels:
+    app.kubernetes.io/name: exactly-one-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
+rules:
+  # The commands of images are saved for registry outages.
+  - apiGroups: [""]
+    resources: [configmaps]
+    verbs: [get, create, update]
