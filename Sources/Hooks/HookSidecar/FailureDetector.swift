@@ -7,7 +7,7 @@ import PodContract
 ///
 /// The supervisors show that nothing runs, but not why: an image may just be slow to arrive. The
 /// webhook sees the reason in Kubernetes. It labels a Pod whose status shows a failure, and posts a
-/// `Notice` if the kubelet is away and could not pass a label on.
+/// `Notice` if the kubelet is down and could not pass a label on.
 struct FailureDetector: Sendable {
   /// What other Pods want of the lock or semaphore.
   enum Demand {

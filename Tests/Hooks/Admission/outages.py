@@ -26,10 +26,10 @@ class Outages(ChartCase):
         self.addCleanup(hook.restart)
         self.assertEqual(hook.metric("webhook_replicas_share_node"), 0)
         # The ReplicaSet leaves a Pod alone that has another controller.
-        twin = pod("twin", {}) | {"spec": hook.pod.object["spec"] | {"topologySpreadConstraints": None}}
-        twin["metadata"] |= {"labels": hook.pod.labels, "ownerReferences": [
+        replica = pod("replica", {}) | {"spec": hook.pod.object["spec"] | {"topologySpreadConstraints": None}}
+        replica["metadata"] |= {"labels": hook.pod.labels, "ownerReferences": [
             {"apiVersion": "example.test/v1", "kind": "Other", "name": "other", "uid": "1", "controller": True}]}
-        self.create(twin, LOCK)
+        self.create(replica, LOCK)
         container = hook.pod.container("webhook")
         hook.pod.backoff, starts = 0, container.starts
         container.process.kill()

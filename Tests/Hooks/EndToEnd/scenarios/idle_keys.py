@@ -61,14 +61,14 @@ def dead_kubelet(case):
             process.signal()
         case.delete("first")
         standbys = {key: second_start(case, key, 180) - stopped for key in (*GUARDS, "probed")}
-        twin = case.wait("the unguarded replacement", lambda: case.history("unguarded").runs[1:], 420)[0].start
+        unguarded = case.wait("the unguarded replacement", lambda: case.history("unguarded").runs[1:], 420)[0].start
         for name in healthy:
-            require(case.history(name).runs[0].end > twin - 10, f"{name} was stopped before Kubernetes deleted it")
-        replacements = {name: second_start(case, name, 200) - twin for name in healthy}
+            require(case.history(name).runs[0].end > unguarded - 10, f"{name} was stopped before Kubernetes deleted it")
+        replacements = {name: second_start(case, name, 200) - unguarded for name in healthy}
     case.sleep(10)
     for key in (*standbys, *healthy):
         case.history(key).require_no_overlap(pods=2)
-    text = f"standbys ran after: {figures(standbys)}; after the unguarded twin: {figures(replacements)}"
+    text = f"standbys ran after: {figures(standbys)}; after the unguarded Pod: {figures(replacements)}"
     require(max(standbys.values()) <= 90 and max(replacements.values()) <= 100, f"too slow: {text}")
     return f"{text}; overlap 0"
 
