@@ -66,10 +66,14 @@ struct Supervision: Sendable {
 
   /// Makes the supervisors send the stop signal, and waits until the applications have exited or the
   /// instant `limit` has come. This never extends the grant.
+  ///
+  /// If the kubelet has begun to stop the Pod, the signal is left to it, because many applications
+  /// abort their shutdown at a second one.
   func stopApplications(killingAt limit: Duration) async {
     guard var grant = supervisors.grant else { return }
     let kill = min(limit, grant.deadlines?.kill ?? limit)
-    grant.deadlines = .init(stop: min(time.now, grant.deadlines?.stop ?? kill, kill), kill: kill)
+    let stop = supervisors.isTerminating ? kill : min(time.now, kill)
+    grant.deadlines = .init(stop: min(stop, grant.deadlines?.stop ?? stop), kill: kill)
     supervisors.publish(grant)
     try? await waitForApplications(until: kill)
   }

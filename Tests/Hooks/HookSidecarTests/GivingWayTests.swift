@@ -156,6 +156,25 @@ import Testing
     }
   }
 
+  @Test func anOverdueApplicationThatItsKubeletIsStoppingGetsNoSecondSignal() async throws {
+    let fixture = LockSidecarFixture(grace: .seconds(10), podInfo: podInfo)
+    try await fixture.whileRunning { () async throws in
+      try await fixture.sidecar.status.waitForGate()
+      fixture.supervisors.hasRunningApplication = true
+      fixture.supervisors.isTerminating = true
+      for _ in 0..<15 { try await tick(fixture, posting: [.overdue, .refused]) }
+      let graceEnd = fixture.time.now + .seconds(10)
+      try await waitUntil("the kill is scheduled") {
+        fixture.supervisors.grant?.deadlines?.kill == graceEnd
+      }
+      #expect(fixture.supervisors.grant?.deadlines?.stop == graceEnd)
+      await fixture.time.settle()
+      fixture.supervisors.hasRunningApplication = false
+      await fixture.time.step()
+      try await waitUntil("the lock is released") { fixture.store.calls.contains(.release) }
+    }
+  }
+
   @Test func aPodThatCannotStartAContainerStaysOutOfTheQueue() async throws {
     let fixture = LockSidecarFixture(podInfo: podInfo)
     fixture.supervisors.hasWaitingApplication = false

@@ -31,7 +31,7 @@ struct RemoteStoreOptions: ParsableArguments, Sendable {
 
   @Option(
     "api-server-ca-file", .file,
-    help: "With Leases, the API server's CAs. It is used while the webhook fails.")
+    help: "The API server's CAs, with which a holder reaches its Lease while the webhook is down.")
   private var apiServerAuthorityFile: String?
 
   /// Creates a client of the API server without credentials; `nil` outside a cluster.

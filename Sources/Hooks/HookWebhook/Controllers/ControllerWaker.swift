@@ -19,12 +19,6 @@ final class ControllerWaker: Service {
   private static let interval = Duration.seconds(1)
   /// Limits the reads of the store. Further keys take turns.
   private static let keysPerInterval = 50
-  /// The time between two wakes of one controller grows with the time that it has waited.
-  private static let wakeIntervals = Duration.seconds(2)...Duration.seconds(8)
-  /// How often to confirm that a controller still lacks Pods, while nothing is free.
-  private static let verificationInterval = Duration.seconds(10)
-  /// The delays between the wakes whose only purpose is a refusal, which shows that the key is wanted.
-  private static let probeBackoff = Backoff(.seconds(10) ... .seconds(60))
   /// The least time between two searches.
   private static let searchInterval = Duration.seconds(30)
   private static let storeTimeout = Duration.seconds(2)
@@ -180,26 +174,17 @@ final class ControllerWaker: Service {
       queue.withLock { $0.update(entry.controller, for: key, change) }
     }
     let now = time.now
-    let intervals = Self.wakeIntervals
-    let retryAt =
-      now + min(max((now - entry.since) / 10, intervals.lowerBound), intervals.upperBound)
-    update { $0.verifyAt = isFree ? retryAt : now + Self.verificationInterval }
-    if isFree { update { $0.wakeAt = retryAt } }
+    update { $0.beginVisit(isFree: isFree, now: now) }
     guard let controller = try await controllers.get(entry.controller) else {
       return update { $0.canBeWoken = false }
     }
     guard let request = request(of: controller), request.key == key else {
       return queue.withLock { $0.remove(entry.controller, for: key) { $0.seenAt == entry.seenAt } }
     }
-    if request.policy == .wait {
-      update { $0.verifyAt = retryAt }
-    } else if !isFree {
-      if entry.wantsKey { return }
-      update { entry in
-        entry.verifyAt = now + Self.probeBackoff.delay(forRetry: entry.probes)
-        entry.probes += 1
-      }
+    var shouldWake = false
+    update {
+      shouldWake = $0.takeWake(isFree: isFree, admitsWaiters: request.policy == .wait, now: now)
     }
-    try await wake(entry.controller)
+    if shouldWake { try await wake(entry.controller) }
   }
 }

@@ -39,6 +39,26 @@ struct WakeQueueTests {
     #expect(keys == [[key], []])
   }
 
+  /// A quota, for example, keeps the controller from creating its Pods.
+  @Test func wakesThatDoNotHelpSlowDownAndEnd() {
+    var queue = WakeQueue()
+    queue.add(job("a"), for: key, wantsKey: false, delay: .zero, now: .zero)
+    var wakes: [Int] = []
+    for second in 0..<3600 {
+      let now = Duration.seconds(second)
+      guard queue.takeKeys(1, now: now) == [key],
+        !queue.due(for: key, vacancies: 0, now: now).isEmpty
+      else { continue }
+      queue.update(job("a"), for: key) { entry in
+        entry.beginVisit(isFree: false, now: now)
+        if entry.takeWake(isFree: false, admitsWaiters: true, now: now) { wakes.append(second) }
+      }
+    }
+    #expect(wakes.prefix(3) == [0, 2, 4])
+    #expect(Set(zip(wakes.dropFirst(), wakes).filter { $1 >= 80 }.map { $0 - $1 }) == [8])
+    #expect(wakes.allSatisfy { $0 < 1200 })
+  }
+
   @Test func aFullNamespaceDoesNotKeepOthersOut() {
     var queue = WakeQueue()
     for number in 0..<3000 {

@@ -30,10 +30,9 @@ package struct ControllerClient: Sendable {
   ///
   /// - Throws: `KubernetesError` at the first kind that cannot be listed.
   package func list(_ receive: (PodController) -> Void) async throws(KubernetesError) {
-    for (kind, group) in ControllerReference.groups {
-      let selector = ObjectSelector(path: "\(group)/\(kind.lowercased())s", label: "")
-      _ = try await client.list(selector) { node throws(KubernetesError) in
-        receive(try PodController(kind: kind, decoding: node))
+    for kind in BuiltInKind.podControllers {
+      _ = try await client.list(kind.all) { node throws(KubernetesError) in
+        receive(try PodController(kind: kind.rawValue, decoding: node))
       }
     }
   }

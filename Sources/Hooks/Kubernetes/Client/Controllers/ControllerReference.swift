@@ -2,13 +2,6 @@ import Core
 
 /// Names the object that controls a Pod, such as a ReplicaSet.
 package struct ControllerReference: Sendable, Hashable {
-  /// The built-in kinds that create Pods, each with the path of its API group. ReplicaSets and Jobs
-  /// come last, because clusters keep many old ones.
-  static let groups: KeyValuePairs = [
-    "StatefulSet": "/apis/apps/v1", "DaemonSet": "/apis/apps/v1",
-    "ReplicationController": "/api/v1", "ReplicaSet": "/apis/apps/v1", "Job": "/apis/batch/v1",
-  ]
-
   package let kind: String
   package let namespace: String
   package let name: String
@@ -21,10 +14,10 @@ package struct ControllerReference: Sendable, Hashable {
 
   /// The object's path, or nil if its kind is not built in.
   var path: String? {
-    guard let group = Self.groups.first(where: { $0.key == kind })?.value, !name.isEmpty else {
-      return nil
-    }
-    return "\(group)/namespaces/\(PercentEncoding.encode(namespace))/\(kind.lowercased())s/"
+    guard let kind = BuiltInKind(rawValue: kind), BuiltInKind.podControllers.contains(kind),
+      !name.isEmpty
+    else { return nil }
+    return "\(kind.group)/namespaces/\(PercentEncoding.encode(namespace))/\(kind.resource)/"
       + PercentEncoding.encode(name)
   }
 }

@@ -4,13 +4,6 @@ import NIOHTTP1
 
 /// The calls that precede and follow the removal of a hook. Reads are consistent.
 package struct UninstallClient: Sendable {
-  /// The kinds that are Pods or create them, each with the path of its API group.
-  private static let kinds: KeyValuePairs = [
-    "Deployment": "/apis/apps/v1", "StatefulSet": "/apis/apps/v1", "DaemonSet": "/apis/apps/v1",
-    "ReplicaSet": "/apis/apps/v1", "CronJob": "/apis/batch/v1", "Job": "/apis/batch/v1",
-    "ReplicationController": "/api/v1", "Pod": "/api/v1",
-  ]
-
   private let client: KubernetesClient
   /// The hook's namespace, percent-encoded.
   private let namespace: String
@@ -28,10 +21,9 @@ package struct UninstallClient: Sendable {
     where isIncluded: (Workload) -> Bool
   ) async throws(KubernetesError) -> [String] {
     var names: [String] = []
-    for (kind, group) in Self.kinds {
-      let selector = ObjectSelector(path: "\(group)/\(kind.lowercased())s", label: "")
-      _ = try await client.list(selector) { node throws(KubernetesError) in
-        let workload = try Workload(kind: kind, decoding: node)
+    for kind in BuiltInKind.allCases {
+      _ = try await client.list(kind.all) { node throws(KubernetesError) in
+        let workload = try Workload(kind: kind.rawValue, decoding: node)
         if isIncluded(workload) { names.append(workload.displayName) }
       }
     }
