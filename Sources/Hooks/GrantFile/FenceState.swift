@@ -10,15 +10,12 @@ package struct FenceState {
 
   /// What the supervisor does next.
   package enum Action {
-    /// Decide again at the given instant at the latest.
-    case wait(until: Duration)
+    /// Decide again when the grant changes, or at the given instant if there is one.
+    case wait(until: Duration?)
     /// Send the stop signal and decide again. This is returned at most once.
     case stop
     case kill(Reason)
   }
-
-  /// The longest time for which a revocation goes unnoticed.
-  private static let pollInterval = Duration.milliseconds(100)
 
   /// The term in which the application started.
   private let term: UInt64
@@ -34,15 +31,14 @@ package struct FenceState {
   package mutating func nextAction(grant: LocalGrant?, now: Duration) -> Action {
     guard let grant else { return .kill(isStopping ? .expired : .revoked) }
     guard grant.term == term else { return .kill(.superseded) }
-    let nextPoll = now + Self.pollInterval
 
     if let promised = killDeadline {
       let deadline = min(promised, grant.deadlines?.kill ?? promised)
       killDeadline = deadline
-      return now < deadline ? .wait(until: min(deadline, nextPoll)) : .kill(.expired)
+      return now < deadline ? .wait(until: deadline) : .kill(.expired)
     }
-    guard let deadlines = grant.deadlines else { return .wait(until: nextPoll) }
-    if now < deadlines.stop { return .wait(until: min(deadlines.stop, nextPoll)) }
+    guard let deadlines = grant.deadlines else { return .wait(until: nil) }
+    if now < deadlines.stop { return .wait(until: deadlines.stop) }
     killDeadline = deadlines.kill
     return now < deadlines.kill ? .stop : .kill(.expired)
   }

@@ -21,9 +21,6 @@ import ServiceKit
 ///                                               released
 /// ```
 final class LockSidecar: PodSidecar {
-  /// How often a waiter polls. The first one is also notified when the lock is released, so this is
-  /// about the longest time that the lock stays free if all waiters ahead leave at once.
-  private static let waiterInterval = Duration.seconds(1)
   private static let minimumInterval = Duration.milliseconds(50)
 
   private let runtime: SidecarRuntime
@@ -41,11 +38,12 @@ final class LockSidecar: PodSidecar {
   /// Creates a sidecar, which does nothing until ``run()``. The caller must run the store.
   init(
     configuration: SidecarConfiguration, timing: LockTiming, store: any LockHolderStore,
-    time: any TimeSource = SystemTime(), effects: SidecarEffects, logger: Logger
+    time: any TimeSource = SystemTime(), hedgeTime: (any TimeSource)? = nil,
+    effects: SidecarEffects, logger: Logger
   ) {
     runtime = SidecarRuntime(
-      .lock, configuration: configuration, store: store, time: time, effects: effects,
-      logger: logger)
+      .lock, configuration: configuration, store: store, time: time, hedgeTime: hedgeTime ?? time,
+      effects: effects, logger: logger)
     self.timing = timing
     self.store = store
   }
@@ -88,23 +86,34 @@ final class LockSidecar: PodSidecar {
       try await time.sleep(until: min(next, giveUpAt))
       let now = time.now
       if now >= giveUpAt { return .expiring }
-      do throws(StoreError) {
-        let reference = LockGrant.Reference(token: grant.token, fencingToken: grant.fencingToken)
-        let result = try await store.extend(
-          key, reference, as: holder, ttl: timing.ttl,
-          deadline: timing.attemptDeadline(for: grant, start: now))
+      do {
+        let result = try await timing.renewal(of: grant, time: runtime.retrier.hedgeTime).run {
+          [self, grant] in try await renew(grant, as: holder, deadline: $0)
+        }
         guard case .extended(let renewed) = result else { return .taken }
         metrics.renewed.increment()
-        metrics.timeLeft.record(duration: grant.validUntil - now)
+        metrics.timeLeft.record(duration: grant.validUntil - time.now)
         grant = renewed
         publish(grant, as: holder)
-        next = timing.nextRenewal(of: grant, after: now, jitter: .random(in: -1...1))
+        next = timing.nextRenewal(of: grant, after: time.now, jitter: .random(in: -1...1))
       } catch {
         try Task.checkCancellation()
-        metrics.failedRenewals.increment()
-        logger.warning("lock could not be renewed", metadata: ["reason": "\(error)"])
         next = timing.nextAttempt(for: grant, start: now)
       }
+    }
+  }
+
+  private func renew(
+    _ grant: LockGrant, as holder: Holder, deadline: Duration
+  ) async throws -> LockExtension {
+    let reference = LockGrant.Reference(token: grant.token, fencingToken: grant.fencingToken)
+    do {
+      return try await store.extend(key, reference, as: holder, ttl: timing.ttl, deadline: deadline)
+    } catch {
+      try Task.checkCancellation()
+      metrics.failedRenewals.increment()
+      logger.warning("lock could not be renewed", metadata: ["reason": "\(error)"])
+      throw error
     }
   }
 
@@ -151,6 +160,7 @@ final class LockSidecar: PodSidecar {
     if case .acquired(let record) = supervisors.history {
       holder = record.holder ?? holder
       let result = try await runtime.retrier.retry("lock could not be resumed", until: giveUpAt) {
+        [self, holder] in
         try await store.extend(
           key, .init(token: record.token), as: holder, ttl: timing.ttl, deadline: $0)
       }
@@ -165,6 +175,7 @@ final class LockSidecar: PodSidecar {
   private func acquire(_ holder: inout Holder) async throws -> LockGrant {
     if let token = try await usableToken(&holder) {
       let result = try await runtime.retrier.retry("lock could not be taken over") {
+        [self, holder] in
         try await store.extend(key, .init(token: token), as: holder, ttl: timing.ttl, deadline: $0)
       }
       if case .extended(let grant) = result {
@@ -181,7 +192,7 @@ final class LockSidecar: PodSidecar {
     case .acquired(let record): return record.token
     case .initial:
       let record = try await runtime.retrier.retry("lock could not be read") {
-        try await confirmedRecord(deadline: $0)
+        try await self.confirmedRecord(deadline: $0)
       }
       // A bound claim means that the history is incomplete, as after a reboot of the node.
       guard record?.token == configuration.token, let claim = record?.holder, claim.podUID == nil
@@ -213,10 +224,15 @@ final class LockSidecar: PodSidecar {
   private func poll(
     _ waiter: inout Waiter, _ holder: inout Holder
   ) async throws -> SidecarRuntime.PollResult<LockGrant> {
-    let result = try await runtime.retrier.retry("lock could not be requested") {
+    let (result, since) = try await runtime.retrier.retry("lock could not be requested") {
+      [self, holder, waiter] deadline in
+      var holder = holder
       holder.since = time.unixSeconds
-      return try await store.acquire(key, as: holder, ttl: timing.ttl, waiter: waiter, deadline: $0)
+      let result = try await store.acquire(
+        key, as: holder, ttl: timing.ttl, waiter: waiter, deadline: deadline)
+      return (result, holder.since)
     }
+    holder.since = since
     switch result {
     case .granted(let grant): return .acquired(didAcquire(grant, as: holder, "lock acquired"))
     case .taken(let owner):
@@ -224,7 +240,7 @@ final class LockSidecar: PodSidecar {
       // one.
       if !owner.isWaiting, isOwn(owner.record), await runtime.supervision.revokeAndConfirm() {
         _ = try await runtime.retrier.retry("lock could not be released") {
-          try await release(owner.record, deadline: $0)
+          try await self.release(owner.record, deadline: $0)
         }
         return .queued(retryAfter: Self.minimumInterval, isNearFront: false)
       }
@@ -238,12 +254,11 @@ final class LockSidecar: PodSidecar {
       let hasJustJoined = waiter.arrival == nil && owner.position != nil
       waiter.arrival = owner.position?.arrival ?? waiter.arrival
       if hasJustJoined { return .queued(retryAfter: .zero, isNearFront: false) }
-      guard ahead == 0 else {
-        return .queued(retryAfter: Self.waiterInterval, isNearFront: ahead == 1)
+      guard ahead == 0, let timeLeft = owner.timeLeft, timeLeft < SidecarRuntime.pollInterval else {
+        return .queued(isNearFront: ahead <= 1)
       }
       // Poll soon after a crashed holder's grant expires. Some stores report only whole seconds.
-      let untilExpiry = max(owner.timeLeft ?? Self.waiterInterval, Self.minimumInterval)
-      return .queued(retryAfter: min(Self.waiterInterval, untilExpiry), isNearFront: true)
+      return .queued(retryAfter: max(timeLeft, Self.minimumInterval), isNearFront: true)
     }
   }
 

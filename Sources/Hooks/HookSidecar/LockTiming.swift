@@ -36,22 +36,21 @@ struct LockTiming: Sendable, Hashable {
     return requestedAt + interval * (0.8 * (1 + 0.03 * jitter))
   }
 
-  /// When a renewal that starts at `start` times out.
-  func attemptDeadline(for grant: LockGrant, start: Duration) -> Duration {
-    min(start + StoreRetrier.attemptTimeout, cutoff(for: grant, after: start))
+  /// The request that renews a grant. It counts if it completes before the lock is given up.
+  func renewal(of grant: LockGrant, time: any TimeSource) -> HedgedRequest {
+    HedgedRequest(
+      time: time, until: giveUpTime(grant), lastChance: lastChance(grant), interval: interval / 10)
   }
 
   /// When to retry a renewal that started at `start` and failed.
   func nextAttempt(for grant: LockGrant, start: Duration) -> Duration {
-    min(start + interval / 10, cutoff(for: grant, after: start))
+    let lastChance = lastChance(grant)
+    return min(start + interval / 10, start < lastChance ? lastChance : giveUpTime(grant))
   }
 
-  /// The next instant that neither an attempt nor the pause after it may pass. A request that was
-  /// lost during an outage must not use up the time that is left after it.
-  private func cutoff(for grant: LockGrant, after start: Duration) -> Duration {
-    let lastChance = giveUpTime(grant) - interval * 0.12
-    return start < lastChance ? lastChance : giveUpTime(grant)
-  }
+  /// When an attempt starts in any case. A request that was lost during an outage must not use up
+  /// the time that is left after it.
+  private func lastChance(_ grant: LockGrant) -> Duration { giveUpTime(grant) - interval * 0.12 }
 
   /// When the lock counts as lost, even though the store may still have it.
   func giveUpTime(_ grant: LockGrant) -> Duration {

@@ -23,8 +23,6 @@ import ServiceKit
 ///                                            released
 /// ```
 final class PermitSidecar: PodSidecar {
-  /// How often to poll while no permit is free.
-  private static let pollInterval = Duration.seconds(1)
   /// The time from the stop signal until SIGKILL for an application that lost its permit.
   private static let stopTimeout = Duration.seconds(2)
   /// Replacing a permit does not interrupt the application, so all permits share one term.
@@ -46,11 +44,12 @@ final class PermitSidecar: PodSidecar {
   /// Creates a sidecar, which does nothing until ``run()``. The caller must run the semaphore.
   init(
     configuration: SidecarConfiguration, settings: PermitSettings, semaphore: Semaphore,
-    time: any TimeSource = SystemTime(), effects: SidecarEffects, logger: Logger
+    time: any TimeSource = SystemTime(), hedgeTime: (any TimeSource)? = nil,
+    effects: SidecarEffects, logger: Logger
   ) {
     runtime = SidecarRuntime(
-      .permit, configuration: configuration, store: semaphore.store, time: time, effects: effects,
-      logger: logger)
+      .permit, configuration: configuration, store: semaphore.store, time: time,
+      hedgeTime: hedgeTime ?? time, effects: effects, logger: logger)
     self.settings = settings
     self.semaphore = semaphore
   }
@@ -107,7 +106,7 @@ final class PermitSidecar: PodSidecar {
   ///
   /// - Returns: `nil` if the Pod has no permit now.
   private func resume(isApplicationRunning: Bool, _ holder: inout Holder) async throws -> Token? {
-    let claim = try await runtime.retrier.retry("permit could not be read") {
+    let claim = try await runtime.retrier.retry("permit could not be read") { [self] in
       try await store.permit(key, token: configuration.token, deadline: $0)
     }
     if let recorded = claim?.holder {
@@ -117,7 +116,7 @@ final class PermitSidecar: PodSidecar {
     let isUnbound = claim?.holder?.podUID == nil
     let isUsable = supervisors.history == .initial && (isUnbound || isApplicationRunning)
     if isUsable, try await takeOver(configuration.token, holder) { return configuration.token }
-    let permits = try await runtime.retrier.retry("permits could not be read") {
+    let permits = try await runtime.retrier.retry("permits could not be read") { [self] in
       try await store.permits(key, deadline: $0)
     }
     let own = permits.first(where: isOwn)
@@ -127,7 +126,7 @@ final class PermitSidecar: PodSidecar {
     } else if let unused = own ?? (isUnbound ? claim : nil),
       await runtime.supervision.revokeAndConfirm()
     {
-      _ = try await runtime.retrier.retry("permit could not be released") {
+      _ = try await runtime.retrier.retry("permit could not be released") { [self] in
         try await store.release(
           key, token: unused.token, podUID: unused.holder?.podUID, deadline: $0)
       }
@@ -143,10 +142,8 @@ final class PermitSidecar: PodSidecar {
 
   /// Binds a permit to this Pod with a heartbeat. Returns `false` if the permit is lost.
   private func takeOver(_ token: Token, _ holder: Holder) async throws -> Bool {
-    var sentAt = time.now
-    let result = try await runtime.retrier.retry("permit could not be taken over") { deadline in
-      sentAt = time.now
-      return try await store.heartbeat(key, token: token, as: holder, deadline: deadline)
+    let (sentAt, result) = try await runtime.retrier.retry("permit could not be taken over") {
+      [self] in (time.now, try await store.heartbeat(key, token: token, as: holder, deadline: $0))
     }
     guard result == .alive else { return false }
     didAcquire(token, sentAt: sentAt, "permit taken over")
@@ -159,6 +156,9 @@ final class PermitSidecar: PodSidecar {
     logger.notice(message)
   }
 
+  /// Heartbeats do not wait for a slow store, where they would crowd out all other changes of the
+  /// semaphore. The store counts their failure as an outage, in which it reclaims nothing.
+  ///
   /// - Returns: How long another Pod has had the reclaimed permit.
   private func sendHeartbeatsUntilLost(_ token: Token, _ holder: Holder) async throws -> Duration {
     var next = settings.nextHeartbeat(after: time.now, jitter: .random(in: -1...1))
@@ -212,13 +212,19 @@ final class PermitSidecar: PodSidecar {
   ///
   /// - Returns: `nil` if the supervisors are stopping the application.
   private func reacquire(_ holder: inout Holder) async throws -> Token? {
-    let sentAt = time.now
-    let counts = try await runtime.retrier.retry("semaphore could not be read") {
-      try await store.counts(key, deadline: $0)
+    while true {
+      let sentAt = time.now
+      let counts = try await runtime.retrier.retry("semaphore could not be read") { [self] in
+        try await store.counts(key, deadline: $0)
+      }
+      switch try await tryAcquire(counts, ahead: 0, &holder, sentAt: sentAt) {
+      case .granted(let token): return token
+      case .exhausted(let current):
+        handleLoss(current)
+        return nil
+      case nil: try await time.sleep(for: SidecarRuntime.pollInterval.jittered)
+      }
     }
-    let result = try await tryAcquire(counts, ahead: 0, &holder, sentAt: sentAt)
-    if result.token == nil { handleLoss(result.counts) }
-    return result.token
   }
 
   private func poll(
@@ -226,23 +232,24 @@ final class PermitSidecar: PodSidecar {
   ) async throws -> SidecarRuntime.PollResult<Token> {
     let sentAt = time.now
     let (position, counts) = try await runtime.retrier.retry("semaphore could not be read") {
+      [self, waiter, holder] in
       try await store.joinWaitQueue(key, waiter, as: holder, deadline: $0)
     }
     waiter.arrival = position.arrival
-    // Limit the retries, because the position in the wait queue becomes outdated.
-    let result = try await tryAcquire(
-      counts, ahead: position.ahead, &holder, sentAt: sentAt,
-      until: time.now + StoreRetrier.attemptTimeout)
-    if let token = result.token {
+    var current = counts
+    switch try await tryAcquire(counts, ahead: position.ahead, &holder, sentAt: sentAt) {
+    case .granted(let token):
       await runtime.leaveWaitQueue(deadline: time.now + StoreRetrier.attemptTimeout)
       return .acquired(token)
+    case .exhausted(let later): current = later
+    case nil: return .queued(retryAfter: SidecarRuntime.pollInterval, isNearFront: true)
     }
-    let inFlight = result.counts.inFlight
-    let total = length(result.counts)
+    let inFlight = current.inFlight
+    let total = length(current)
     runtime.reportWaiting(
       "of \(key): \(inFlight) of \(total) in use", ahead: position.ahead,
       metadata: ["inFlight": "\(inFlight)", "length": "\(total)"])
-    return .queued(retryAfter: Self.pollInterval, isNearFront: position.ahead <= 1)
+    return .queued(isNearFront: position.ahead <= 1)
   }
 
   /// Tries to acquire a permit, but only if `counts` shows that one may be free.
@@ -250,28 +257,29 @@ final class PermitSidecar: PodSidecar {
   /// Without that check, every waiter would contend for the semaphore's internal lock and delay the
   /// Pods that are running without a permit.
   ///
-  /// - Parameter limit: When to stop retrying an unavailable store; `nil` retries forever.
+  /// - Returns: `nil` if the store failed.
   private func tryAcquire(
-    _ counts: SemaphoreCounts, ahead: Int, _ holder: inout Holder, sentAt: Duration,
-    until limit: Duration? = nil
-  ) async throws -> (token: Token?, counts: SemaphoreCounts) {
+    _ counts: SemaphoreCounts, ahead: Int, _ holder: inout Holder, sentAt: Duration
+  ) async throws -> Semaphore.Acquisition? {
     let free = max(counts.free, length(counts) - (counts.inFlight - counts.stale))
-    guard free > ahead else { return (nil, counts) }
+    guard free > ahead else { return .exhausted(counts) }
     var candidate = holder
-    let result = try await runtime.retrier.retry("permit could not be requested", until: limit) {
-      // The permit is held from this attempt, not from when the Pod began to wait.
-      candidate.since = time.unixSeconds
-      return try await semaphore.acquire(
+    // The permit is held from this attempt, not from when the Pod began to wait.
+    candidate.since = time.unixSeconds
+    do throws(SemaphoreError) {
+      // This is not hedged, because the clean-up after a failed hedge could release the permit.
+      let result = try await semaphore.acquire(
         key, length: length(counts), lockTTL: settings.lockTTL, as: candidate,
-        lifetime: store.staleAfter, ahead: ahead, deadline: $0)
-    }
-    switch result {
-    case .granted(let token):
-      holder = candidate
-      didAcquire(token, sentAt: sentAt, "permit taken")
-      return (token, counts)
-    case .exhausted(let current): return (nil, current)
-    case nil: return (nil, counts)
+        lifetime: store.staleAfter, ahead: ahead, deadline: time.now + HedgedRequest.timeout)
+      if case .granted(let token) = result {
+        holder = candidate
+        didAcquire(token, sentAt: sentAt, "permit taken")
+      }
+      return result
+    } catch {
+      try Task.checkCancellation()
+      logger.warning("permit could not be requested", metadata: ["reason": "\(error)"])
+      return nil
     }
   }
 

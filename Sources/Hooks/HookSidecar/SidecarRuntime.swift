@@ -17,12 +17,21 @@ struct SidecarRuntime: Sendable {
   /// The result of one attempt to acquire from the wait queue.
   enum PollResult<Value> {
     case acquired(Value)
-    case queued(retryAfter: Duration, isNearFront: Bool)
+    /// - Parameter retryAfter: Nil unless the next attempt is due before the usual time.
+    case queued(retryAfter: Duration? = nil, isNearFront: Bool)
   }
+
+  /// One attempt to release the lock or permit. Returns `false` if it was not held.
+  typealias Release = @Sendable (_ deadline: Duration) async throws -> Bool
 
   /// How long `/startupz/<id>?wait` holds back its response while the gate is closed. The kubelet
   /// then learns of an open gate at once instead of at its next probe.
   static let gateWait = Duration.seconds(20)
+  /// How often a waiter polls. The first ones are also notified of a release, so this is about the
+  /// longest time that a lock stays free if all waiters ahead leave at once.
+  static let pollInterval = Duration.seconds(1)
+  /// The same if the store's watch is reliable. Polls then only keep the place in the wait queue.
+  private static let watchedPollInterval = Duration.seconds(30)
 
   let configuration: SidecarConfiguration
   let time: any TimeSource
@@ -43,7 +52,7 @@ struct SidecarRuntime: Sendable {
 
   init(
     _ resource: ResourceKind, configuration: SidecarConfiguration, store: any WaitQueueStore,
-    time: any TimeSource, effects: SidecarEffects, logger: Logger
+    time: any TimeSource, hedgeTime: any TimeSource, effects: SidecarEffects, logger: Logger
   ) {
     var logger = logger
     logger[metadataKey: "key"] = "\(configuration.key)"
@@ -54,7 +63,7 @@ struct SidecarRuntime: Sendable {
     self.time = time
     self.effects = effects
     self.logger = logger
-    retrier = StoreRetrier(time: time, logger: logger)
+    retrier = StoreRetrier(time: time, hedgeTime: hedgeTime, logger: logger)
     restarts = Counter(label: "\(resource)_sidecar_crashes_total")
     held = Gauge(label: "\(resource)_held")
     acquisitions = Counter(label: "\(resource)_acquired_total")
@@ -75,11 +84,11 @@ struct SidecarRuntime: Sendable {
   /// - Parameters:
   ///   - hold: Acquires and renews the lock or permit until it is cancelled.
   ///   - demand: Reads what other Pods want of it.
-  ///   - attempt: One attempt to release it. Returns `false` if it was not held.
+  ///   - attempt: Releases it.
   func run(
     hold: @escaping @Sendable () async throws -> Void,
     demand: @escaping @Sendable (_ deadline: Duration) async throws -> FailureDetector.Demand,
-    release attempt: @escaping @Sendable (_ deadline: Duration) async throws -> Bool
+    release attempt: @escaping Release
   ) async throws {
     held.record(0)
     // A copy of a guarded Pod has its sidecar, but the webhook has not seen it.
@@ -126,7 +135,7 @@ struct SidecarRuntime: Sendable {
   private func takeTurns(
     _ hold: @escaping @Sendable () async throws -> Void,
     demand: @escaping @Sendable (_ deadline: Duration) async throws -> FailureDetector.Demand,
-    release attempt: (_ deadline: Duration) async throws -> Bool
+    release attempt: @escaping Release
   ) async throws {
     let detector = FailureDetector(
       configuration: configuration, effects: effects, status: status, time: time, logger: logger,
@@ -159,7 +168,7 @@ struct SidecarRuntime: Sendable {
 
   /// Does what the kubelet has failed to do: stops the applications, and releases. They get their
   /// grace period, as far as the last renewal covers it. Ends only by throwing.
-  private func retire(release attempt: (_ deadline: Duration) async throws -> Bool) async throws {
+  private func retire(release attempt: @escaping Release) async throws {
     logger.warning("stopping, because the Pod is past its deletion deadline")
     let graceEnd = time.now + configuration.shutdownTimeout
     let validUntil = status.grant(at: time.now)?.validUntil ?? graceEnd
@@ -194,26 +203,20 @@ struct SidecarRuntime: Sendable {
   /// Leaves the wait queue and calls `attempt` until the store responds or the grace period ends.
   ///
   /// Do not call this from a cancelled task, which cannot reach the store.
-  private func release(_ attempt: (_ deadline: Duration) async throws -> Bool) async {
+  private func release(_ attempt: @escaping Release) async {
     let wasHeld = status.grant(at: time.now) != nil
     recordNotHeld()
     let end = time.now + configuration.shutdownTimeout
     if status.waitReason != nil {
       await leaveWaitQueue(deadline: min(time.now + StoreRetrier.attemptTimeout, end))
     }
-    while time.now < end, !Task.isCancelled {
-      do {
-        if try await attempt(min(time.now + StoreRetrier.attemptTimeout, end)) {
-          releases.increment()
-          logger.notice("\(resource) released")
-        } else if wasHeld {
-          logger.notice("\(resource) was gone before it was released")
-        }
-        return
-      } catch {
-        logger.warning("\(resource) could not be released", metadata: ["reason": "\(error)"])
-      }
-      guard (try? await time.sleep(for: .milliseconds(100))) != nil else { break }
+    let wasReleased = try? await retrier.retry(
+      "\(resource) could not be released", until: end, pause: .milliseconds(100), attempt)
+    if wasReleased == true {
+      releases.increment()
+      logger.notice("\(resource) released")
+    } else if wasReleased == false, wasHeld {
+      logger.notice("\(resource) was gone before it was released")
     }
   }
 
@@ -221,18 +224,19 @@ struct SidecarRuntime: Sendable {
 
   /// Calls `poll` until it acquires the lock or permit.
   ///
-  /// Only waiters near the front subscribe to notifications, because each subscription needs a
-  /// connection. The others rely on polling.
+  /// If they must poll anyway, only waiters near the front subscribe to notifications, because each
+  /// subscription needs a connection.
   func waitInQueue<Value: Sendable>(
     _ poll: (inout Waiter) async throws -> PollResult<Value>
   ) async throws -> Value {
     var waiter = Waiter(id: configuration.token.publicID)
+    let interval = store.hasReliableWatch ? Self.watchedPollInterval : Self.pollInterval
     polling: while true {
       try await leaveWaitQueueIfTerminating()
       switch try await poll(&waiter) {
       case .acquired(let value): return value
-      case .queued(_, isNearFront: true): break polling
-      case .queued(let delay, _): try await time.sleep(for: delay.jittered)
+      case .queued(_, let isNearFront) where isNearFront || store.hasReliableWatch: break polling
+      case .queued(let delay, _): try await time.sleep(for: (delay ?? interval).jittered)
       }
     }
     let wakeup = WakeupSignal()
@@ -246,7 +250,8 @@ struct SidecarRuntime: Sendable {
         try await leaveWaitQueueIfTerminating()
         switch try await poll(&waiter) {
         case .acquired(let value): return value
-        case .queued(let delay, _): try await wakeup.wait(timeout: delay.jittered, time: time)
+        case .queued(let delay, _):
+          try await wakeup.wait(timeout: (delay ?? interval).jittered, time: time)
         }
       }
     }

@@ -1,23 +1,25 @@
 import Coordination
 import Core
 import Logging
-import StoreAPI
 
 /// Retries a store operation until it succeeds, and logs each failure.
 ///
 /// Its methods throw only `CancellationError`.
 struct StoreRetrier: Sendable {
-  /// The timeout of one attempt.
-  static let attemptTimeout = StoreAPIClient.attemptTimeout
+  /// The timeout of an operation that is not worth a long wait.
+  static let attemptTimeout = HedgedRequest.hedgeTimeout
   /// A constant delay with jitter.
   private static let backoff = Backoff(initial: .seconds(1), maximum: .seconds(1), jitter: 0.5...1)
 
   let time: any TimeSource
+  /// The clock on which hedges wait. Tests can keep it from ever starting one.
+  let hedgeTime: any TimeSource
   let logger: Logger
 
-  /// Retries without a time limit.
+  /// Retries without a time limit. Two calls of `operation` can run at once.
   func retry<Value: Sendable>(
-    _ failureMessage: Logger.Message, _ operation: (_ deadline: Duration) async throws -> Value
+    _ failureMessage: Logger.Message,
+    _ operation: @escaping @Sendable (_ deadline: Duration) async throws -> Value
   ) async throws -> Value {
     while true {
       if let value = try await retry(failureMessage, until: nil, operation) { return value }
@@ -26,20 +28,28 @@ struct StoreRetrier: Sendable {
 
   /// Retries until the instant `limit`, or without a time limit if it is `nil`.
   ///
+  /// - Parameter pause: The time after a failure, instead of about a second.
   /// - Returns: `nil` if the limit was reached.
   func retry<Value: Sendable>(
-    _ failureMessage: Logger.Message, until limit: Duration?,
-    _ operation: (_ deadline: Duration) async throws -> Value
+    _ failureMessage: Logger.Message, until limit: Duration?, pause: Duration? = nil,
+    _ operation: @escaping @Sendable (_ deadline: Duration) async throws -> Value
   ) async throws -> Value? {
-    func capped(_ instant: Duration) -> Duration { limit.map { min($0, instant) } ?? instant }
     while limit.map({ time.now < $0 }) ?? true {
       do {
-        return try await operation(capped(time.now + Self.attemptTimeout))
+        return try await HedgedRequest(time: hedgeTime, until: limit).run { deadline in
+          do {
+            return try await operation(deadline)
+          } catch {
+            try Task.checkCancellation()
+            logger.warning(failureMessage, metadata: ["reason": "\(error)"])
+            throw error
+          }
+        }
       } catch {
         try Task.checkCancellation()
-        logger.warning(failureMessage, metadata: ["reason": "\(error)"])
       }
-      try await time.sleep(until: capped(time.now + Self.backoff.delay(forRetry: 0)))
+      let next = time.now + (pause ?? Self.backoff.delay(forRetry: 0))
+      try await time.sleep(until: min(next, limit ?? next))
     }
     return nil
   }

@@ -11,6 +11,8 @@ struct Supervision: Sendable {
   private static let applicationPollInterval = Duration.milliseconds(10)
   /// How long supervisors have to notice a revoked grant and kill their applications.
   private static let revocationTimeout = Duration.seconds(1)
+  /// As much as the kubelet leaves an application whose preStop hook used up the grace period.
+  private static let lastSignalMargin = Duration.seconds(2)
   private static let prerequisitePollInterval = Duration.milliseconds(100)
   /// How long a prerequisite may be missing. It covers the start of the other sidecar, and the time
   /// that a fenced application has to stop.
@@ -67,12 +69,12 @@ struct Supervision: Sendable {
   /// Makes the supervisors send the stop signal, and waits until the applications have exited or the
   /// instant `limit` has come. This never extends the grant.
   ///
-  /// If the kubelet has begun to stop the Pod, the signal is left to it, because many applications
-  /// abort their shutdown at a second one.
+  /// If the kubelet has begun to stop the Pod, the signal comes only just before the kill, because
+  /// many applications abort their shutdown at a second one.
   func stopApplications(killingAt limit: Duration) async {
     guard var grant = supervisors.grant else { return }
     let kill = min(limit, grant.deadlines?.kill ?? limit)
-    let stop = supervisors.isTerminating ? kill : min(time.now, kill)
+    let stop = supervisors.isTerminating ? kill - Self.lastSignalMargin : min(time.now, kill)
     grant.deadlines = .init(stop: min(stop, grant.deadlines?.stop ?? stop), kill: kill)
     supervisors.publish(grant)
     try? await waitForApplications(until: kill)

@@ -13,6 +13,7 @@ package struct RemoteLockStore: LockHolderStore {
   /// How long a renewal waits for the webhook before it is also sent to the API server.
   private static let directRenewalDelay = Duration.seconds(1)
 
+  package let hasReliableWatch = true
   private let client: StoreAPIClient
   private let apiServer: KubernetesClient?
   private let directRenewals = Counter(label: "lock_direct_renewals_total")

@@ -12,6 +12,7 @@ import Synchronization
 /// sidecar popping only while it holds no permit.
 package final class RemoteSemaphoreStore: PermitHolderStore {
   package let staleAfter: Duration
+  package let hasReliableWatch = true
   private let client: StoreAPIClient
   private let apiServer: KubernetesClient?
   /// The holder of each key's failed `pop`, until its permit is known not to be in flight.

@@ -94,9 +94,11 @@ package final class SidecarTokens: TokenAuthority {
     let token = ServiceAccountToken(text)
     let prefix = settings.serverName + "/"
     let podAudience = token?.audiences.first { $0.hasPrefix(prefix) }
-    guard
-      let user = try await client.review(token: text, audience: podAudience ?? settings.serverName)
-    else { return nil }
+    let audience = podAudience ?? settings.serverName
+    let user = try await HedgedRequest(time: time).run { [client, time] deadline in
+      try await client.review(token: text, audience: audience, timeout: deadline - time.now)
+    }
+    guard let user else { return nil }
     guard let podAudience else {
       guard let reference = user.pod, let pod = try await client.pod(reference),
         try pod.annotation(settings.identity.guardAnnotation) == "true"

@@ -47,9 +47,6 @@ package final class StoreAPIClient: NoticeReader {
     }
   }
 
-  /// How long a sidecar waits for one attempt of a store operation.
-  package static let attemptTimeout = Duration.seconds(3)
-
   private struct State {
     var upstream: (any HTTPTransport)?
     /// Transport failures since the last response.
@@ -63,6 +60,8 @@ package final class StoreAPIClient: NoticeReader {
   /// Limits the TLS handshakes with which all sidecars load the webhooks while the API server is
   /// down.
   private static let reconnectInterval = Duration.seconds(2)
+  /// How long a watch may be silent before its replica counts as dead.
+  private static let silenceTimeout = StoreRequest.keepaliveInterval * 2
 
   let time: any TimeSource
   let credentials: CredentialCache
@@ -98,7 +97,7 @@ package final class StoreAPIClient: NoticeReader {
     await cancelWhenGracefulShutdown { [self] in
       for await (operation, request) in background.stream {
         for _ in 0..<3 {
-          let deadline = time.now + Self.attemptTimeout
+          let deadline = time.now + HedgedRequest.hedgeTimeout
           if (try? await call(operation, request, deadline: deadline)) != nil { break }
           try? await time.sleep(for: .milliseconds(500))
         }
@@ -111,7 +110,7 @@ package final class StoreAPIClient: NoticeReader {
     background.continuation.yield((operation, request))
   }
 
-  /// Releases through the webhook or, if that fails in half of the time, at the API server.
+  /// Releases through the webhook or, if that fails or is slow, at the API server.
   ///
   /// - Throws: The webhook's error if both fail.
   func release(
@@ -122,7 +121,8 @@ package final class StoreAPIClient: NoticeReader {
     guard let apiServer, let token = request.token, request.podUID != nil, credentials.canRenew
     else { return try await call(operation, request, deadline: deadline) { $0.done } }
     do throws(StoreError) {
-      return try await call(operation, request, deadline: (time.now + deadline) / 2) { $0.done }
+      let timeout = min(deadline - time.now, HedgedRequest.hedgeTimeout) / 2
+      return try await call(operation, request, deadline: time.now + timeout) { $0.done }
     } catch {
       guard error.kind != .cancelled, let next = credentials.nextRenewal() else { throw error }
       let released: Void? = try? await time.withDeadline(deadline) {
@@ -189,16 +189,21 @@ package final class StoreAPIClient: NoticeReader {
     return value
   }
 
-  /// Repeats a watch until the task is cancelled. Failures are ignored, because waiters also poll.
+  /// Repeats a watch until the task is cancelled. A failure is a wakeup too, so that the waiter
+  /// polls for as long as it cannot watch.
   func watch(
     _ operation: StoreOperation, _ request: StoreRequest, onWakeup: @escaping @Sendable () -> Void
   ) async {
-    let timeout = StoreRequest.watchDuration + Self.attemptTimeout
+    let timeout = StoreRequest.watchDuration + Self.silenceTimeout
     while !Task.isCancelled {
       let earliestRepeat = time.now + Duration.seconds(1).jittered
-      _ = try? await exchange(operation, request, timeout: timeout) { response in
-        while response.status == 200, try await response.next() != nil { onWakeup() }
+      let status = try? await exchange(operation, request, timeout: timeout) { response in
+        while response.status == 200, let chunk = try await response.next() {
+          if chunk.readableBytesView.contains(UInt8(ascii: "\n")) { onWakeup() }
+        }
+        return response.status
       }
+      if status != 200, !Task.isCancelled { onWakeup() }
       try? await time.sleep(until: earliestRepeat)
     }
   }
@@ -214,8 +219,9 @@ package final class StoreAPIClient: NoticeReader {
     do {
       let message = HTTPUpstreamRequest(
         .POST, operation.path, headers: headers,
-        body: .bytes([ByteBuffer(bytes: try request.encoded())]), isIdempotent: operation != .pop)
-      let upstream = try currentUpstream(allowsDNS: timeout > Self.attemptTimeout * 0.8)
+        body: .bytes([ByteBuffer(bytes: try request.encoded())]), isIdempotent: operation != .pop,
+        responseTimeout: operation.isWatch ? Self.silenceTimeout : HedgedRequest.timeout)
+      let upstream = try currentUpstream(allowsDNS: timeout > HedgedRequest.hedgeTimeout * 0.8)
       used = upstream
       let value = try await time.withDeadline(time.now + timeout) {
         try await read(upstream.response(to: message))
@@ -253,7 +259,7 @@ package final class StoreAPIClient: NoticeReader {
       configuration.maximumConnections = 4
       // Longer than the time between two renewals or heartbeats, and shorter than the server's.
       configuration.idleTimeout = .seconds(90)
-      configuration.bodyIdleTimeout = StoreRequest.watchDuration * 2
+      configuration.bodyIdleTimeout = Self.silenceTimeout
       let upstream = try makeTransport(configuration)
       state.upstream = upstream
       state.connectedAt = time.now

@@ -34,7 +34,7 @@ struct StoreAPIHandler: Sendable {
     _ token: String, from address: String, beforeReview: (_ namespace: String) -> Void
   ) async throws(StoreAPIError) -> AdmittedPod {
     try await authenticator.authenticate(
-      token, from: address, deadline: time.now + StoreAPIClient.attemptTimeout * 0.9,
+      token, from: address, deadline: time.now + HedgedRequest.hedgeTimeout * 0.9,
       beforeReview: beforeReview)
   }
 
@@ -53,8 +53,9 @@ struct StoreAPIHandler: Sendable {
         if pod.isGone { return try await respond(to: operation, request, ofGone: pod, deadline) }
         var credentials = SidecarCredentials()
         if !operation.isWatch {
-          let now = time.now
-          credentials = await tokens.credentials(for: pod, deadline: now + (deadline - now) / 3)
+          // A new token must not delay the operation for long. The next request can bring it.
+          let timeout = min(deadline - time.now, HedgedRequest.hedgeTimeout) / 3
+          credentials = await tokens.credentials(for: pod, deadline: time.now + timeout)
         }
         // This renewal must not restore the direct ones that the reaper has ended.
         let overdue = Notice(.overdue, key: pod.key, podUID: pod.reference.uid)
@@ -90,23 +91,35 @@ struct StoreAPIHandler: Sendable {
     )
   }
 
-  /// Calls `notify` for each wakeup, until the watch times out or the server shuts down. The first
-  /// call comes at once, and makes up for wakeups since the client's previous watch.
-  func follow(_ watch: @escaping StoreEndpoint.Watch, notify: () async throws -> Void) async throws
-  {
-    let (wakeups, signal) = AsyncStream.makeStream(
+  /// Writes the response to a watch, until that times out or the server shuts down. The first
+  /// wakeup comes at once, and makes up for those since the client's previous watch.
+  func follow(
+    _ watch: @escaping StoreEndpoint.Watch, write: (String) async throws -> Void
+  ) async throws {
+    let (events, signal) = AsyncStream.makeStream(
       of: Void.self, bufferingPolicy: .bufferingNewest(1))
+    let hasWakeup = Observed(true)
+    let end = time.now + StoreRequest.watchDuration
     try await withThrowingTaskGroup(of: Void.self) { group in
       defer { group.cancelAll() }
-      group.addTask { await watch { signal.yield() } }
       group.addTask {
-        signal.yield()
-        await cancelWhenGracefulShutdown {
-          _ = try? await time.sleep(for: StoreRequest.watchDuration)
+        await watch {
+          hasWakeup.update { $0 = true }
+          signal.yield()
+        }
+      }
+      group.addTask {
+        try? await cancelWhenGracefulShutdown {
+          while time.now < end {
+            signal.yield()
+            try await time.sleep(until: min(time.now + StoreRequest.keepaliveInterval, end))
+          }
         }
         signal.finish()
       }
-      for await _ in wakeups { try await notify() }
+      for await _ in events {
+        try await write(hasWakeup.update { exchange(&$0, with: false) } ? "\n" : " ")
+      }
     }
   }
 }

@@ -15,7 +15,7 @@ import ServiceLifecycle
 package struct StoreAPIServer: Service {
   /// The connections to the API server that token reviews need.
   package static let reviewConnections = 3 * PodAuthenticator.Limits().reviews
-  /// A sidecar keeps one connection, and a second one while it is next in a wait queue.
+  /// A sidecar keeps one connection, and a second one while it is in a wait queue.
   private static let connectionsPerPod = 16
   /// How long a request's body may take after the client has authenticated.
   private static let bodyTimeout = TimeAmount.seconds(5)
@@ -99,7 +99,7 @@ package struct StoreAPIServer: Service {
     case .body(let response): try await Self.send(.ok, response, exchange)
     case .wakeups(let watch):
       try exchange.begin(HTTPServerResponseHead(.ok), length: nil)
-      try await handler.follow(watch) { try await exchange.write(ByteBuffer(string: "\n")) }
+      try await handler.follow(watch) { try await exchange.write(ByteBuffer(string: $0)) }
       try await exchange.finish()
     }
   }

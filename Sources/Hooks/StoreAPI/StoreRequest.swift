@@ -8,10 +8,11 @@ struct StoreRequest: StoreMessage, Equatable {
   static let maximumValues = 256
   /// How long the response to a watch lasts.
   static let watchDuration = Duration.seconds(30)
+  /// The longest silence in the response to a watch. A line feed is a wakeup, and a space is not.
+  static let keepaliveInterval = Duration.seconds(3)
 
   /// With less, a client could make a healthy store look unavailable to everyone.
   static let minimumTimeout = Duration.seconds(1)
-  private static let maximumTimeout = Duration.seconds(10)
   /// The longest lifetime of a permit. Each Pod has a lower limit for its lock.
   private static let maximumTTL: Int64 = 86_400_000
   /// Leaves room for the stores' arithmetic.
@@ -31,8 +32,8 @@ struct StoreRequest: StoreMessage, Equatable {
 
   /// How long the store may take.
   var timeLimit: Duration {
-    guard let timeout else { return StoreAPIClient.attemptTimeout }
-    return min(max(.milliseconds(timeout), Self.minimumTimeout), Self.maximumTimeout)
+    guard let timeout else { return HedgedRequest.hedgeTimeout }
+    return min(max(.milliseconds(timeout), Self.minimumTimeout), HedgedRequest.timeout)
   }
 }
 

@@ -17,7 +17,7 @@ struct RedisOptions: ParsableArguments, Sendable {
 
   @Option(
     "redis-timeout", .duration(in: .milliseconds(1)...(.seconds(30))),
-    help: "The timeout for one command on one Redis server.")
+    help: "The timeout for one command on one Redis server. A lock's renewal waits longer.")
   var timeout = defaultTimeout
 
   @Option(

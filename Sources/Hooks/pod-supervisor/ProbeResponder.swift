@@ -30,6 +30,11 @@ struct ProbeResponder {
   /// ``serve(now:)`` has work to do when one of these is readable.
   var descriptors: [Int32] { listeners + connections.map(\.socket) }
 
+  /// ``serve(now:)`` also has work to do at these instants.
+  var deadlines: [Duration] {
+    connections.map(\.deadline) + [unboundPorts.isEmpty ? nil : nextBind].compactMap(\.self)
+  }
+
   /// Does a bounded amount of the work that is ready.
   mutating func serve(now: Duration) {
     if now >= nextBind ?? now { bindPorts(now: now) }

@@ -36,14 +36,15 @@ struct Signals {
     guard descriptor >= 0 else { throw .cannot("receive signals") }
   }
 
-  /// Returns a bounded number of signals, so that a flood cannot delay a deadline.
+  /// Returns a bounded number of signals, so that a flood cannot delay a deadline. Those of a
+  /// ``GrantWatch`` are dropped, so read the grant after this.
   func takePending() -> [Delivery] {
     var deliveries: [Delivery] = []
     var info = signalfd_siginfo()
     while deliveries.count < 16, read(descriptor, &info, MemoryLayout.size(ofValue: info)) > 0 {
       deliveries.append(Delivery(number: Int32(info.ssi_signo), isFromKernel: info.ssi_code > 0))
     }
-    return deliveries
+    return deliveries.filter { $0.number != GrantWatch.signal || !$0.isFromKernel }
   }
 
   /// Undoes ``init()`` in a process that is about to execute the application.

@@ -5,7 +5,6 @@ import GrantFile
 /// The container's first process. It waits for the grant, starts the application through a
 /// ``Watchdog``, forwards signals, and enforces the grant's deadlines.
 struct Supervisor {
-  private static let pollInterval = Duration.milliseconds(25)
   /// A shorter wait is not logged.
   private static let logDelay = Duration.seconds(1)
   /// With `--after-wait restart`, a shorter wait still starts the application.
@@ -32,18 +31,19 @@ struct Supervisor {
   ///
   /// - Parameter outerFencingToken: What the application gets if this grant has no fencing token.
   func run(outerFencingToken: UInt64? = nil) throws(Failure) -> Never {
-    let grant = try options.reportRunning(in: waitForGrant())
+    let watch = GrantWatch(options.directory, signals: signals)
+    let grant = try options.reportRunning(in: waitForGrant(watch))
     watchdog.start(
       Launch(
         term: grant.term, fencingToken: grant.fencingToken ?? outerFencingToken,
         terminal: Terminal.release()))
-    let outcome = supervise(term: grant.term)
+    let outcome = supervise(term: grant.term, watch)
     ProcessTree.killAll()
     exit(try outcome.get())
   }
 
   /// Returns the term of the first valid grant. Exits on a stop signal.
-  private func waitForGrant() throws(Failure) -> UInt64 {
+  private func waitForGrant(_ watch: GrantWatch) throws(Failure) -> UInt64 {
     let start = LocalGrant.now
     var responder = ProbeResponder(ports: options.probePorts, userAgents: options.probeUserAgents)
     var waitingReport: Int32?
@@ -73,12 +73,13 @@ struct Supervisor {
         if waitingReport == nil { waitingReport = try options.report(.waiting) }
         responder.serve(now: now)
       }
-      waitForInput(on: [signals.descriptor] + responder.descriptors, until: now + Self.pollInterval)
+      let steps = [start + Self.logDelay, start + Self.restartDelay].filter { $0 > now }
+      watch.wait(orFor: responder.descriptors, until: (steps + responder.deadlines).min())
     }
   }
 
   /// Returns when the application has exited or must be killed.
-  private func supervise(term: UInt64) -> Result<Int32, Failure> {
+  private func supervise(term: UInt64, _ watch: GrantWatch) -> Result<Int32, Failure> {
     var fence = FenceState(term: term)
     supervisor_release_code_pages()
     while true {
@@ -95,16 +96,8 @@ struct Supervisor {
       case (_, .signaled): return .failure(.fenced(.watchdogEnded, by: options.directory))
       case (_, .exited(let code)): return .success(code)
       case (.stop, nil): watchdog.forward(options.stopSignal)
-      case (.wait(let instant), nil): waitForInput(on: [signals.descriptor], until: instant)
+      case (.wait(let instant), nil): watch.wait(until: instant)
       }
     }
   }
-}
-
-/// Waits until a descriptor is readable, or at most until an instant of `LocalGrant.now`.
-func waitForInput(on descriptors: [Int32], until instant: Duration) {
-  var requests = descriptors.map { pollfd(fd: $0, events: Int16(POLLIN), revents: 0) }
-  let (seconds, attoseconds) = max(instant - LocalGrant.now, .zero).components
-  let milliseconds = seconds * 1000 + attoseconds / 1_000_000_000_000_000 + 1
-  poll(&requests, nfds_t(requests.count), Int32(milliseconds))
 }

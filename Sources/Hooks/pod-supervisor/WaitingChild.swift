@@ -1,6 +1,5 @@
 import CSupervisor
 import Glibc
-import GrantFile
 
 /// A child process that is created at once, to get a low PID, and then waits for its ``Launch``.
 struct WaitingChild {
@@ -38,7 +37,8 @@ struct WaitingChild {
       let count = withUnsafeMutableBytes(of: &launch) { read(channel, $0.baseAddress, $0.count) }
       if count == MemoryLayout<Launch>.size { return launch }
       guard count < 0, errno == EAGAIN else { _exit(1) }
-      waitForInput(on: [channel], until: LocalGrant.now + .seconds(3600))
+      var request = pollfd(fd: channel, events: Int16(POLLIN), revents: 0)
+      poll(&request, 1, -1)
     }
   }
 }

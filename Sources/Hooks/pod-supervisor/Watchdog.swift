@@ -55,7 +55,7 @@ struct Watchdog {
     options.command.hideFromProcessList()
     supervisor_release_code_pages()
     let termination = watch(
-      application, options.directory.grantFile, term: launch.term, channel: channel,
+      application, options.directory, term: launch.term, channel: channel,
       signals: signals)
     kill(-application, SIGKILL)
     ProcessTree.killAll()
@@ -97,8 +97,10 @@ struct Watchdog {
 
   /// Returns how the application ended, or `nil` if it must be killed.
   private static func watch(
-    _ application: pid_t, _ storage: GrantStorage, term: UInt64, channel: Int32, signals: Signals
+    _ application: pid_t, _ directory: SupervisorDirectory, term: UInt64, channel: Int32,
+    signals: Signals
   ) -> ProcessTree.Termination? {
+    let watch = GrantWatch(directory, signals: signals)
     while true {
       _ = signals.takePending()
       if let termination = ProcessTree.reap(watching: application) { return termination }
@@ -111,11 +113,11 @@ struct Watchdog {
       // The state is not kept: only the supervisor decides whether a renewal came too late.
       var fence = FenceState(term: term)
       let now = LocalGrant.now
-      let grant = storage.read()
+      let grant = directory.grantFile.read()
       var action = fence.nextAction(grant: grant, now: now)
       if case .stop = action { action = fence.nextAction(grant: grant, now: now) }
       guard case .wait(let instant) = action else { return nil }
-      waitForInput(on: [signals.descriptor, channel], until: instant)
+      watch.wait(orFor: [channel], until: instant)
     }
   }
 }

@@ -156,7 +156,7 @@ import Testing
     }
   }
 
-  @Test func anOverdueApplicationThatItsKubeletIsStoppingGetsNoSecondSignal() async throws {
+  @Test func anOverdueApplicationThatItsKubeletIsStoppingCanFinishItsShutdown() async throws {
     let fixture = LockSidecarFixture(grace: .seconds(10), podInfo: podInfo)
     try await fixture.whileRunning { () async throws in
       try await fixture.sidecar.status.waitForGate()
@@ -167,7 +167,7 @@ import Testing
       try await waitUntil("the kill is scheduled") {
         fixture.supervisors.grant?.deadlines?.kill == graceEnd
       }
-      #expect(fixture.supervisors.grant?.deadlines?.stop == graceEnd)
+      #expect(fixture.supervisors.grant?.deadlines?.stop == graceEnd - .seconds(2))
       await fixture.time.settle()
       fixture.supervisors.hasRunningApplication = false
       await fixture.time.step()

@@ -7,7 +7,7 @@ import Testing
 @testable import HookTestSupport
 
 /// With Leases, a holder survives every outage shorter than the expiration minus one renewal
-/// interval and the margin.
+/// interval and the margin. It also survives a store that is slow.
 @Suite(.timeLimit(.minutes(2))) struct OutageTests {
   /// - Parameter failsAfter: How long a request takes to fail during the outage, in milliseconds.
   @Test(arguments: [15, 60, 137, 600], [0, 900, 60_000])
@@ -18,16 +18,9 @@ import Testing
       try? await time.sleep(until: min(deadline, time.now + .milliseconds(failsAfter)))
       return false
     }
-    let claim = try await store.memory.acquire(
-      LockSidecarFixture.key, as: Holder(pod: "app-0", since: 0), ttl: .seconds(120),
-      deadline: .zero)
-    guard case .granted(let grant) = claim else { throw UnexpectedStoreResult() }
-    let fixture = LockSidecarFixture(
-      token: grant.token, expiration: .seconds(expiration), margin: .seconds(3),
-      compensatesForDrift: true, time: time, store: store)
+    let fixture = try await fixture(store, time, expiration: expiration)
     let outage = Duration.seconds(expiration - min(expiration / 3, 10) - 3)
-    try await fixture.whileRunning { () async throws in
-      await time.settle()
+    try SteppedSidecar.run(fixture) { sidecar in
       // Each round has another jitter.
       for _ in 0..<5 {
         // The worst start is just before a renewal.
@@ -38,10 +31,53 @@ import Testing
           // The attempt that succeeds also has time for its response.
           let alarm = try #require(time.nextAlarm)
           try #require(fixture.sidecar.status.grant(at: alarm + .milliseconds(500)) != nil)
-          await time.step()
+          try sidecar.step()
         }
         #expect(fixture.isReady && time.now >= end)
       }
     }
+  }
+
+  /// - Parameter losesEvery: Which requests get no response at all, or 0 if none.
+  @Test(arguments: [(4, 0), (20, 0), (27, 0), (2, 2)])
+  func aRenewalCountsIfItCompletesInTime(seconds: Int, losesEvery: Int) async throws {
+    let time = ManualTime()
+    let requests = Observed((total: 0, running: 0, mostRunning: 0))
+    let store = ScriptedStore(time: time) { deadline in
+      let number = requests.update {
+        $0.total += 1
+        $0.running += 1
+        $0.mostRunning = max($0.mostRunning, $0.running)
+        return $0.total
+      }
+      defer { requests.update { $0.running -= 1 } }
+      let isLost = losesEvery > 0 && number.isMultiple(of: losesEvery)
+      let response = isLost ? deadline + .seconds(1) : time.now + .seconds(seconds)
+      try? await time.sleep(until: min(deadline, response))
+      return time.now >= response
+    }
+    let fixture = try await fixture(store, time, expiration: 60)
+    try SteppedSidecar.run(fixture) { sidecar in
+      let end = time.now + .seconds(600)
+      while !fixture.isReady, time.now < end { try sidecar.step() }
+      #expect(time.now == end - .seconds(600 - seconds))
+      while time.now < end {
+        try sidecar.step()
+        try #require(fixture.isReady)
+      }
+    }
+    #expect(requests.current.mostRunning == 2)
+  }
+
+  private func fixture(
+    _ store: ScriptedStore, _ time: ManualTime, expiration: Int
+  ) async throws -> LockSidecarFixture {
+    let claim = try await store.memory.acquire(
+      LockSidecarFixture.key, as: Holder(pod: "app-0", since: 0), ttl: .seconds(120),
+      deadline: .zero)
+    guard case .granted(let grant) = claim else { throw UnexpectedStoreResult() }
+    return LockSidecarFixture(
+      token: grant.token, expiration: .seconds(expiration), margin: .seconds(3),
+      compensatesForDrift: true, hedges: true, time: time, store: store)
   }
 }

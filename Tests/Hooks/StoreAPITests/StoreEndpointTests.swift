@@ -74,8 +74,8 @@ import Testing
     #expect(error?.message == "this Pod's ttl can be at most \(limit.ttl) ms")
   }
 
-  @Test(arguments: [(0, 1000), (2700, 2700), (Int64.max, 10_000)] as [(Int64, Int)])
-  func theStoreGetsOneToTenSeconds(timeout: Int64, milliseconds: Int) {
+  @Test(arguments: [(0, 1000), (2700, 2700), (Int64.max, 30_000)] as [(Int64, Int)])
+  func theStoreGetsOneToThirtySeconds(timeout: Int64, milliseconds: Int) {
     let request = StoreRequest(key: Self.request.key, timeout: timeout)
     #expect(request.timeLimit == .milliseconds(milliseconds))
   }

@@ -64,6 +64,24 @@ class AsPID1(SupervisorTest):
                 self.volume.grant(stop=0)
                 self.assert_fenced(container, "not renewed", output=f"{number}\n")
 
+    def test_sleeps_while_nothing_changes(self):
+        def expect_a_second_of_sleep(state, *pids):
+            def sleeps():
+                before = [status(pid, "voluntary_ctxt_switches") for pid in pids]
+                time.sleep(1)
+                return before == [status(pid, "voluntary_ctxt_switches") for pid in pids]
+            eventually(sleeps, f"nothing wakes up while the application {state}")
+
+        container = self.start(shell("trap 'echo notified' URG; " + STUBBORN))
+        self.volume.await_waiting()
+        expect_a_second_of_sleep("waits", container.supervisor, container.watchdog)
+        self.volume.grant()
+        self.assertEqual(container.line(), "started")
+        self.volume.grant()
+        expect_a_second_of_sleep("runs", container.supervisor, container.watchdog)
+        self.volume.revoke()
+        self.assert_fenced(container, "revoked")
+
     def test_a_renewal_does_not_undo_the_stop(self):
         container = self.start_holding(shell("trap 'echo stop' TERM; echo started; read _; read _; exit 0"),
                                        stdin=subprocess.PIPE)

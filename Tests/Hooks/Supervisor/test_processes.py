@@ -212,8 +212,11 @@ class Namespace(SupervisorTest):
         self.volume.grant()
         self.assertEqual(container.line(), "started")
         processes = [container.supervisor, container.watchdog]
-        polls = int(status(processes[0], "voluntary_ctxt_switches"))
-        eventually(lambda: int(status(processes[0], "voluntary_ctxt_switches")) > polls + 5, "the grant is polled")
+        for _ in range(5):
+            wakeups = {pid: status(pid, "voluntary_ctxt_switches") for pid in processes}
+            self.volume.grant()
+            eventually(lambda: all(status(pid, "voluntary_ctxt_switches") != count for pid, count in wakeups.items()),
+                       "both have read the renewed grant")
         for pid in processes:
             self.assertLess(kibibytes(pid, "Rss"), 3072)
         # The two share their code, which Pss counts once.

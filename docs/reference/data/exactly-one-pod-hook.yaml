@@ -33,7 +33,7 @@ metrics:
   lock_renewed_total: "Sidecar: successful renewals."
   lock_direct_renewals_total: "Sidecar: with Leases, renewals at the API server, because the webhook failed or was slow."
   lock_given_up_total: "Sidecar: locks passed to a waiting Pod, because the application could not run."
-  lock_renewal_failures_total: "Sidecar: renewals that failed with a store error."
+  lock_renewal_failures_total: "Sidecar: attempts to renew that failed or timed out."
   lock_time_left_seconds: "Sidecar: time left until expiry at each renewal."
   lock_lost_total{reason}: "Sidecar: locks lost. The reason is `expiring` (not renewed in time), `taken` (gone or held by another Pod) or `absent` (the sidecar was down too long)."
   lock_sidecar_crashes_total: "Sidecar: restarts while the application was running."

@@ -19,6 +19,8 @@ package final class EtcdLockStore: LockStore {
   let etcd: EtcdBackend
   /// Held locks by token. A missing entry is rebuilt on the next extension.
   let held = EtcdLockCache()
+  /// The tokens that are being extended.
+  private let extending = Observed<Set<Token>>([])
   private let time: any TimeSource
   private let leasePool: EtcdLeasePool
   private let waitQueue: EtcdWaitQueue
@@ -186,6 +188,8 @@ package final class EtcdLockStore: LockStore {
     let keys = keys(of: key)
     return try await etcd.withStoreError(for: key) { () throws(EtcdError) -> LockExtension in
       if holder.podUID != nil, keys.mayOwn(grant.token) {
+        try await beginExtension(of: grant.token, deadline: deadline)
+        defer { extending.update { _ = $0.remove(grant.token) } }
         if let extended = try await extend(grant.token, as: holder, ttl: ttl, deadline: deadline) {
           return .extended(extended)
         }
@@ -194,6 +198,23 @@ package final class EtcdLockStore: LockStore {
       guard let owner = try await etcd.range(keys.ownerRange, deadline: deadline).keyValues.first
       else { return .notHeld(nil) }
       return .notHeld(await ownership(owner, deadline: deadline))
+    }
+  }
+
+  /// Waits until no other call extends this token. The client hedges each request by itself.
+  ///
+  /// An abandoned move can still be applied, and would tie the lock to a lease that nobody renews.
+  /// Only a call that begins after it knows that it must move the lock again.
+  private func beginExtension(of token: Token, deadline: Duration) async throws(EtcdError) {
+    while !extending.update({ $0.insert(token).inserted }) {
+      do {
+        try await time.withDeadline(deadline) { [extending] in
+          try await extending.first { $0.contains(token) ? nil : () }
+        }
+      } catch {
+        if Task.isCancelled { throw .cancelled }
+        throw EtcdError(.unavailable, "an earlier renewal is still waiting for etcd")
+      }
     }
   }
 

@@ -47,10 +47,22 @@ extension LeaseStorage: DirectLeaseAccess {
 
 extension LeaseSemaphoreStore {
   package var directAccess: any DirectLeaseAccess { storage }
+
+  /// The holders as the watch shows them, or nil if it may be outdated. This sends no request.
+  package func watchedHolders(_ key: NamespacedKey) -> [Holder]? {
+    storage.watchedState(key)?.inFlight.map(\.holder)
+  }
 }
 
 extension LeaseLockStore {
   package var directAccess: any DirectLeaseAccess { storage }
+
+  /// The holder as the watch shows it, or nil if it may be outdated. This sends no request.
+  package func watchedHolders(_ key: NamespacedKey) -> [Holder]? {
+    storage.watchedState(key).map {
+      [$0.ownership(now: time.now)?.record.holder].compactMap(\.self)
+    }
+  }
 
   /// Whether the watch last showed the lock as held. This sends no request.
   func isCachedAsHeld(_ key: NamespacedKey) -> Bool {

@@ -29,6 +29,7 @@ final class LeaseCache<State: LeaseState>: Sendable {
   private let time: any TimeSource
   private let entries = Mutex<[NamespacedKey: Entry]>([:])
   private let bytesByNamespace = Mutex<[String: Int]>([:])
+  private let eventTime = Mutex<Duration?>(nil)
 
   init(layout: LeaseLayout<State>, time: any TimeSource) {
     self.layout = layout
@@ -38,6 +39,9 @@ final class LeaseCache<State: LeaseState>: Sendable {
   subscript(key: NamespacedKey) -> Entry? { entries.withLock { $0[key] } }
 
   var all: [NamespacedKey: Entry] { entries.withLock { $0 } }
+
+  /// When the watch last showed that it works. That vouches for all entries.
+  var lastEventAt: Duration? { eventTime.withLock { $0 } }
 
   /// The size of the Leases of a tenant's namespace.
   func bytes(of namespace: String) -> Int { bytesByNamespace.withLock { $0[namespace] ?? 0 } }
@@ -99,6 +103,7 @@ final class LeaseCache<State: LeaseState>: Sendable {
     // The versions of the entries that the current list has not confirmed yet.
     var unlisted: [NamespacedKey: UInt64] = [:]
     try await reflector.run { change in
+      defer { if unlisted.isEmpty { eventTime.withLock { $0 = time.now } } }
       switch change {
       case .listStarted: unlisted = all.mapValues(\.lease.version)
       case .listFinished:

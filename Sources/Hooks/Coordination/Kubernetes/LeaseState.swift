@@ -11,6 +11,8 @@ package protocol LeaseState: KeyState {
   var credentialIDs: [String] { get }
   /// The number of waiters and permits, which make the Lease grow.
   var entryCount: Int { get }
+  /// When the lock or a permit becomes free unless it is renewed. Nil if one is free already.
+  var freeAt: Duration? { get }
   /// Counts a `renewTime` that the holder has set directly as a renewal.
   mutating func observeRenewal(at unixMilliseconds: Int, _ observer: TimestampObserver)
   /// Applies a release that a holder has marked directly, if that credential is the holder's.
@@ -21,6 +23,8 @@ package protocol LeaseState: KeyState {
   mutating func updateRollCall(_ context: ChangeContext)
   /// Whether a holder is late whose expiry an outage of the API server would postpone.
   func hasLateHeartbeat(now: Duration) -> Bool
+  /// Whether this state keeps a holder of `old` that is stopped if its own writes fail.
+  func competesWithRenewal(of old: Self) -> Bool
 }
 
 extension LockState: LeaseState {
@@ -32,6 +36,7 @@ extension LockState: LeaseState {
 
   package var credentialIDs: [String] { owner?.credentialIDs ?? [] }
   package var entryCount: Int { waitQueue.ids.count }
+  package var freeAt: Duration? { owner?.renewal.expiresAt }
 
   /// The admission policy lets `renewTime` only increase, so each renewal is a new event.
   package mutating func observeRenewal(at unixMilliseconds: Int, _ observer: TimestampObserver) {
@@ -53,6 +58,8 @@ extension LockState: LeaseState {
   }
 
   package func hasLateHeartbeat(now: Duration) -> Bool { false }
+
+  package func competesWithRenewal(of old: LockState) -> Bool { owner != nil && owner == old.owner }
 }
 
 extension SemaphoreState: LeaseState {
@@ -67,6 +74,11 @@ extension SemaphoreState: LeaseState {
 
   package var credentialIDs: [String] { inFlight.flatMap { $0.credentialIDs ?? [] } }
   package var entryCount: Int { inFlight.count + waitQueue.ids.count }
+
+  package var freeAt: Duration? {
+    guard let length = length.map(Int.init), inFlight.count >= length else { return nil }
+    return inFlight.map(\.renewal.expiresAt).sorted().suffix(length).first
+  }
 
   /// Permits share their Lease, so they are renewed only through the webhook.
   package mutating func observeRenewal(at unixMilliseconds: Int, _ observer: TimestampObserver) {}
@@ -91,6 +103,8 @@ extension SemaphoreState: LeaseState {
   package func hasLateHeartbeat(now: Duration) -> Bool {
     inFlight.contains { $0.renewal.expiresAt - now < $0.renewal.ttl / 2 }
   }
+
+  package func competesWithRenewal(of old: SemaphoreState) -> Bool { false }
 }
 
 extension KubernetesLease.Holder {

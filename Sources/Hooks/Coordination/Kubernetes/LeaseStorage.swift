@@ -21,8 +21,10 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
 
   private static var memberName: String { "Kubernetes API" }
   private static var cleanUpInterval: Duration { .seconds(2) }
-  /// Bounds the delay that a broken watch causes for callers that poll.
+  /// Bounds the delay that a broken watch, or an expiry that has moved closer, can cause.
   private static var recentAge: Duration { .seconds(5) }
+  /// About the longest write that a heartbeat has time for.
+  private static var slowWrite: Duration { .milliseconds(2500) }
   private static var probeInterval: Duration { .seconds(2) }
   /// The delays after repeated conflicts with other replicas.
   private static var backoff: Backoff {
@@ -36,8 +38,9 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
   private let time: any TimeSource
   private let logger: Logger
   private let releaser = BackgroundReleaser(concurrency: 8)
-  /// The keys that this process is changing. Concurrent writes of one key would only conflict.
-  private let busyKeys = Observed<Set<NamespacedKey>>([])
+  private let turns: WriteTurns
+  /// Until when writes count as slow, unless a fast one succeeds.
+  private let slowUntil = Mutex<Duration?>(nil)
   private let outages = Mutex(OutageTracker())
   private let errors = Counter(label: "lock_store_errors_total", dimensions: [("node", "leases")])
   private let durations = Timer(
@@ -53,6 +56,7 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
     self.configuration = configuration
     layout = LeaseLayout(keyPrefix: configuration.keyPrefix)
     cache = LeaseCache(layout: layout, time: time)
+    turns = WriteTurns(time: time)
     self.time = time
     self.logger = logger
   }
@@ -64,9 +68,19 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
     _ change: @escaping StateChange<State, Result>,
     undo: @escaping @Sendable (Result) -> StateChange<State, Bool>?
   ) async throws(StoreError) -> Result {
+    var deadline = deadline
     if allowsCached, let entry = cache[key] {
       let (state, result) = apply(change, to: entry)
       if state == entry.state { return result }
+      // While writes are slow, one conflict can cost a holder its lock. So waiters give up early,
+      // and then stop trying, because a slow etcd also stores a write that was abandoned.
+      if state.competesWithRenewal(of: entry.state) {
+        if let end = slowUntil.withLock({ $0 }), time.now < end {
+          throw .unavailable(
+            key, member: Self.memberName, reason: "writes are slow, and renewals go first")
+        }
+        deadline = min(deadline, time.now + HedgedRequest.hedgeTimeout)
+      }
     }
     return try await request(key, deadline: deadline) {
       try await self.compareAndSwap(key, change) { result in
@@ -106,10 +120,8 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
     _ key: NamespacedKey, alwaysWrites: Bool = false, _ change: StateChange<State, Result>,
     onUnknownOutcome: (Result) -> Void = { _ in }
   ) async throws -> Result {
-    while !busyKeys.update({ $0.insert(key).inserted }) {
-      try await busyKeys.first { $0.contains(key) ? nil : () }
-    }
-    defer { busyKeys.update { _ = $0.remove(key) } }
+    let turn = try await turns.begin(for: key)
+    defer { turns.end(turn, for: key) }
     var backoff = Self.backoff
     var entry = cache[key]
     var isCurrent = false
@@ -154,9 +166,17 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
 
   private func write(_ lease: KubernetesLease, of key: NamespacedKey) async throws(KubernetesError)
   {
+    let start = time.now
+    defer {
+      let now = time.now
+      if now - start >= Self.slowWrite { slowUntil.withLock { $0 = now + HedgedRequest.timeout } }
+    }
     let written = try await client.update(lease)
-    // Only a write ends an outage. Reads can work while heartbeats fail, as when etcd is full.
-    outages.withLock { $0.recordSuccess(now: time.now) }
+    // Only a fast write ends an outage. Reads and slow writes can work while heartbeats fail.
+    if time.now - start < Self.slowWrite {
+      outages.withLock { $0.recordSuccess(now: time.now) }
+      slowUntil.withLock { $0 = nil }
+    }
     if lease.isTerminating, lease.finalizers.isEmpty {
       // The API server has deleted the Lease instead of storing it.
       cache.remove(key, upTo: written.version)
@@ -211,8 +231,15 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
   package func readRecent(
     _ key: NamespacedKey, deadline: Duration
   ) async throws(StoreError) -> State {
-    if let entry = cache[key], time.now - entry.confirmedAt < Self.recentAge { return entry.state }
+    if let state = watchedState(key) { return state }
     return try await read(key, deadline: deadline)
+  }
+
+  /// Returns the cached state, unless both its Lease and the watch have been silent for a while.
+  func watchedState(_ key: NamespacedKey) -> State? {
+    guard let entry = cache[key] else { return nil }
+    let confirmedAt = max(entry.confirmedAt, cache.lastEventAt ?? entry.confirmedAt)
+    return time.now - confirmedAt < Self.recentAge ? entry.state : nil
   }
 
   package func readAll(deadline: Duration) async throws(StoreError) -> [NamespacedKey: State] {
@@ -226,10 +253,27 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
     return states
   }
 
+  /// Also wakes the waiter when a holder expires, and then every second until nothing is free. So
+  /// waiters answer a roll call, although they do not poll.
   package func watch(
     _ key: NamespacedKey, _ waiter: Waiter, onWakeup: @escaping @Sendable () -> Void
   ) async {
-    await cache.wakeups.watch(key, waiter, state: { cache[key]?.state }, onWakeup: onWakeup)
+    let change = WakeupSignal()
+    var timeUntilFree: Duration { cache[key]?.state.freeAt.map { $0 - time.now } ?? .zero }
+    await withDiscardingTaskGroup { [cache] group in
+      group.addTask {
+        await cache.wakeups.watch(key, waiter, state: { cache[key]?.state }) {
+          onWakeup()
+          change.signal()
+        }
+      }
+      while !Task.isCancelled {
+        let delay = timeUntilFree > .zero ? min(timeUntilFree, Self.recentAge) : .seconds(1)
+        let due = time.now + delay
+        try? await change.wait(timeout: delay, time: time)
+        if time.now >= due, timeUntilFree <= .zero { onWakeup() }
+      }
+    }
   }
 
   private func fetch(_ key: NamespacedKey) async throws(KubernetesError) -> Entry? {

@@ -10,6 +10,8 @@ import Synchronization
 final class EtcdCluster: Sendable {
   /// How long a watch is retried while no member responds.
   private static let watchRetryTimeout = Duration.seconds(30)
+  /// When a request is repeated at the earliest if there is no other member to try.
+  private static let singleMemberTimeout = Duration.seconds(3)
   private static let authenticationTimeout = Duration.seconds(5)
 
   private let configuration: EtcdConfiguration
@@ -143,7 +145,8 @@ final class EtcdCluster: Sendable {
         let attempt = Attempt(number: number, member: member, token: token, start: time.now)
         number += 1
         let endpoint = endpoints[member]
-        let due = endpoints.count == 1 ? deadline : attempt.start + configuration.attemptTimeout
+        let least = endpoints.count == 1 ? Self.singleMemberTimeout : .zero
+        let due = attempt.start + max(configuration.attemptTimeout, least)
         group.addTask(executorPreference: endpoint.connection.executor) {
           .finished(attempt, await endpoint.connection.unaryCall(method, request, token: token))
         }

@@ -10,8 +10,9 @@ import Synchronization
 /// Keeps the holder label on exactly those `standby: ready` Pods that hold their lock or a permit,
 /// so that a Service can select them.
 ///
-/// It polls the store, because a handover changes nothing in a standby's status. The label only
-/// routes traffic: mutual exclusion never depends on it.
+/// A handover changes nothing in a standby's status. So this compares the labels with the watch of
+/// the Leases, and polls the other stores. The label only routes traffic: mutual exclusion never
+/// depends on it.
 final class HolderLabeler: Sendable {
   /// The Pods of one key that have the label or may get it.
   struct Candidates: Sendable {
@@ -75,7 +76,10 @@ final class HolderLabeler: Sendable {
     let now = time.now
     return keys.withLock { keys in
       keys = keys.filter { candidates[$0.key] != nil || $0.value.dueAt == nil }
-      let due = candidates.compactMap { key, candidates in
+      let unsettled = candidates.filter {
+        !isSettled($0, $1.pods, labeled: keys[$0]?.labeled ?? [])
+      }
+      let due = unsettled.compactMap { key, candidates in
         keys[key, default: KeyState()].dueAt.map { (key: key, candidates: candidates, at: $0) }
       }.filter { $0.at <= now }.sorted { $0.at < $1.at }
       let changing = due.filter(\.candidates.isChanging).prefix(Self.batchSize)
@@ -84,6 +88,16 @@ final class HolderLabeler: Sendable {
       let batch = (changing + others).prefix(Self.maximumKeysInFlight - inFlight)
       for entry in batch { keys[entry.key, default: KeyState()].dueAt = nil }
       return batch.map { ($0.key, $0.candidates.pods) }
+    }
+  }
+
+  /// Whether the watch of the Leases shows that no label needs to change.
+  private func isSettled(_ key: NamespacedKey, _ pods: [ManagedPod], labeled: Set<String>) -> Bool {
+    guard let holders = store.watchedHolders(key) else { return false }
+    return pods.allSatisfy { pod in
+      let uid = pod.reference.uid
+      let isHolder = pod.isStandbyReady && holders.contains { $0.podUID == uid }
+      return isHolder ? pod.hasHolderLabel : !pod.hasHolderLabel && !labeled.contains(uid)
     }
   }
 

@@ -32,6 +32,12 @@ extension HookStore {
     return (permits as? LeaseSemaphoreStore)?.directAccess
   }
 
+  /// The holders of a key, if the watch of the Leases knows them. This sends no request.
+  func watchedHolders(_ key: NamespacedKey) -> [Holder]? {
+    guard case .semaphores(let permits, _, _) = self else { return lockLeases?.watchedHolders(key) }
+    return (permits as? LeaseSemaphoreStore)?.watchedHolders(key)
+  }
+
   var notices: any NoticeBoard {
     if case .semaphores(let permits as any NoticeBoard, _, _) = self { return permits }
     return LockNoticeBoard(lockStore)

@@ -15,7 +15,8 @@ struct LeaderElection: Sendable {
   /// How often the other candidates look for a leader. Holder labels are not updated between
   /// leaders.
   private static let candidateInterval = Duration.milliseconds(500)
-  private static let storeTimeout = Duration.seconds(2)
+  /// Long enough for a slow store, and short enough for a second attempt before the lock expires.
+  private static let storeTimeout = Duration.seconds(6)
 
   private let store: any LockStore
   private let key: NamespacedKey
@@ -84,7 +85,9 @@ struct LeaderElection: Sendable {
   /// Returns when the lock is lost or could expire before the next renewal.
   private func renewUntilLost(_ first: LockGrant) async {
     var grant = first
-    while (try? await time.sleep(for: Self.interval)) != nil {
+    var dueAt = time.now + Self.interval
+    while (try? await time.sleep(until: dueAt)) != nil {
+      dueAt = time.now + Self.interval
       do throws(StoreError) {
         let result = try await store.extend(
           key, .init(token: grant.token, fencingToken: grant.fencingToken), as: holder,

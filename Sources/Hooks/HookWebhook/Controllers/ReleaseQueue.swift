@@ -20,7 +20,7 @@ final class ReleaseQueue: Sendable {
   private static let retryTimeout = Duration.seconds(600)
   /// How long to collect Pods that stop at about the same time.
   private static let batchDelay = Duration.milliseconds(250)
-  private static let storeTimeout = Duration.seconds(3)
+  private static let storeTimeout = Duration.seconds(6)
   private static let retryInterval = Duration.seconds(1)
 
   private let store: HookStore

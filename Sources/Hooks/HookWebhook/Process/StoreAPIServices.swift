@@ -59,8 +59,12 @@ struct StoreAPIServices: Sendable {
     monitor = StoreRouteMonitor(
       serverName: serverName,
       check: {
-        for store in stores { try await store.check(deadline: time.now + .seconds(5)) }
-        _ = try await client.review(token: "startup-check", audience: serverName)
+        let request = HedgedRequest(time: time)
+        for store in stores { try await request.run { try await store.check(deadline: $0) } }
+        _ = try await request.run {
+          try await client.review(
+            token: "startup-check", audience: serverName, timeout: $0 - time.now)
+        }
         // Sidecars are authenticated by reading their Pods.
         _ = try await client.pod(PodReference(namespace: namespace, name: "startup-check", uid: ""))
       }, probeTokens: { await tokens.probe() },

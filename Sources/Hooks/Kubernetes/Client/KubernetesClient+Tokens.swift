@@ -8,10 +8,10 @@ extension KubernetesClient {
   /// (https://kubernetes.io/docs/reference/kubernetes-api/authentication-resources/token-review-v1).
   ///
   /// - Returns: Nil unless the token is valid for `audience`.
-  /// - Throws: `KubernetesError` if the review fails or takes more than 3 seconds. That says
+  /// - Throws: `KubernetesError` if the review fails or takes longer than `timeout`. That says
   ///   nothing about the token.
   package func review(
-    token: String, audience: String
+    token: String, audience: String, timeout: Duration
   ) async throws(KubernetesError) -> TokenUser? {
     let review: JSONValue = [
       "apiVersion": "authentication.k8s.io/v1", "kind": "TokenReview",
@@ -20,7 +20,7 @@ extension KubernetesClient {
     let body = try await perform(
       Request(
         method: .POST, target: "/apis/authentication.k8s.io/v1/tokenreviews", body: review.encoded,
-        timeout: .seconds(3)))
+        timeout: timeout))
     guard let status = (try? JSONValue(parsing: body))?["status"] else {
       throw KubernetesError(.malformed, "the response is not a TokenReview")
     }

@@ -12,7 +12,7 @@ import NIOHTTP1
 package final class KubernetesClient: Sendable {
   /// How long a response may be idle before its connection counts as dead. Watches request a
   /// shorter server-side timeout.
-  static let idleTimeout = Duration.seconds(75)
+  static let idleTimeout = Duration.seconds(30)
   /// The default timeout for a request that is not a watch.
   private static let requestTimeout = Duration.seconds(30)
 
@@ -280,7 +280,8 @@ package final class KubernetesClient: Sendable {
       response = try await upstream.response(
         to: HTTPUpstreamRequest(
           request.method, configuration.path + request.target, headers: headers,
-          body: request.body.map { .bytes([ByteBuffer(bytes: $0)]) } ?? .none))
+          body: request.body.map { .bytes([ByteBuffer(bytes: $0)]) } ?? .none,
+          responseTimeout: request.method == .GET ? nil : request.timeout))
     } catch {
       throw Self.failure(error)
     }

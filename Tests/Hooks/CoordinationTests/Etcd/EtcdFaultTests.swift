@@ -46,6 +46,28 @@ import Testing
     }
   }
 
+  /// The second could move the lock to another lease after the first has returned.
+  @Test func aRenewalDoesNotStartBesideAnotherOfTheSameLock() async throws {
+    try await withEtcdStore(1) { servers, store in
+      let key = NamespacedKey(namespace: "team", key: "hedged")
+      let claim = try await store.take(key)
+      let holder = Holder.pod("a", uid: "u1")
+      try await servers[0].pause()
+      async let first = store.extend(key, claim.token, as: holder)
+      try await waitUntil("a second renewal waits for the first") {
+        let error = try await storeError {
+          try await store.extend(
+            key, .init(token: claim.token), as: holder, ttl: .seconds(300),
+            deadline: time.now + .milliseconds(100))
+        }
+        return error.description.contains("an earlier renewal")
+      }
+      try servers[0].resume()
+      let renewed = try await first
+      #expect(renewed.grant?.fencingToken == claim.fencingToken)
+    }
+  }
+
   @Test func withoutAMajorityNothingIsGrantedAndTheMembersAreNamed() async throws {
     try await withEtcdStore(3, configure: { $0.attemptTimeout = .milliseconds(500) }) {
       servers, store in

@@ -26,13 +26,14 @@ struct LockSidecarFixture: SidecarFixture {
 
   /// - Parameters:
   ///   - token: The claim; `nil` uses a token that the store does not know.
+  ///   - hedges: Whether overdue requests are hedged. That needs a `SteppedSidecar`.
   ///   - podInfo: The Pod's metadata; empty outside Kubernetes.
   ///   - other: A fixture whose store and clock to share, and also its Pod if the UID is the same.
   init(
     token: Token? = nil, expiration: Duration = .seconds(60),
     margin: Duration = .seconds(5),
     grace: Duration = .seconds(10), uid: String = Self.uid,
-    prerequisites: [String] = [], compensatesForDrift: Bool = false,
+    prerequisites: [String] = [], compensatesForDrift: Bool = false, hedges: Bool = false,
     podInfo: Observed<[PodInfoFile: String]> = Observed([:]),
     beside other: LockSidecarFixture? = nil,
     time: ManualTime = ManualTime(unixSeconds: LockSidecarFixture.today),
@@ -55,7 +56,8 @@ struct LockSidecarFixture: SidecarFixture {
       timing: LockTiming(
         expiration: expiration, fenceMargin: margin,
         compensatesForDrift: compensatesForDrift),
-      store: self.store, time: self.time, effects: effects,
+      store: self.store, time: self.time,
+      hedgeTime: hedges ? nil : TimeWithoutHedges(base: self.time), effects: effects,
       logger: Logger(label: "test") { _ in capture.handler })
   }
 

@@ -57,7 +57,7 @@ struct PermitSidecarFixture: SidecarFixture, CustomTestStringConvertible {
         settings: PermitSettings(
           length: length, lockTTL: .seconds(10), heartbeatInterval: .seconds(30)),
         semaphore: Semaphore(store: queue, locks: locks, name: "at-least", time: clock),
-        time: clock, effects: effects,
+        time: clock, hedgeTime: TimeWithoutHedges(base: clock), effects: effects,
         logger: Logger(label: "test") { _ in capture.handler })
     }
   }

@@ -131,11 +131,12 @@ final class Simulation: @unchecked Sendable {
 
   private func injectToleratedFaults() async throws {
     let holders = invariants.running
-    switch Int.random(in: 0..<6) {
+    switch Int.random(in: 0..<7) {
     case 0: try await interruptStore()
     case 1: try await restartServersInTurn()
     case 2: try await interruptDispensableHosts()
     case 3: try await suspectHolder()
+    case 4: try await slowDownStore()
     default:
       world.timeline.record("simulator", "faults begin that must not stop a holder")
       let scope = FaultScope(
@@ -207,6 +208,24 @@ final class Simulation: @unchecked Sendable {
       } else {
         nemesis.pause(host.process, for: duration)
       }
+    }
+    try await sleep(duration)
+  }
+
+  /// Every write of a Lease is slow, or every reply of another store, for longer than a lifetime.
+  private func slowDownStore() async throws {
+    let duration = scenario.lifetime * 2 + .seconds(30)
+    let longest = min(scenario.lifetime / 3.5, .seconds(scenario.kind.store == .leases ? 20 : 9))
+    let delay = longest * oneOf(1, .random(in: 0.1...1))
+    if scenario.kind.store == .leases {
+      // A slow commit can make a renewal conflict with a write that was abandoned.
+      let inCommit = Bool.random()
+      nemesis.delayWrites(by: inCommit ? delay / 2 : delay, inCommit: inCommit, for: duration)
+    } else {
+      // A permit's holder that alone is slow counts as cut off, because its client follows failovers.
+      let node = scenario.kind.hook == .lock && .random() ? invariants.running.first?.node : nil
+      let requestsPerRenewal = scenario.kind.store == .etcd ? 2 : 1
+      nemesis.delayReplies(to: node, by: delay / requestsPerRenewal, for: duration)
     }
     try await sleep(duration)
   }

@@ -30,7 +30,7 @@ package struct SemaphoreState: KeyState {
   private static let tombstoneLifetime = Duration.seconds(24 * 3600)
 
   // The numbers are narrow, so that no stored value can make arithmetic in `Int` overflow.
-  private var length: UInt32?
+  private(set) var length: UInt32?
   private var available: UInt32 = 0
   /// In the order of their last heartbeats.
   private(set) var inFlight: [InFlightPermit] = []
@@ -95,6 +95,8 @@ package struct SemaphoreState: KeyState {
       return false
     }
     available -= 1
+    // A sidecar waits under the ID of its claim. This saves it a write.
+    if let id = holder.claimID { waitQueue.leave(Waiter(id: id)) }
     inFlight.append(
       InFlightPermit(token: token, holder: holder, renewal: Renewal(ttl: lifetime, context)))
     if inFlight.count + tombstones.count(where: { $0.retakenAt == nil }) > length,

@@ -13,7 +13,7 @@ package struct StateLockStore<Storage: StateStorage<LockState>>: LockStore {
   ) async throws(StoreError) -> LockAcquisition {
     let token = Token.random()
     let validUntil = validUntil(ttl)
-    // A waiter polls, so an outdated refusal costs it little. A refused admission is final.
+    // A waiter asks again, so an outdated refusal costs it little. A refused admission is final.
     return try await storage.update(key, allowsCached: waiter != nil, deadline: deadline) {
       $0.acquire(with: token, as: holder, ttl: ttl, waiter: waiter, validUntil: validUntil, $1)
     } undo: { result in

@@ -54,6 +54,9 @@ struct QuorumTally {
   /// Whether this client cannot have a quorum, even with all servers that have not responded.
   var isCertainlyNotOurs: Bool { members - free.count - others.count < quorum }
 
+  /// Whether it is certain that this client has a quorum, or that it has none.
+  var decidesOwnership: Bool { ours.count >= quorum || isCertainlyNotOurs || majorityOwner != nil }
+
   /// Whether no other client can have a quorum, even with all servers that have failed. One that only
   /// those servers know needs no check, as long as a quorum has responded.
   var hasCertainlyNoOwner: Bool {

@@ -21,7 +21,7 @@ package final class RedlockStore: LockStore {
   package struct Configuration: Sendable {
     /// The prefix of every key in Redis.
     package var keyPrefix = ""
-    /// The timeout for one command on one server.
+    /// The timeout for one command on one server. A renewal waits longer if it has to.
     package var nodeTimeout = Duration.milliseconds(500)
     /// The initial backoff after a split vote. It doubles up to eight times this value, with
     /// jitter.
@@ -221,14 +221,27 @@ package final class RedlockStore: LockStore {
     let record = LockRecord(token: grant.token, holder: holder)
     let keys = keys(of: key)
     let start = time.now
-    let timeout = timeout(until: deadline)
+    func request(
+      timeout: Duration, until isDecided: (QuorumTally) -> Bool = { _ in false }
+    ) async -> QuorumTally {
+      await vote(
+        { node throws(RedisError) in
+          try await node.extend(
+            keys, record: record, fencingToken: grant.fencingToken, ttl: ttl, timeout: timeout)
+        }, until: isDecided)
+    }
     // Wait for every server, to find the ones that lost the lock.
-    let tally = await vote { node throws(RedisError) in
-      try await node.extend(
-        keys, record: record, fencingToken: grant.fencingToken, ttl: ttl, timeout: timeout)
+    var tally = await request(timeout: timeout(until: deadline))
+    // If those that timed out decide, they may only be slow, and get the rest of the time.
+    if !tally.decidesOwnership, time.now - start >= configuration.nodeTimeout, time.now < deadline,
+      !Task.isCancelled
+    {
+      tally = await request(timeout: deadline - time.now) {
+        $0.decidesOwnership || $0.decision != nil
+      }
     }
     guard tally.ours.count >= quorum else {
-      if tally.isCertainlyNotOurs || tally.majorityOwner != nil {
+      if tally.decidesOwnership {
         return .notHeld(tally.majorityOwner ?? tally.others.first?.owner)
       }
       throw unavailable(tally, key)

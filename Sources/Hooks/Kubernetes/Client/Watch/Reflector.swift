@@ -69,7 +69,7 @@ package struct Reflector<Object: Sendable>: Sendable {
 
   /// The server-side timeout of a watch request, which bounds how long a dead connection goes
   /// unnoticed.
-  private static var watchSeconds: ClosedRange<Int> { 45...60 }
+  private static var watchSeconds: ClosedRange<Int> { 20...25 }
   /// If the resource version of a list this recent has expired, that counts as a failure.
   private static var freshListAge: Duration { .seconds(5) }
   /// The values of client-go's reflector, so that a recovering API server is not overloaded.

@@ -40,8 +40,9 @@ import Testing
           _ = try await store.acquire(held, as: .pod("b"), ttl: ttl, deadline: deadline)
         },
         Call(key: held) {
+          // A renewal waits for paused servers until its deadline.
           _ = try await store.extend(
-            held, .init(token: grant.token), as: holder, ttl: ttl, deadline: deadline)
+            held, .init(token: grant.token), as: holder, ttl: ttl, deadline: time.now + .seconds(8))
         },
         Call(key: held) { _ = try await store.inspect(held, deadline: deadline) },
         Call(key: nil) { _ = try await store.keys(deadline: deadline) },
@@ -67,6 +68,20 @@ import Testing
       try await cluster.waitUntilConnected()
       #expect(try await cluster.store.isHeld(held, by: grant.token))
       _ = try await cluster.store.take(key)
+    }
+  }
+
+  @Test(arguments: [1, 3])
+  func aRenewalWaitsForSlowServersThatDecideIt(servers: Int) async throws {
+    let stores: [RedlockStore.Configuration] = [.withoutTimeout, .nodeTimeout(.milliseconds(50))]
+    try await withCluster(servers, stores: stores) { cluster in
+      let holder = Holder.pod("a", uid: "u1")
+      let grant = try await cluster.store.take(key, as: holder)
+      try await cluster.replicate(grant, key)
+      for redis in cluster.direct { try await redis.command("CLIENT", "PAUSE", "1000", "ALL") }
+      let next = try await cluster.stores[1].extend(
+        key, grant.token, as: holder, knowing: grant.fencingToken)
+      #expect(next.grant?.fencingToken == grant.fencingToken)
     }
   }
 

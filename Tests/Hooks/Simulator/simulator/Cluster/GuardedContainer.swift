@@ -16,7 +16,9 @@ final class GuardedContainer: @unchecked Sendable {
   private let cluster: Cluster
   private var phase = Phase.waiting
   private var hasWaited = false
-  private var timers: [Scheduler.Timer?] = [nil, nil]
+  private var fence = FenceState(term: 0)
+  /// The supervisor's next step, the application's exit, and the notification of a change.
+  private var timers: [Scheduler.Timer?] = [nil, nil, nil]
 
   init(of pod: Pod, volume: SharedVolume, on machine: Machine, in cluster: Cluster) {
     self.pod = pod
@@ -28,8 +30,17 @@ final class GuardedContainer: @unchecked Sendable {
     hasWaited = phase == .waiting
   }
 
-  /// Call this when a grant is published. It stands for the polling of a waiting supervisor.
-  func lookForGrant() {
+  /// Stands for the supervisor's `GrantWatch`. A running supervisor can be slow to wake up.
+  func grantDidChange() {
+    guard phase == .running else { return lookForGrant() }
+    guard timers[2] == nil else { return }
+    timers[2] = cluster.world.after(.random(seconds: 0.0001...0.1)) { [self] in
+      timers[2] = nil
+      supervise()
+    }
+  }
+
+  private func lookForGrant() {
     guard phase == .waiting, let term = pod.validGrant?.term else { return }
     volume.hasWaitingReport = false
     if hasWaited, cluster.scenario.restartsAfterWait { return exit("restarts after its wait") }
@@ -46,19 +57,21 @@ final class GuardedContainer: @unchecked Sendable {
     }
     phase = .running
     cluster.invariants.didStart(pod, under: grant)
-    supervise(FenceState(term: term))
+    fence = FenceState(term: term)
+    supervise()
   }
 
-  private func supervise(_ fence: FenceState) {
-    var fence = fence
+  private func supervise() {
+    timers[0]?.cancel()
     switch fence.nextAction(grant: volume.grant, now: machine.now) {
-    case .wait(let instant):
+    case .wait(until: nil): break
+    case .wait(let instant?):
       let delay = machine.schedulerMicroseconds(at: instant) - cluster.world.scheduler.microseconds
-      next(after: .microseconds(delay)) { [self, fence] in supervise(fence) }
+      next(after: .microseconds(delay)) { [self] in supervise() }
     case .stop:
       cluster.invariants.didFence(pod)
       terminate()
-      supervise(fence)
+      supervise()
     case .kill(let reason):
       if !fence.isStopping { cluster.invariants.didFence(pod) }
       exit("is killed: \(reason.rawValue)")

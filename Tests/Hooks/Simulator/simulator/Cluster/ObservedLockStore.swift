@@ -6,6 +6,8 @@ struct ObservedLockStore: LockHolderStore {
   let base: any LockHolderStore
   let onLoss: @Sendable (Token) -> Void
 
+  var hasReliableWatch: Bool { base.hasReliableWatch }
+
   func extend(
     _ key: NamespacedKey, _ grant: LockGrant.Reference, as holder: Holder, ttl: Duration,
     deadline: Duration

@@ -15,6 +15,7 @@ struct ObservedPermitStore: PermitHolderStore {
   let report: @Sendable (Observation) -> Void
 
   var staleAfter: Duration { base.staleAfter }
+  var hasReliableWatch: Bool { base.hasReliableWatch }
 
   func pop(
     _ key: NamespacedKey, length: Int, ahead: Int?, as holder: Holder, lifetime: Duration,

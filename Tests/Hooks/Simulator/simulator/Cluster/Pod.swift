@@ -88,8 +88,9 @@ final class Pod: @unchecked Sendable {
     volume = SharedVolume()
     volume.onPublish = { [unowned self] in
       cluster.invariants.didPublishGrant(self)
-      container?.lookForGrant()
+      container?.grantDidChange()
     }
+    volume.onRevoke = { [unowned self] in container?.grantDidChange() }
     let pullTime = max(pullsImageUntil - world.now, .zero)
     askKubelet(after: cluster.delay(0.05...0.5)) { self.startSidecar() }
     askKubelet(after: pullTime + cluster.delay(0.05...0.5)) { self.startContainer() }

@@ -28,7 +28,10 @@ final class SharedVolume: @unchecked Sendable {
     }
 
     func revoke() -> Bool {
-      if sidecar.isAlive { volume.grant = nil }
+      if sidecar.isAlive {
+        volume.grant = nil
+        volume.onRevoke()
+      }
       if canWrite { volume.history = .revoked }
       return canWrite
     }
@@ -43,4 +46,5 @@ final class SharedVolume: @unchecked Sendable {
   /// Whether files can only be removed.
   var isFull = false
   var onPublish: () -> Void = {}
+  var onRevoke: () -> Void = {}
 }

@@ -101,7 +101,7 @@ final class Webhooks: HTTPService, @unchecked Sendable {
         case .body(let response): responder.send(.init(body: try response.encoded()))
         case .wakeups(let watch):
           try await handler.follow(watch) {
-            responder.send(.init(body: Array("\n".utf8), isLast: false))
+            responder.send(.init(body: Array($0.utf8), isLast: false))
           }
           responder.send(.init())
         }

@@ -48,7 +48,7 @@ final class MessageFaults: @unchecked Sendable {
   private var traps: [Trap] = []
   private var lastSprung: (trap: Trap, client: SimulatedProcess, at: Duration, arrival: Arrival)?
   private var triggers: [(event: Network.MessageKind, host: Host?, hold: Network.Hold)] = []
-  private var slowClient: (machine: Machine, delay: Duration, end: Duration)?
+  private var slowClient: (machine: Machine?, delay: Duration, end: Duration)?
   private var unreliable: [(host: Host, probability: Double, end: Duration)] = []
 
   /// - Parameter lifetime: How long a lock or permit lasts. Delays of about that length matter
@@ -87,8 +87,8 @@ final class MessageFaults: @unchecked Sendable {
     unreliable.append((host, oneOf(0.05, 0.2, 0.5), world.now + duration))
   }
 
-  /// Delays every reply to one machine.
-  func delayReplies(to machine: Machine, by delay: Duration, for duration: Duration) {
+  /// Delays every reply to one machine, or with nil to all.
+  func delayReplies(to machine: Machine?, by delay: Duration, for duration: Duration) {
     slowClient = (machine, delay, world.now + duration)
   }
 
@@ -101,7 +101,7 @@ final class MessageFaults: @unchecked Sendable {
     if seen.insert(kind).inserted { kinds.append(kind) }
     didHappen(kind, at: connection.host)
     if let (machine, delay, end) = slowClient, world.now < end, kind.isReply,
-      connection.client.machine === machine
+      machine == nil || connection.client.machine === machine
     {
       statistics.affectedMessages += 1
       return .late(hold(until: Arrival(event: nil, deadline: world.now + delay), at: nil))

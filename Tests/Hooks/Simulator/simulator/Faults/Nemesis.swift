@@ -8,7 +8,7 @@ import JSON
 // Confined to the scheduler's thread.
 final class Nemesis: @unchecked Sendable {
   private enum Fault: CaseIterable {
-    case unreliableServer, partition, staleWatch, overloadAPIServer
+    case unreliableServer, partition, staleWatch, overloadAPIServer, slowWrites
     case pauseServer, crashServer, terminateServer, powerOffServer
     case pauseSidecar, crashSidecar, restartSidecar, crashApplication, restartContainers
     case deletePod, forceDeletePod, collectPod, rejectPod, refusePod, breakApplication, fillVolume
@@ -98,6 +98,10 @@ final class Nemesis: @unchecked Sendable {
       else { return }
       record("the API server is overloaded", for: duration)
       cluster.api.overloadedUntil = world.now + duration
+    case .slowWrites:
+      if scope.includes(cluster.api.host.process), cluster.api.writeDelay == .zero {
+        delayWrites(by: .random(seconds: 0.5...25), inCommit: .random(), for: duration)
+      }
     case .replacePods, .powerOffNode, .stopKubelet, .moveClock, .moveEtcdLeader, .deleteLeases:
       if scope.spared.isEmpty { injectIntoCluster(fault, for: duration) }
     case .refusePod:
@@ -176,9 +180,22 @@ final class Nemesis: @unchecked Sendable {
     world.network.cut(from: server, to: client, for: duration)
   }
 
-  func delayReplies(to client: Machine, by delay: Duration, for duration: Duration) {
-    record("the replies to \(client.name) take \(delay.inSeconds) s", for: duration)
+  func delayReplies(to client: Machine?, by delay: Duration, for duration: Duration) {
+    record(
+      "the replies to \(client?.name ?? "all clients") take \(delay.inSeconds) s", for: duration)
     messages.delayReplies(to: client, by: delay, for: duration)
+  }
+
+  func delayWrites(by delay: Duration, inCommit: Bool, for duration: Duration) {
+    cluster.api.isCommitSlow = inCommit
+    let step = inCommit ? "commit" : "admission"
+    record("the \(step) of each write takes \(delay.inSeconds) s", for: duration)
+    cluster.api.writeDelay = delay
+    world.network.reportsEveryClose = true
+    world.after(duration) { [self] in
+      cluster.api.writeDelay = .zero
+      world.network.reportsEveryClose = false
+    }
   }
 
   func stopKubelet(of node: Machine, for duration: Duration) {

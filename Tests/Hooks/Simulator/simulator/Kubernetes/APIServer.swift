@@ -35,6 +35,10 @@ final class APIServer: HTTPService, @unchecked Sendable {
   var onEviction: (String) -> Void = { _ in }
   /// Until then, it refuses some requests, and reports a timeout for some that it has applied.
   var overloadedUntil = Duration.zero
+  /// How long another vendor's admission webhook holds up each write.
+  var writeDelay = Duration.zero
+  /// Whether etcd causes that delay instead. A write then takes effect even if its client has left.
+  var isCommitSlow = false
   private let leases: ObjectCollection
   private let world: World
   private var accountsByToken: [String: Account] = [:]
@@ -74,7 +78,23 @@ final class APIServer: HTTPService, @unchecked Sendable {
     return "\(target.query["watch"] == nil ? request.method.rawValue : "WATCH") \(target.resource)"
   }
 
+  /// A slow patch starts over after a conflict.
   func serve(_ request: HTTPUpstreamRequest, _ responder: SimulatedHTTPTransport.Responder) {
+    guard request.method != .GET, writeDelay > .zero else { return apply(request, responder) }
+    let name = request.method == .PATCH ? Target(request.target).name ?? "" : ""
+    let lease = leases[name]?.object
+    world.after(writeDelay) { [self] in
+      let isAwaited = responder.connection.isOpen
+      if leases[name]?.object != lease {
+        if isAwaited { serve(request, responder) }
+      } else if isAwaited || isCommitSlow {
+        apply(request, responder)
+      }
+    }
+  }
+
+  private func apply(_ request: HTTPUpstreamRequest, _ responder: SimulatedHTTPTransport.Responder)
+  {
     let isOverloaded = world.now < overloadedUntil
     if isOverloaded, .random(probability: 0.3) { return responder.send(Self.failure(429, "busy")) }
     let target = Target(request.target)

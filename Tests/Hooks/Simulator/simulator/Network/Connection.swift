@@ -72,7 +72,7 @@ final class Connection: @unchecked Sendable {
     server.removeExitHandler(exitHandler)
     onReset = nil
     replies = []
-    guard let onClose = onClose.take(), .random() else { return }
+    guard let onClose = onClose.take(), network.reportsEveryClose || .random() else { return }
     network.scheduler.after(network.latency) { [self] in
       network.scheduler.submit(to: server, onClose)
     }

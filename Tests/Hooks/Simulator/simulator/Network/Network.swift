@@ -48,6 +48,8 @@ final class Network: @unchecked Sendable {
   let scheduler: Scheduler
   let timeline: Timeline
   var injector: MessageFaults?
+  /// Whether a server always learns that its client has closed the connection.
+  var reportsEveryClose = false
   private var cuts: [Cut] = []
   /// In seconds.
   private let maximumLatency = oneOf(0.002, 0.03, 0.03)

@@ -76,8 +76,8 @@ final class SimulatedHTTPTransport: HTTPTransport, @unchecked Sendable {
     let call = Call<Part>(service.operation(of: request), from: client, to: host, on: network) {
       [service] in service.serve(request, $0)
     }
-    return Response(
-      try await next(of: call, within: configuration.responseTimeout), of: call, from: self)
+    let timeout = request.responseTimeout ?? configuration.responseTimeout
+    return Response(try await next(of: call, within: timeout), of: call, from: self)
   }
 
   func shutDown() {}
