@@ -23,8 +23,9 @@ package protocol LeaseState: KeyState {
   mutating func updateRollCall(_ context: ChangeContext)
   /// Whether a holder is late whose expiry an outage of the API server would postpone.
   func hasLateHeartbeat(now: Duration) -> Bool
-  /// Whether this state keeps a holder of `old` that is stopped if its own writes fail.
-  func competesWithRenewal(of old: Self) -> Bool
+  /// Whether nothing is free and the holders are those of `old`. The change is then worth less than
+  /// a renewal or a release with which it could conflict.
+  func competesWithHolders(of old: Self) -> Bool
 }
 
 extension LockState: LeaseState {
@@ -59,7 +60,7 @@ extension LockState: LeaseState {
 
   package func hasLateHeartbeat(now: Duration) -> Bool { false }
 
-  package func competesWithRenewal(of old: LockState) -> Bool { owner != nil && owner == old.owner }
+  package func competesWithHolders(of old: LockState) -> Bool { owner != nil && owner == old.owner }
 }
 
 extension SemaphoreState: LeaseState {
@@ -104,7 +105,9 @@ extension SemaphoreState: LeaseState {
     inFlight.contains { $0.renewal.expiresAt - now < $0.renewal.ttl / 2 }
   }
 
-  package func competesWithRenewal(of old: SemaphoreState) -> Bool { false }
+  package func competesWithHolders(of old: SemaphoreState) -> Bool {
+    inFlight == old.inFlight && inFlight.count >= Int(length ?? .max)
+  }
 }
 
 extension KubernetesLease.Holder {

@@ -74,10 +74,10 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
       if state == entry.state { return result }
       // While writes are slow, one conflict can cost a holder its lock. So waiters give up early,
       // and then stop trying, because a slow etcd also stores a write that was abandoned.
-      if state.competesWithRenewal(of: entry.state) {
+      if state.competesWithHolders(of: entry.state) {
         if let end = slowUntil.withLock({ $0 }), time.now < end {
           throw .unavailable(
-            key, member: Self.memberName, reason: "writes are slow, and renewals go first")
+            key, member: Self.memberName, reason: "writes are slow, and holders go first")
         }
         deadline = min(deadline, time.now + HedgedRequest.hedgeTimeout)
       }

@@ -41,6 +41,20 @@ extension LeaseTests {
       }
     }
 
+    @Test func waitersLeaveSlowWritesToTheHoldersOfPermits() async throws {
+      try await LeaseCluster.with { cluster in
+        let replica = try await cluster.addReplica()
+        _ = try await replica.permits.reconcile(key, 1)
+        _ = try await replica.permits.pop(key, 1)
+        let held = HeldWrite(replica.proxy)
+        defer { held.resume() }
+        let error = try await storeError {
+          try await replica.permits.joinWaitQueue(key, Waiter(id: "w"), as: holder, deadline: later)
+        }
+        #expect(error.description.contains("no response before the deadline"))
+      }
+    }
+
     @Test func aSlowWriteDoesNotMakeLateHoldersLookDead() async throws {
       try await LeaseCluster.with { cluster in
         let replica = try await cluster.addReplica()
