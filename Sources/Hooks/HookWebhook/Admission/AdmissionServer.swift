@@ -19,7 +19,9 @@ struct AdmissionServer: Service {
     limits.connections = min(1280, OpenFiles.raiseLimit() / 8)
     limits.authentication = .init(anonymousConnections: min(512, limits.connections / 2))
     limits.headBytes = 16 << 10
-    limits.headTimeout = .seconds(10)
+    // An API server also keeps connections for 90 s that it has opened but not yet needed. It does not
+    // retry a request that crosses their closing.
+    limits.headTimeout = limits.idleTimeout
     // An API server that closes its side has given up, so the response must count as undelivered.
     limits.allowsHalfClosure = false
     // Only a store call that runs to its end tells for certain which claim there is to release.
