@@ -1,5 +1,5 @@
 package import Kubernetes
-import PodContract
+package import PodContract
 
 /// A ``KeyState`` that can be kept in a Lease.
 package protocol LeaseState: KeyState {
@@ -26,6 +26,28 @@ package protocol LeaseState: KeyState {
   /// Whether nothing is free and the holders are those of `old`. The change is then worth less than
   /// a renewal or a release with which it could conflict.
   func competesWithHolders(of old: Self) -> Bool
+  /// The last renewal of each holder, by token.
+  var renewals: [Token: HolderRenewal] { get }
+}
+
+/// A holder's last renewal, and the Pod that it was for.
+package struct HolderRenewal: Sendable, Equatable {
+  let podUID: String?
+  let renewal: Renewal
+}
+
+extension LeaseState {
+  /// Whether `next` only renews holders for which another write has done the same since `earlier`.
+  func hasRenewals(of next: Self, since earlier: Self) -> Bool {
+    let (before, stored, wanted) = (earlier.renewals, renewals, next.renewals)
+    let changes = wanted.filter { stored[$0.key] != $0.value }
+    return !changes.isEmpty
+      && changes.allSatisfy { token, change in
+        guard let old = before[token], let last = stored[token] else { return false }
+        return last.renewal.at != old.renewal.at && last.podUID == change.podUID
+          && last.renewal.ttl == change.renewal.ttl
+      }
+  }
 }
 
 extension LockState: LeaseState {
@@ -38,6 +60,10 @@ extension LockState: LeaseState {
   package var credentialIDs: [String] { owner?.credentialIDs ?? [] }
   package var entryCount: Int { waitQueue.ids.count }
   package var freeAt: Duration? { owner?.renewal.expiresAt }
+
+  package var renewals: [Token: HolderRenewal] {
+    owner.map { [$0.token: HolderRenewal(podUID: $0.holder.podUID, renewal: $0.renewal)] } ?? [:]
+  }
 
   /// The admission policy lets `renewTime` only increase, so each renewal is a new event.
   package mutating func observeRenewal(at unixMilliseconds: Int, _ observer: TimestampObserver) {
@@ -79,6 +105,12 @@ extension SemaphoreState: LeaseState {
   package var freeAt: Duration? {
     guard let length = length.map(Int.init), inFlight.count >= length else { return nil }
     return inFlight.map(\.renewal.expiresAt).sorted().suffix(length).first
+  }
+
+  package var renewals: [Token: HolderRenewal] {
+    inFlight.reduce(into: [:]) {
+      $0[$1.token] = HolderRenewal(podUID: $1.holder.podUID, renewal: $1.renewal)
+    }
   }
 
   /// Permits share their Lease, so they are renewed only through the webhook.

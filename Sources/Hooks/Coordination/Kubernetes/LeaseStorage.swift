@@ -125,9 +125,17 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
     var backoff = Self.backoff
     var entry = cache[key]
     var isCurrent = false
+    var firstRead: Entry?
     while true {
       let old = entry?.state ?? State()
       let (new, result) = apply(change, to: entry)
+      // A slow etcd also stores abandoned renewals, and one of them could win every conflict. What
+      // was stored after this call's first read is as recent as its own write would be.
+      if let firstRead, let entry, entry.lease.version > firstRead.lease.version,
+        old.hasRenewals(of: new, since: firstRead.state)
+      {
+        return result
+      }
       if new == old, !alwaysWrites || entry == nil {
         if isCurrent { return result }
       } else if isFull(key), entry == nil || new.entryCount > old.entryCount {
@@ -150,6 +158,7 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
         continue
       }
       entry = try await fetch(key)
+      firstRead = firstRead ?? entry
       isCurrent = true
     }
   }

@@ -24,6 +24,29 @@ extension LeaseTests {
       }
     }
 
+    /// The first conflict can be with a renewal from before the call, which does not count.
+    @Test(arguments: [(true, 2), (false, 4)])
+    func aRenewalCountsThatLosesToALaterRenewal(isRenewal: Bool, writes: Int) async throws {
+      try await LeaseCluster.with { cluster in
+        let (one, other) = try await (cluster.addReplica(), cluster.addReplica())
+        let grant = try await one.locks.take(key, as: holder)
+        let attempts = Observed(0)
+        one.proxy.setRule { request in
+          guard request.isWrite else { return .none }
+          attempts.update { $0 += 1 }
+          if isRenewal {
+            _ = try await other.locks.extend(key, grant.token, as: holder)
+          } else if attempts.current < 4 {
+            _ = try await other.contend(as: Waiter(id: "w\(attempts.current)"))
+          }
+          return .none
+        }
+        let result = try await one.locks.extend(key, grant.token, as: holder)
+        #expect(result.grant?.token == grant.token)
+        #expect(attempts.current == writes)
+      }
+    }
+
     @Test func waitersLeaveSlowWritesToTheHolder() async throws {
       try await LeaseCluster.with { cluster in
         let replica = try await cluster.addReplica()
