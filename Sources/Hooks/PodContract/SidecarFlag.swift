@@ -9,4 +9,5 @@ enum SidecarFlag: String, CaseIterable {
   case probeAddress = "--probe-address"
   case sharedDirectory = "--shared-directory"
   case prerequisiteDirectory = "--prerequisite-directory"
+  case issuer = "--issuer"
 }

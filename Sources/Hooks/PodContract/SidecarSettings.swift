@@ -36,6 +36,8 @@ package struct SidecarSettings: Sendable, Hashable {
   /// The shared directories of the sidecars that start before this one. Their locks and permits are
   /// this one's *prerequisites*.
   package var prerequisiteDirectories: [String] = []
+  /// The installation that admitted the Pod, if other clusters can share the store.
+  package var issuer: String?
   /// The arguments that say how to reach the store. They contain no secrets.
   package var storeArguments: [String] = []
 
@@ -67,6 +69,7 @@ package struct SidecarSettings: Sendable, Hashable {
     if let probeAddress { add(.probeAddress, probeAddress) }
     add(.sharedDirectory, sharedDirectory)
     for directory in prerequisiteDirectories { add(.prerequisiteDirectory, directory) }
+    if let issuer { add(.issuer, issuer) }
     return (list + storeArguments).map(\.escapingDollars)
   }
 
@@ -123,6 +126,7 @@ package struct SidecarSettings: Sendable, Hashable {
         probeAddress = address
       case (.sharedDirectory, _): sharedDirectory = value
       case (.prerequisiteDirectory, _): prerequisiteDirectories.append(value)
+      case (.issuer, _): issuer = value
       case (_, nil): return nil
       }
     }

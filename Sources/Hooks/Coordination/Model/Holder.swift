@@ -16,7 +16,7 @@ package struct Holder: Sendable, Hashable {
   package var owner: String?
   /// The public ID of the sidecar's claim. It distinguishes sidecars of one Pod that share a key.
   package var claimID: String?
-  /// The installation that made a claim. Only it can tell whether the claim's Pod exists.
+  /// The installation that admitted the Pod. Only it can tell whether the Pod exists.
   package var issuer: String?
   /// When the lock or permit was taken, in Unix seconds by the holder's clock.
   package var since: Int

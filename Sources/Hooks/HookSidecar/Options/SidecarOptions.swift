@@ -36,6 +36,11 @@ struct SidecarOptions: ParsableArguments, Sendable {
     completion: .directory)
   private var prerequisiteDirectories: [String] = []
 
+  @Option(
+    "issuer", .string,
+    help: "With Redis or etcd, the installation that admitted the Pod and may tell it to stop.")
+  private var issuer: String?
+
   @OptionGroup(title: "Store API") var remote: RemoteStoreOptions
   @OptionGroup var logging: LoggingOptions
 
@@ -65,11 +70,12 @@ struct SidecarOptions: ParsableArguments, Sendable {
   func configuration(
     environment: [String: String] = ProcessEnvironment.current, now: Int
   ) -> SidecarConfiguration {
-    SidecarConfiguration(
+    var holder = Holder(
+      pod: environment["POD_NAME"] ?? "", podUID: environment["POD_UID"],
+      node: environment["NODE_NAME"], since: now)
+    holder.issuer = issuer
+    return SidecarConfiguration(
       key: key, token: Token(token), gracePeriod: gracePeriod, sharedDirectory: sharedDirectory,
-      prerequisiteDirectories: prerequisiteDirectories,
-      holder: Holder(
-        pod: environment["POD_NAME"] ?? "", podUID: environment["POD_UID"],
-        node: environment["NODE_NAME"], since: now))
+      prerequisiteDirectories: prerequisiteDirectories, holder: holder)
   }
 }

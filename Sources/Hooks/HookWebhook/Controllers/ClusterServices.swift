@@ -43,12 +43,13 @@ struct ClusterServices: Sendable {
       return nil
     }
     let metrics = ReaperMetrics()
+    let issuer = "\(cluster.clientID)/\(identity.serviceName)"
     waker = ControllerWaker(
       client: wakerClient, identity: identity, rules: claims.annotationRules, store: store,
       time: time, logger: logger)
     let reaper = PodReaper(
       client: client, identity: identity, store: store, storePorts: storePorts, replica: replica,
-      waker: waker,
+      issuer: issuer, waker: waker,
       isTrusted: { bundle in
         certificates.chain.map { CertificateSet.trustBundle(bundle, hasSigned: $0) } ?? true
       }, metrics: metrics,
@@ -57,7 +58,7 @@ struct ClusterServices: Sendable {
     let share = FairShare(
       "searches for Pods", slots: Self.podSearches, waitingPerKey: 4096, time: time)
     claimCollector = OrphanedClaimCollector(
-      claims, issuer: "\(cluster.clientID)/\(identity.serviceName)",
+      claims, issuer: issuer,
       findPods: { namespace, ids, timeout in
         let deadline = time.now + timeout
         return try await share.run(for: namespace, deadline: deadline) {

@@ -45,6 +45,9 @@ final class ControllerWaker: Service {
     self.logger = logger
   }
 
+  /// The keys for which a controller or a user may be unable to create a Pod.
+  var keys: Set<NamespacedKey> { queue.withLock { $0.keys } }
+
   /// Takes note of an admission that was no dry run.
   ///
   /// - Parameter owner: The Pod's controller, as `Kind/name`.

@@ -63,6 +63,19 @@ extension HookStore {
     }
   }
 
+  func holdersAndWaiters(_ key: NamespacedKey, deadline: Duration) async throws(StoreError)
+    -> [Holder]
+  {
+    switch self {
+    case .locks(let store):
+      let lock = try await store.inspect(key, deadline: deadline)
+      return [lock.owner?.record.holder].compactMap(\.self) + lock.waiters
+    case .semaphores(let store, _, _):
+      let waiters = try await store.waiters(key, deadline: deadline)
+      return try await store.recentHolders(key, deadline: deadline) + waiters
+    }
+  }
+
   func role(of pod: ManagedPod, deadline: Duration) async throws(StoreError) -> Role {
     let waiters: [Holder]
     switch self {

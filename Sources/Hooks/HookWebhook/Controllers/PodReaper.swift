@@ -21,6 +21,7 @@ final class PodReaper: Service {
   private let client: KubernetesClient
   private let identity: HookIdentity
   private let store: HookStore
+  private let issuer: String
   private let waker: ControllerWaker
   private let isTrusted: @Sendable (_ trustBundle: String) -> Bool
   private let election: LeaderElection
@@ -36,16 +37,18 @@ final class PodReaper: Service {
   /// - Parameters:
   ///   - storePorts: The TCP ports at which sidecars reach the store.
   ///   - replica: The name of this webhook Pod.
+  ///   - issuer: Marks this installation's Pods in the store.
   ///   - isTrusted: Whether a sidecar with these CAs accepts the webhook's certificate.
   init(
     client: KubernetesClient, identity: HookIdentity, store: HookStore, storePorts: [Int],
-    replica: String, waker: ControllerWaker,
+    replica: String, issuer: String, waker: ControllerWaker,
     isTrusted: @escaping @Sendable (_ trustBundle: String) -> Bool,
     metrics: ReaperMetrics, time: any TimeSource, logger: Logger
   ) {
     self.client = client
     self.identity = identity
     self.store = store
+    self.issuer = issuer
     self.waker = waker
     self.isTrusted = isTrusted
     self.metrics = metrics
@@ -87,13 +90,11 @@ final class PodReaper: Service {
     }
     let evictor = DeadNodeEvictor(store, time: time, logger: logger) { try await self.evict($0) }
     let stranded = StrandedPodMonitor(
-      store,
+      store, issuer: issuer,
       effects: .init(
-        isGone: { try await self.client.pod($0.reference) == nil },
+        isGone: { try await self.client.pod($0) == nil },
         didDelete: { self.waker.expectReplacement(of: $0) }, orphan: { try await self.orphan($0) }),
       time: time, logger: logger)
-    // The previous leader may have died with the refusals that it remembered.
-    waker.requestSearch()
     try await withThrowingTaskGroup(of: Void.self) { group in
       group.addTask { try await self.watch(releasingTo: releases) }
       group.addTask { try await releases.run() }
@@ -106,6 +107,15 @@ final class PodReaper: Service {
       group.addTask { try await self.every(.seconds(1)) { await stranded.check($0) } }
       if case .locks = store {
         group.addTask { try await self.every(.seconds(2)) { await evictor.evictExpired(of: $0) } }
+      }
+      // With Leases, the store API refuses a Pod that is gone.
+      if store.directAccess == nil {
+        group.addTask {
+          try await self.every(Notice.interval) { pods in
+            let waiting = pods.filter { $0.stage == .starting }.map(\.key)
+            await stranded.notifyUnseenPods(in: self.waker.keys.union(waiting))
+          }
+        }
       }
       if let leases = store.lockLeases {
         group.addTask {
@@ -124,6 +134,8 @@ final class PodReaper: Service {
       client, .pods(label: "\(identity.managedLabel)=true"), time: time, logger: logger,
       onFailure: { self.metrics.watchFailures.increment() })
     try await watch.run { change in
+      // The watch may have missed deletions, and a previous leader may have remembered refusals.
+      if case .listFinished = change { waker.requestSearch() }
       do throws(JSONError) {
         let (actions, count) = try tracker.withLock { tracker throws(JSONError) in
           (try tracker.apply(change, now: time.now), tracker.count)

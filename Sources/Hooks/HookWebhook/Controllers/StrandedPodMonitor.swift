@@ -15,7 +15,7 @@ final class StrandedPodMonitor: Sendable {
   /// What the monitor does in Kubernetes.
   struct Effects: Sendable {
     /// Confirms that a Pod was deleted. It also leaves the watch when it only loses its label.
-    var isGone: @Sendable (ManagedPod) async throws -> Bool
+    var isGone: @Sendable (PodReference) async throws -> Bool
     /// Called when a Pod's deletion begins, and again when the Pod is gone.
     var didDelete: @Sendable (ManagedPod) -> Void
     /// Removes a terminating Pod from its ReplicaSet.
@@ -39,6 +39,7 @@ final class StrandedPodMonitor: Sendable {
   private static let storeTimeout = Duration.seconds(2)
 
   private let store: HookStore
+  private let issuer: String
   private let effects: Effects
   private let time: any TimeSource
   private let logger: Logger
@@ -46,8 +47,10 @@ final class StrandedPodMonitor: Sendable {
   /// The Pods that may run, by UID.
   private let entries = Mutex<[String: Entry]>([:])
 
-  init(_ store: HookStore, effects: Effects, time: any TimeSource, logger: Logger) {
+  /// - Parameter issuer: Marks this installation's Pods in the store.
+  init(_ store: HookStore, issuer: String, effects: Effects, time: any TimeSource, logger: Logger) {
     self.store = store
+    self.issuer = issuer
     self.effects = effects
     self.time = time
     self.logger = logger
@@ -88,6 +91,22 @@ final class StrandedPodMonitor: Sendable {
       }
       let uid = entry.pod.reference.uid
       entries.withLock { if let delay { $0[uid]?.checkAt = now + delay } else { $0[uid] = nil } }
+    }
+  }
+
+  /// Tells the Pods of `keys` to stop that were force-deleted before the watch showed them, as during
+  /// an outage of the webhook. Only the store knows them.
+  func notifyUnseenPods(in keys: Set<NamespacedKey>) async {
+    await concurrentForEach(Array(keys)) { [self] key in
+      // `StoreMonitor` reports an outage, and the key is checked again.
+      let holders = try? await store.holdersAndWaiters(key, deadline: time.now + Self.storeTimeout)
+      for holder in holders ?? [] where holder.issuer == issuer {
+        guard let uid = holder.podUID, entries.withLock({ $0[uid] == nil }) else { continue }
+        let pod = PodReference(namespace: key.namespace, name: holder.pod, uid: uid)
+        guard (try? await effects.isGone(pod)) == true else { continue }
+        try? await store.notices.post(
+          Notice(.overdue, key: key, podUID: uid), deadline: time.now + Self.storeTimeout)
+      }
     }
   }
 
@@ -151,7 +170,7 @@ final class StrandedPodMonitor: Sendable {
       }
       return Self.absentInterval
     }
-    if entry.missingSince != nil, try await !effects.isGone(pod) { return nil }
+    if entry.missingSince != nil, try await !effects.isGone(pod.reference) { return nil }
     let isOverdue = isOverdue(entry)
     if isOverdue || role == .holder {
       let notice = Notice(isOverdue ? .overdue : .stranded, key: pod.key, podUID: pod.reference.uid)

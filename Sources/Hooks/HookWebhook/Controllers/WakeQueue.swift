@@ -67,6 +67,8 @@ struct WakeQueue {
   private var queues: [NamespacedKey: KeyQueue] = [:]
   private var countsByNamespace: [String: Int] = [:]
 
+  var keys: Set<NamespacedKey> { Set(queues.keys) }
+
   /// The controllers that were refused because nothing was free.
   var refused: [ControllerReference] {
     queues.values.flatMap { $0.entries.values.filter(\.wantsKey).map(\.controller) }

@@ -66,7 +66,7 @@ package struct WebhookProcess {
       options.registry.isEnabled
       ? try RegistryImageLookup(
         options.registry, cluster: cluster, archive: archive, logger: logger) : nil
-    let template = options.injection.template(for: identity, access: storeAccess)
+    var template = options.injection.template(for: identity, access: storeAccess)
     template.warn(logger)
     let (certificates, certificateService) = try options.certificates.makeCertificates(
       service: serviceName, cluster: cluster, identity: identity, telemetry: telemetry)
@@ -83,6 +83,7 @@ package struct WebhookProcess {
         cluster, identity: identity, claims: claims, store: store,
         storePorts: api == nil ? template.storePorts : [options.storePort], replica: replica,
         certificates: certificates, time: time, logger: logger) : nil
+    if api == nil { template.issuer = reaper?.claimCollector.issuer }
     let admission = PodAdmission(
       identity: identity, template: template, claims: claims,
       claimCollector: reaper?.claimCollector, waker: reaper?.waker, images: images,

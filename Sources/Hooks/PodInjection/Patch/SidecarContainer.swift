@@ -120,6 +120,7 @@ struct SidecarContainer {
     settings.probeAddress = probeAddress
     settings.sharedDirectory = identity.grantDirectory
     settings.prerequisiteDirectories = plan.prerequisiteDirectories
+    settings.issuer = template.issuer
     settings.storeArguments = template.storeArguments + (template.storeRoute?.arguments ?? [])
     if template.secret != nil { settings.storeArguments += template.secretArguments }
     return settings

@@ -36,6 +36,8 @@ package struct SidecarTemplate: Sendable {
   package var needsSecret = false
   /// The arguments that tell the sidecar how to reach the store. They contain no secrets.
   package var storeArguments: [String] = []
+  /// Identifies this installation in a store that other clusters can share.
+  package var issuer: String?
   /// The arguments to add when the Secret is mounted.
   package var secretArguments: [String] = []
   /// The store's ports, which bypass a service mesh.

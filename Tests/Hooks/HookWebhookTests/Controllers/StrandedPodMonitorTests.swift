@@ -4,6 +4,7 @@ import HookStatus
 import JSON
 import Kubernetes
 import Logging
+import PodContract
 import TestSupport
 import Testing
 
@@ -21,7 +22,7 @@ struct StrandedPodMonitorTests {
   init() async throws {
     store = ScriptedStore(time: time)
     monitor = StrandedPodMonitor(
-      .locks(store),
+      .locks(store), issuer: "own",
       effects: .init(
         isGone: { [isGone] _ in isGone.current }, didDelete: { _ in },
         orphan: { [orphans] pod in orphans.update { $0.append(pod.reference.name) } }), time: time,
@@ -77,6 +78,26 @@ struct StrandedPodMonitorTests {
     #expect(try await notices(after: 0, [pod()]) == [])
     #expect(try await notices(after: 0, []) == [])
     #expect(try await notices(after: 5, []) == (isGone ? [.overdue] : []))
+  }
+
+  @Test(arguments: [("own", true, true), ("own", false, false), ("another", true, false)])
+  func aPodThatNoWatchHasShownIsOverdueIfItIsOwnAndGone(
+    issuer: String, isGone: Bool, isOverdue: Bool
+  ) async throws {
+    self.isGone.update { $0 = isGone }
+    let key = NamespacedKey(namespace: "team", key: "unseen")
+    let names = ["holder", "waiter"]
+    for name in names {
+      var holder = Holder(pod: name, podUID: name, since: 0)
+      holder.issuer = issuer
+      _ = try await store.acquire(
+        key, as: holder, ttl: .seconds(100), waiter: Waiter(id: name), deadline: .zero)
+    }
+    await monitor.notifyUnseenPods(in: [key])
+    for name in names {
+      let notice = Notice(.overdue, key: key, podUID: name)
+      #expect(try await LockNoticeBoard(store).isPosted(notice, deadline: .zero) == isOverdue)
+    }
   }
 
   @Test func aTerminatingPodLeavesItsReplicaSetOnlyOnceItsLockHasExpired() async throws {

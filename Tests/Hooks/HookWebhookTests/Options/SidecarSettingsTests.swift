@@ -45,6 +45,7 @@ import Testing
       number(0...1) == 0 ? .tcp(host: "", port: number(1...65535)) : .abstract(name: "s-\(text())")
     settings.sharedDirectory = "/a\(text())"
     settings.prerequisiteDirectories = (0..<number(0...2)).map { _ in "/b\(text())" }
+    settings.issuer = number(0...1) == 0 ? nil : "i\(text())"
     settings.storeArguments = ["--lock-mode", "redlock", "--key-prefix=p\(text())"]
     return settings
   }
@@ -74,6 +75,7 @@ import Testing
     #expect(configuration.gracePeriod == .seconds(settings.gracePeriodSeconds))
     #expect(configuration.sharedDirectory == settings.sharedDirectory)
     #expect(configuration.prerequisiteDirectories == settings.prerequisiteDirectories)
+    #expect(configuration.holder.issuer == settings.issuer)
     #expect(sidecar.probeAddress(for: .exactlyOne(variant: nil)) == settings.probeAddress)
   }
 

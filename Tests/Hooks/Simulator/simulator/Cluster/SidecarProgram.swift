@@ -29,12 +29,13 @@ struct SidecarProgram {
   private var usesLeases: Bool { scenario.kind.store == .leases }
 
   func run(in process: SimulatedProcess, volume: SharedVolume) {
+    var holder = Holder(
+      pod: pod.reportedName, podUID: pod.uid, node: process.machine.name, since: process.unixSeconds
+    )
+    holder.issuer = settings.issuer
     let configuration = SidecarConfiguration(
       key: settings.key, token: settings.token, gracePeriod: .seconds(settings.gracePeriodSeconds),
-      sharedDirectory: settings.sharedDirectory,
-      holder: Holder(
-        pod: pod.reportedName, podUID: pod.uid, node: process.machine.name,
-        since: process.unixSeconds))
+      sharedDirectory: settings.sharedDirectory, holder: holder)
     let client = usesLeases ? storeAPIClient(process) : nil
     var effects = SidecarEffects(
       supervisors: SharedVolume.Link(volume: volume, sidecar: process), notices: client,

@@ -31,7 +31,8 @@ struct WebhookReplica: Sendable {
       time: process, logger: logger)
     let reaper = PodReaper(
       client: client, identity: identity, store: store, storePorts: [], replica: process.name,
-      waker: waker, isTrusted: { _ in true }, metrics: metrics, time: process, logger: logger)
+      issuer: identity.serviceName, waker: waker, isTrusted: { _ in true }, metrics: metrics,
+      time: process, logger: logger)
     let collector = OrphanedClaimCollector(
       claims, issuer: identity.serviceName,
       findPods: {
@@ -39,6 +40,7 @@ struct WebhookReplica: Sendable {
       }, metrics: metrics, time: process, logger: logger)
     var template = SidecarTemplate(image: "sidecar", probePort: identity.probePort)
     template.usesNativeSidecar = scenario.usesNativeSidecar
+    if store.directAccess == nil { template.issuer = collector.issuer }
     var admission = PodAdmission(
       identity: identity, template: template, claims: FairClaimProvider(base: claims, share: share),
       claimCollector: collector, waker: waker, time: process)

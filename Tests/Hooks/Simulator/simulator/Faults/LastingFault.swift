@@ -15,13 +15,14 @@ struct LastingFault {
     guard let holder = cluster.invariants.running.randomElement(), let node = holder.node else {
       return
     }
-    switch Int.random(in: 0..<7) {
+    switch Int.random(in: 0..<8) {
     case 0: try await stopKubeletAndApplication(of: holder, on: node)
     case 1: try await stopKubeletAndDeletePods(on: node)
     case 2: try await stopKubeletsOfWaiters(behind: holder)
     case 3: try await powerOff(node)
     case 4: try await breakImage(of: holder)
     case 5: try await pullImagesSlowly()
+    case 6: try await forceDeleteUnseenPods(on: node)
     default: try await deletePodsWithoutWebhooks()
     }
   }
@@ -57,6 +58,21 @@ struct LastingFault {
     try await cluster.expectHolders(
       within: .seconds(scenario.gracePeriodSeconds) + Self.turn * 2,
       after: "the deletion of Pods without a kubelet")
+  }
+
+  /// No leader ever sees these Pods again.
+  private func forceDeleteUnseenPods(on node: Machine) async throws {
+    let outage = Duration.seconds(60)
+    nemesis.stopKubelet(of: node, for: Self.forever)
+    for host in cluster.webhooks.hosts { nemesis.crash(host, for: outage, losesPower: false) }
+    nemesis.record("the Pods of \(node.name) are deleted by force")
+    for pod in cluster.activePods where pod.node === node {
+      cluster.api.delete(pod: pod.name, isForced: true)
+    }
+    try await sleep(outage)
+    try await cluster.expectHolders(
+      within: max(scenario.lifetime, .seconds(scenario.gracePeriodSeconds)) + Self.turn * 2,
+      after: "the return of the webhooks")
   }
 
   private func stopKubeletsOfWaiters(behind holder: Pod) async throws {
