@@ -16,8 +16,11 @@ package struct ClusterAccess: Sendable {
   /// Reads the small files that a client needs.
   package static let readFile: FileReader = { try SmallFile.read($0, limit: 4 << 20) }
 
-  /// Distinguishes this process and its replicas from the clients of other clusters.
-  package var clientID: String { configuration?.clientID(readFile: Self.readFile) ?? "" }
+  /// Distinguishes this process and its replicas from the clients of other clusters; `nil` without a
+  /// service account.
+  package var clientID: String? { configuration?.clientID(readFile: Self.readFile) }
+  /// The API server's address, which other clusters may have too.
+  package var server: String { configuration?.description ?? "" }
 
   /// Creates a client with connections of its own; `nil` without access to the API server.
   ///

@@ -1,6 +1,8 @@
 """Admissions on real Redis servers: under contention, without a majority, and while the webhook stops."""
 
 import concurrent.futures
+import contextlib
+import http.client
 import itertools
 import json
 import signal
@@ -55,6 +57,18 @@ class Contention(unittest.TestCase):
         self.assertEqual(refusal["code"], 500)
         for phrase in ("a lock of exactly-one-pod-hook under this name", "--key-prefix", "Pod writer"):
             self.assertIn(phrase, refusal["message"])
+
+
+class Connections(unittest.TestCase):
+    def test_a_connection_stays_open_that_the_api_server_has_not_needed_yet(self):
+        """An API server keeps it in its pool, and fails the admission that meets its closing."""
+        hook = self.enterContext(Hook(LOCKS, "--lock-mode", "memory"))
+        connection = self.enterContext(contextlib.closing(
+            http.client.HTTPSConnection("127.0.0.1", hook.port, timeout=TIMEOUT, context=client_tls())))
+        connection.connect()
+        time.sleep(size(12, 91))
+        connection.request("POST", "/mutate", json.dumps(hook.guarded("late", "key")), {"Content-Type": "application/json"})
+        self.assertTrue(json.load(connection.getresponse())["response"]["allowed"])
 
 
 class FrozenMajority(unittest.TestCase):

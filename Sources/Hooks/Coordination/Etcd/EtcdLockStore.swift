@@ -113,7 +113,8 @@ package final class EtcdLockStore: LockStore {
       return try grant(attempt, revision: owner.createRevision, ttl: ttl, deadline: deadline)
     }
     discard(attempt, mayHaveRun: result.mayHaveRunBefore, ttl: ttl)
-    return .taken(await ownership(owner, deadline: deadline))
+    // The decision is made, and must not come late for the sake of a detail in its message.
+    return .taken(await ownership(owner, deadline: time.now + (deadline - time.now) / 2))
   }
 
   /// Completes a successful attempt, or voids it if it is too late to use.

@@ -30,22 +30,17 @@ package protocol LeaseState: KeyState {
   var renewals: [Token: HolderRenewal] { get }
 }
 
-/// A holder's last renewal, and the Pod that it was for.
-package struct HolderRenewal: Sendable, Equatable {
-  let podUID: String?
-  let renewal: Renewal
-}
-
 extension LeaseState {
-  /// Whether `next` only renews holders for which another write has done the same since `earlier`.
+  /// Whether writing `next` would add nothing: it only renews holders that have already been renewed,
+  /// in the same way, since the state was `earlier`.
   func hasRenewals(of next: Self, since earlier: Self) -> Bool {
-    let (before, stored, wanted) = (earlier.renewals, renewals, next.renewals)
-    let changes = wanted.filter { stored[$0.key] != $0.value }
+    let stored = renewals
+    let before = earlier.renewals
+    let changes = next.renewals.filter { stored[$0.key] != $0.value }
     return !changes.isEmpty
       && changes.allSatisfy { token, change in
         guard let old = before[token], let last = stored[token] else { return false }
-        return last.renewal.at != old.renewal.at && last.podUID == change.podUID
-          && last.renewal.ttl == change.renewal.ttl
+        return last.renewal.at != old.renewal.at && last.covers(change)
       }
   }
 }
@@ -62,7 +57,9 @@ extension LockState: LeaseState {
   package var freeAt: Duration? { owner?.renewal.expiresAt }
 
   package var renewals: [Token: HolderRenewal] {
-    owner.map { [$0.token: HolderRenewal(podUID: $0.holder.podUID, renewal: $0.renewal)] } ?? [:]
+    owner.map {
+      [$0.token: HolderRenewal($0.renewal, of: $0.holder, credentialIDs: $0.credentialIDs)]
+    } ?? [:]
   }
 
   /// The admission policy lets `renewTime` only increase, so each renewal is a new event.
@@ -109,7 +106,7 @@ extension SemaphoreState: LeaseState {
 
   package var renewals: [Token: HolderRenewal] {
     inFlight.reduce(into: [:]) {
-      $0[$1.token] = HolderRenewal(podUID: $1.holder.podUID, renewal: $1.renewal)
+      $0[$1.token] = HolderRenewal($1.renewal, of: $1.holder, credentialIDs: $1.credentialIDs)
     }
   }
 

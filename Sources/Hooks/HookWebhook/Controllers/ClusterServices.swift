@@ -15,6 +15,8 @@ struct ClusterServices: Sendable {
   /// The most searches for the Pods of claims that run at once. Two watches share their client.
   private static let podSearches = 16
 
+  /// Marks this installation's Pods in the store; `nil` unless no other cluster can have it.
+  let issuer: String?
   let claimCollector: OrphanedClaimCollector
   let waker: ControllerWaker
   let policyCaches: [ResourcePolicyCache]
@@ -43,7 +45,7 @@ struct ClusterServices: Sendable {
       return nil
     }
     let metrics = ReaperMetrics()
-    let issuer = "\(cluster.clientID)/\(identity.serviceName)"
+    issuer = cluster.clientID.map { "\($0)/\(identity.serviceName)" }
     waker = ControllerWaker(
       client: wakerClient, identity: identity, rules: claims.annotationRules, store: store,
       time: time, logger: logger)
@@ -58,7 +60,8 @@ struct ClusterServices: Sendable {
     let share = FairShare(
       "searches for Pods", slots: Self.podSearches, waitingPerKey: 4096, time: time)
     claimCollector = OrphanedClaimCollector(
-      claims, issuer: issuer,
+      // A claim that is released in error only makes its Pod wait.
+      claims, issuer: issuer ?? "\(cluster.server)/\(identity.serviceName)",
       findPods: { namespace, ids, timeout in
         let deadline = time.now + timeout
         return try await share.run(for: namespace, deadline: deadline) {

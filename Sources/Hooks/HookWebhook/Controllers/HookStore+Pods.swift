@@ -63,6 +63,7 @@ extension HookStore {
     }
   }
 
+  /// Everyone whom the store lists under `key`. A long wait queue is truncated.
   func holdersAndWaiters(_ key: NamespacedKey, deadline: Duration) async throws(StoreError)
     -> [Holder]
   {

@@ -21,7 +21,7 @@ final class PodReaper: Service {
   private let client: KubernetesClient
   private let identity: HookIdentity
   private let store: HookStore
-  private let issuer: String
+  private let issuer: String?
   private let waker: ControllerWaker
   private let isTrusted: @Sendable (_ trustBundle: String) -> Bool
   private let election: LeaderElection
@@ -37,11 +37,11 @@ final class PodReaper: Service {
   /// - Parameters:
   ///   - storePorts: The TCP ports at which sidecars reach the store.
   ///   - replica: The name of this webhook Pod.
-  ///   - issuer: Marks this installation's Pods in the store.
+  ///   - issuer: Marks this installation's Pods in the store, if anything does.
   ///   - isTrusted: Whether a sidecar with these CAs accepts the webhook's certificate.
   init(
     client: KubernetesClient, identity: HookIdentity, store: HookStore, storePorts: [Int],
-    replica: String, issuer: String, waker: ControllerWaker,
+    replica: String, issuer: String?, waker: ControllerWaker,
     isTrusted: @escaping @Sendable (_ trustBundle: String) -> Bool,
     metrics: ReaperMetrics, time: any TimeSource, logger: Logger
   ) {
@@ -90,7 +90,7 @@ final class PodReaper: Service {
     }
     let evictor = DeadNodeEvictor(store, time: time, logger: logger) { try await self.evict($0) }
     let stranded = StrandedPodMonitor(
-      store, issuer: issuer,
+      store,
       effects: .init(
         isGone: { try await self.client.pod($0) == nil },
         didDelete: { self.waker.expectReplacement(of: $0) }, orphan: { try await self.orphan($0) }),
@@ -109,11 +109,11 @@ final class PodReaper: Service {
         group.addTask { try await self.every(.seconds(2)) { await evictor.evictExpired(of: $0) } }
       }
       // With Leases, the store API refuses a Pod that is gone.
-      if store.directAccess == nil {
+      if let issuer, store.directAccess == nil {
         group.addTask {
           try await self.every(Notice.interval) { pods in
             let waiting = pods.filter { $0.stage == .starting }.map(\.key)
-            await stranded.notifyUnseenPods(in: self.waker.keys.union(waiting))
+            await stranded.notifyUnseenPods(of: issuer, in: self.waker.keys.union(waiting))
           }
         }
       }

@@ -36,10 +36,12 @@ final class StrandedPodMonitor: Sendable {
   private static let absentInterval = Duration.seconds(10)
   /// A sidecar that has given way can return after a pause of up to five minutes.
   private static let missingLifetime = Duration.seconds(360)
+  /// What one search for unseen Pods looks at. One notice is enough, so the others can wait their turn.
+  private static let keysPerNamespace = 20
+  private static let podsPerKey = 4
   private static let storeTimeout = Duration.seconds(2)
 
   private let store: HookStore
-  private let issuer: String
   private let effects: Effects
   private let time: any TimeSource
   private let logger: Logger
@@ -47,10 +49,8 @@ final class StrandedPodMonitor: Sendable {
   /// The Pods that may run, by UID.
   private let entries = Mutex<[String: Entry]>([:])
 
-  /// - Parameter issuer: Marks this installation's Pods in the store.
-  init(_ store: HookStore, issuer: String, effects: Effects, time: any TimeSource, logger: Logger) {
+  init(_ store: HookStore, effects: Effects, time: any TimeSource, logger: Logger) {
     self.store = store
-    self.issuer = issuer
     self.effects = effects
     self.time = time
     self.logger = logger
@@ -96,16 +96,23 @@ final class StrandedPodMonitor: Sendable {
 
   /// Tells the Pods of `keys` to stop that were force-deleted before the watch showed them, as during
   /// an outage of the webhook. Only the store knows them.
-  func notifyUnseenPods(in keys: Set<NamespacedKey>) async {
-    await concurrentForEach(Array(keys)) { [self] key in
+  ///
+  /// - Parameter issuer: Marks this installation's Pods in the store.
+  func notifyUnseenPods(of issuer: String, in keys: Set<NamespacedKey>) async {
+    let sample = Dictionary(grouping: keys.shuffled(), by: \.namespace).values
+      .flatMap { $0.prefix(Self.keysPerNamespace) }
+    await concurrentForEach(sample) { [self] key in
       // `StoreMonitor` reports an outage, and the key is checked again.
       let holders = try? await store.holdersAndWaiters(key, deadline: time.now + Self.storeTimeout)
-      for holder in holders ?? [] where holder.issuer == issuer {
-        guard let uid = holder.podUID, entries.withLock({ $0[uid] == nil }) else { continue }
-        let pod = PodReference(namespace: key.namespace, name: holder.pod, uid: uid)
+      let unseen = (holders ?? []).compactMap { holder -> PodReference? in
+        guard holder.issuer == issuer, let uid = holder.podUID, entries.withLock({ $0[uid] == nil })
+        else { return nil }
+        return PodReference(namespace: key.namespace, name: holder.pod, uid: uid)
+      }
+      for pod in unseen.shuffled().prefix(Self.podsPerKey) {
         guard (try? await effects.isGone(pod)) == true else { continue }
         try? await store.notices.post(
-          Notice(.overdue, key: key, podUID: uid), deadline: time.now + Self.storeTimeout)
+          Notice(.overdue, key: key, podUID: pod.uid), deadline: time.now + Self.storeTimeout)
       }
     }
   }

@@ -83,7 +83,7 @@ package struct WebhookProcess {
         cluster, identity: identity, claims: claims, store: store,
         storePorts: api == nil ? template.storePorts : [options.storePort], replica: replica,
         certificates: certificates, time: time, logger: logger) : nil
-    if api == nil { template.issuer = reaper?.claimCollector.issuer }
+    if api == nil { template.issuer = reaper?.issuer }
     let admission = PodAdmission(
       identity: identity, template: template, claims: claims,
       claimCollector: reaper?.claimCollector, waker: reaper?.waker, images: images,

@@ -24,26 +24,53 @@ extension LeaseTests {
       }
     }
 
+    /// What wins the first three conflicts with a renewal.
+    enum Winner: CaseIterable {
+      case sameRenewal, renewalWithOtherTTL, renewalWithoutTheNewToken, waiter
+    }
+
     /// The first conflict can be with a renewal from before the call, which does not count.
-    @Test(arguments: [(true, 2), (false, 4)])
-    func aRenewalCountsThatLosesToALaterRenewal(isRenewal: Bool, writes: Int) async throws {
+    @Test(arguments: Winner.allCases)
+    func aRenewalCountsThatLosesToALaterOneOfTheSameKind(winner: Winner) async throws {
       try await LeaseCluster.with { cluster in
         let (one, other) = try await (cluster.addReplica(), cluster.addReplica())
-        let grant = try await one.locks.take(key, as: holder)
-        let attempts = Observed(0)
+        let token = try await one.locks.take(key, as: holder).token
+        let writes = Observed(0)
         one.proxy.setRule { request in
           guard request.isWrite else { return .none }
-          attempts.update { $0 += 1 }
-          if isRenewal {
-            _ = try await other.locks.extend(key, grant.token, as: holder)
-          } else if attempts.current < 4 {
-            _ = try await other.contend(as: Waiter(id: "w\(attempts.current)"))
+          writes.update { $0 += 1 }
+          guard writes.current <= 3 else { return .none }
+          if winner == .waiter {
+            _ = try await other.contend(as: Waiter(id: "w\(writes.current)"))
+          } else {
+            let ttl = Duration.seconds(winner == .renewalWithOtherTTL ? 200 : 300)
+            _ = try await other.locks.extend(key, token, as: holder, ttl: ttl)
           }
           return .none
         }
-        let result = try await one.locks.extend(key, grant.token, as: holder)
-        #expect(result.grant?.token == grant.token)
-        #expect(attempts.current == writes)
+        var renewing = holder
+        if winner == .renewalWithoutTheNewToken { renewing.credentialIDs = ["new"] }
+        let result = try await one.locks.extend(key, token, as: renewing, ttl: .seconds(300))
+        #expect(result.grant?.token == token)
+        #expect(writes.current == (winner == .sameRenewal ? 2 : 4))
+      }
+    }
+
+    @Test func aHeartbeatCountsThatLosesToALaterOne() async throws {
+      try await LeaseCluster.with { cluster in
+        let (one, other) = try await (cluster.addReplica(), cluster.addReplica())
+        _ = try await one.permits.reconcile(key, 1)
+        let token = try #require(try await one.permits.pop(key, 1))
+        let writes = Observed(0)
+        one.proxy.setRule { request in
+          guard request.isWrite else { return .none }
+          writes.update { $0 += 1 }
+          _ = try await other.permits.heartbeat(key, token: token, as: holder, deadline: later)
+          return .none
+        }
+        let result = try await one.permits.heartbeat(key, token: token, as: holder, deadline: later)
+        #expect(result == .alive)
+        #expect(writes.current == 2)
       }
     }
 

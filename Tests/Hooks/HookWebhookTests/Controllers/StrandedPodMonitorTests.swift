@@ -22,7 +22,7 @@ struct StrandedPodMonitorTests {
   init() async throws {
     store = ScriptedStore(time: time)
     monitor = StrandedPodMonitor(
-      .locks(store), issuer: "own",
+      .locks(store),
       effects: .init(
         isGone: { [isGone] _ in isGone.current }, didDelete: { _ in },
         orphan: { [orphans] pod in orphans.update { $0.append(pod.reference.name) } }), time: time,
@@ -93,11 +93,29 @@ struct StrandedPodMonitorTests {
       _ = try await store.acquire(
         key, as: holder, ttl: .seconds(100), waiter: Waiter(id: name), deadline: .zero)
     }
-    await monitor.notifyUnseenPods(in: [key])
+    await monitor.notifyUnseenPods(of: "own", in: [key])
     for name in names {
       let notice = Notice(.overdue, key: key, podUID: name)
       #expect(try await LockNoticeBoard(store).isPosted(notice, deadline: .zero) == isOverdue)
     }
+  }
+
+  @Test func aNamespaceWithManyKeysDoesNotDelayTheSearchInAnother() async throws {
+    let keys = (0..<100).map { NamespacedKey(namespace: $0 == 0 ? "small" : "big", key: "\($0)") }
+    for key in keys {
+      var holder = Holder(pod: key.key, podUID: key.key, since: 0)
+      holder.issuer = "own"
+      _ = try await store.acquire(key, as: holder, ttl: .seconds(100), deadline: .zero)
+    }
+    await monitor.notifyUnseenPods(of: "own", in: Set(keys))
+    var notified: [String: Int] = [:]
+    for key in keys
+    where try await LockNoticeBoard(store)
+      .isPosted(Notice(.overdue, key: key, podUID: key.key), deadline: .zero)
+    {
+      notified[key.namespace, default: 0] += 1
+    }
+    #expect(notified == ["small": 1, "big": 20])
   }
 
   @Test func aTerminatingPodLeavesItsReplicaSetOnlyOnceItsLockHasExpired() async throws {

@@ -21,7 +21,7 @@ import Testing
   }
 
   @Test func clientsAtOneAddressDifferByTheirServiceAccount() throws {
-    func clientID(account: JSONValue, tokenID: JSONValue) throws -> String {
+    func clientID(account: JSONValue, tokenID: JSONValue) throws -> String? {
       var claims = Self.claims
       claims["jti"] = tokenID
       claims["kubernetes.io"] = ["serviceaccount": ["uid": account]]

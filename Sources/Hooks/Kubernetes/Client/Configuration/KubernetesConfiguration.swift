@@ -42,10 +42,10 @@ package struct KubernetesConfiguration: Sendable, CustomStringConvertible {
   /// Returns an ID that the replicas of a Deployment share, and no client of another cluster has.
   ///
   /// It is the UID of the service account, because the server's address inside most clusters is the
-  /// same. With other credentials, it is that address.
-  package func clientID(readFile: FileReader) -> String {
+  /// same. With other credentials, it is nil.
+  package func clientID(readFile: FileReader) -> String? {
     let bytes = (try? token?.read(readFile, "token")) ?? []
-    return ServiceAccountToken(String(decoding: bytes, as: UTF8.self))?.accountUID ?? description
+    return ServiceAccountToken(String(decoding: bytes, as: UTF8.self))?.accountUID
   }
 }
 
