@@ -47,8 +47,12 @@ final class Pod: @unchecked Sendable {
     else { preconditionFailure("the Pod has no sidecar: \(object)") }
     self.name = name
     self.uid = uid
-    let predecessor = cluster.pods.last { $0.object == nil && !$0.isGone }
+    let taken = cluster.pods.filter { $0.object != nil }.map(\.reportedName)
+    let predecessor = cluster.pods.last {
+      $0.object == nil && !$0.isGone && !taken.contains($0.reportedName)
+    }
     reportedName = (Bool.random() ? predecessor?.reportedName : nil) ?? name
+    if reportedName != name { cluster.api.reusedNames[reportedName] = name }
     self.settings = settings
     self.cluster = cluster
     pullsImageUntil = cluster.world.now + cluster.imagePullTime

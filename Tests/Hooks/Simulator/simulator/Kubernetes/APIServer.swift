@@ -29,6 +29,8 @@ final class APIServer: HTTPService, @unchecked Sendable {
   let replicaSets: ObjectCollection
   /// When each Pod was first deleted, by its name.
   private(set) var deletionTimes: [String: Duration] = [:]
+  /// For each name that a later Pod has taken over, the name under which that Pod is stored.
+  var reusedNames: [String: String] = [:]
   /// Tells the kubelets that a Pod was changed or deleted, by its name.
   var onPodChange: (String) -> Void = { _ in }
   /// Called with a Pod's name just before the reaper's request deletes it.
@@ -110,6 +112,7 @@ final class APIServer: HTTPService, @unchecked Sendable {
       switch (request.method, target.resource, target.name) {
       case (.GET, "jwks", _): Self.ok(["keys": []])
       case (.GET, _, nil): Response(body: collection.list(selector))
+      case (.GET, "pods", let name?) where reusedNames[name] != nil: successor(named: name)
       case (.GET, _, let name?):
         collection[name].map { Response(body: $0.encoded) } ?? Self.notFound
       case (.POST, "leases", _): createLease(body)
@@ -128,6 +131,12 @@ final class APIServer: HTTPService, @unchecked Sendable {
       default: preconditionFailure("the model lacks \(request.method) \(request.target)")
       }
     responder.send(isOverloaded && .random() ? Self.failure(504, "timeout") : response)
+  }
+
+  private func successor(named name: String) -> Response {
+    guard var object = reusedNames[name].flatMap({ pods[$0]?.object }) else { return Self.notFound }
+    object[path: "metadata", "name"] = .string(name)
+    return Self.ok(object)
   }
 
   private static let notFound = failure(404, "not found")
