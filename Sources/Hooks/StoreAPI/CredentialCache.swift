@@ -1,11 +1,15 @@
 import Coordination
 import Core
 import FoundationEssentials
+import Kubernetes
 import Synchronization
 
 /// The ``SidecarCredentials`` that a sidecar has received. A file keeps them for its successor, which
 /// may start while the webhook is down.
 final class CredentialCache: Sendable {
+  /// What a request to the API server needs. `time` is in Unix milliseconds.
+  typealias DirectRequest = (lease: HolderLease, token: String, time: Int)
+
   private struct Saved: StoreMessage, Equatable {
     static let maximumBytes = 32 << 10
     static let maximumValues = 32
@@ -24,6 +28,9 @@ final class CredentialCache: Sendable {
 
   /// The Unix milliseconds that a Lease can store.
   private static let validTimes = 0...253_402_300_799_000
+
+  /// How many seconds the time of each attempt skips, after the one before it was too early.
+  private static let leaps = [1, 8, 64, 512, 4096, 32_768]
 
   private let path: String?
   private let time: any TimeSource
@@ -64,9 +71,28 @@ final class CredentialCache: Sendable {
     }
   }
 
+  /// Sends a renewal or a release to the API server, again with later times while it is too early.
+  ///
+  /// The Lease's time comes from the replica that wrote last. Its clock may be ahead, and its response
+  /// may have been lost.
+  func sendDirectly<Value>(_ send: (DirectRequest) async throws -> Value) async throws -> Value {
+    var leaps = Self.leaps[...]
+    while true {
+      guard let request = nextRenewal() else {
+        throw KubernetesError(.forbidden, "the webhook has issued no token")
+      }
+      do {
+        return try await send(request)
+      } catch let error as KubernetesError {
+        guard HolderLease.isTooEarly(error), let seconds = leaps.popFirst() else { throw error }
+        state.withLock { $0.lastRenewal += seconds * 1000 }
+      }
+    }
+  }
+
   /// What the next direct renewal needs. Its time is later than that of all earlier renewals, even if
   /// this node's clock is behind or is set back.
-  func nextRenewal() -> (lease: HolderLease, token: String, time: Int)? {
+  func nextRenewal() -> DirectRequest? {
     state.withLock { state in
       guard let lease = state.saved.lease, let token = state.saved.token else { return nil }
       let now = time.unixMilliseconds + state.saved.clockOffset

@@ -95,13 +95,13 @@ package struct RemoteLockStore: LockHolderStore {
   private func renewDirectly(
     _ key: NamespacedKey, _ token: Token, at apiServer: KubernetesClient, deadline: Duration
   ) async -> Result<LockExtension, StoreError> {
-    guard !Task.isCancelled, let next = client.credentials.nextRenewal() else {
-      return .failure(.cancelled(key))
-    }
+    if Task.isCancelled { return .failure(.cancelled(key)) }
     let start = client.time.now
     do {
       let (fencingToken, ttl) = try await client.time.withDeadline(deadline) {
-        try await next.lease.renew(token, at: next.time, credential: next.token, client: apiServer)
+        try await client.credentials.sendDirectly {
+          try await $0.lease.renew(token, at: $0.time, credential: $0.token, client: apiServer)
+        }
       }
       directRenewals.increment()
       let validUntil = start + ttl.minusClockDrift

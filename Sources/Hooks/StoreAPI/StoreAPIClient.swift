@@ -124,10 +124,11 @@ package final class StoreAPIClient: NoticeReader {
       let timeout = min(deadline - time.now, HedgedRequest.hedgeTimeout) / 2
       return try await call(operation, request, deadline: time.now + timeout) { $0.done }
     } catch {
-      guard error.kind != .cancelled, let next = credentials.nextRenewal() else { throw error }
-      let released: Void? = try? await time.withDeadline(deadline) {
-        try await next.lease.release(
-          token, at: next.time, credential: next.token, client: apiServer)
+      guard error.kind != .cancelled else { throw error }
+      let released: Void? = try? await time.withDeadline(deadline) { [credentials] in
+        try await credentials.sendDirectly {
+          try await $0.lease.release(token, at: $0.time, credential: $0.token, client: apiServer)
+        }
       }
       guard released != nil else { throw error }
       return true

@@ -1,4 +1,5 @@
 import Core
+import Kubernetes
 import LocalServers
 import TestSupport
 import Testing
@@ -7,6 +8,9 @@ import Testing
 @testable import StoreAPI
 
 @Suite struct CredentialCacheTests {
+  private static let tooEarly = KubernetesError(
+    .forbidden, "a sidecar may only move renewTime forward, and mark its own release")
+
   private let time = ManualTime(unixSeconds: 1000)
 
   /// From a webhook whose clock is an hour ahead.
@@ -28,6 +32,33 @@ import Testing
       #expect(renewal.token == "issued" && renewal.lease == credentials.lease)
       #expect(renewal.time == credentials.time)
     }
+  }
+
+  @Test(arguments: [(0, 1), (500, 2), (4000, 3), (3_600_000, 6)])
+  func aRequestOvertakesAReplicaWhoseClockIsAhead(milliseconds: Int, requests: Int) async throws {
+    let cache = CredentialCache(path: nil, time: time)
+    cache.update(with: credentials)
+    let stored = try #require(credentials.time) + milliseconds
+    var count = 0
+    try await cache.sendDirectly { request in
+      count += 1
+      guard request.time > stored else { throw Self.tooEarly }
+    }
+    #expect(count == requests)
+  }
+
+  @Test(arguments: [(tooEarly, 7), (KubernetesError(.forbidden, "only a holder may"), 1)])
+  func aRefusalEndsTheRequests(refusal: KubernetesError, requests: Int) async throws {
+    let cache = CredentialCache(path: nil, time: time)
+    cache.update(with: credentials)
+    var count = 0
+    await #expect(throws: KubernetesError.self) {
+      try await cache.sendDirectly { _ in
+        count += 1
+        throw refusal
+      }
+    }
+    #expect(count == requests)
   }
 
   @Test func renewalTimesIncreaseWhileTheClockIsSetBack() throws {

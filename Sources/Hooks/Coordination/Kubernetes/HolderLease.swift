@@ -11,6 +11,11 @@ package struct HolderLease: Sendable, Hashable, Codable {
   let namespace: String
   let name: String
 
+  /// Whether the admission policy has refused a request because the Lease has a later `renewTime`.
+  package static func isTooEarly(_ error: KubernetesError) -> Bool {
+    error.kind == .forbidden && error.message.contains("may only move renewTime forward")
+  }
+
   /// Renews the lock for the TTL of its last extension.
   ///
   /// - Parameters:
