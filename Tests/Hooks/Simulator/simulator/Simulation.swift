@@ -114,13 +114,14 @@ final class Simulation: @unchecked Sendable {
   }
 
   /// Waits until the same applications have run for longer than a lifetime, so that each has
-  /// renewed.
+  /// renewed, and than a grace period, so that each sidecar that got SIGTERM has restarted.
   private func recover() async throws {
     let limit = max(scenario.lifetime, scenario.claimTTL) + Self.recoveryTime
     let deadline = world.now + limit
     var steadySince = world.now
     var starts = invariants.starts
-    while world.now - steadySince < scenario.lifetime + .seconds(5) {
+    let steadyTime = max(scenario.lifetime, .seconds(scenario.gracePeriodSeconds)) + .seconds(5)
+    while world.now - steadySince < steadyTime {
       try await sleep(.milliseconds(500))
       if cluster.isFull, starts == invariants.starts { continue }
       starts = invariants.starts
