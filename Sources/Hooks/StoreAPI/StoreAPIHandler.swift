@@ -52,7 +52,7 @@ struct StoreAPIHandler: Sendable {
       ) {
         if pod.isGone { return try await respond(to: operation, request, ofGone: pod, deadline) }
         var credentials = SidecarCredentials()
-        if !operation.isWatch {
+        if operation.issuesTokens {
           // A new token must not delay the operation for long. The next request can bring it.
           let timeout = min(deadline - time.now, HedgedRequest.hedgeTimeout) / 3
           credentials = await tokens.credentials(for: pod, deadline: time.now + timeout)

@@ -147,7 +147,10 @@ import Testing
   @Test func usesAnIssuedTokenAndFallsBackToThePods() async throws {
     try await withServer { client, tokenFile async throws in
       func works() async -> Bool {
-        (try? await RemoteLockStore(client: client).inspect(Self.key, deadline: deadline)) != nil
+        let result = try? await RemoteLockStore(client: client).extend(
+          Self.key, .init(token: Token("t")), as: Self.holder, ttl: .seconds(60), deadline: deadline
+        )
+        return result != nil
       }
       tokens.next.update { $0 = "revoked" }
       #expect(await [works(), works(), works()] == [true, false, true])
@@ -157,6 +160,21 @@ import Testing
       try "bad".write(toFile: tokenFile, atomically: true, encoding: .utf8)
       #expect(await works())
     }
+  }
+
+  @Test(arguments: [(StoreOperation.extend, true), (.readNotice, false), (.inspect, false)])
+  func aNewTokenComesOnlyWithARequestThatStoresItsID(
+    operation: StoreOperation, isIssued: Bool
+  ) async throws {
+    let handler = StoreAPIHandler(
+      endpoint: .locks(locks), notices: LockNoticeBoard(MemoryLockStore()), tokens: tokens,
+      share: share, time: time)
+    let request = StoreRequest(
+      key: Self.key, token: Token("t"), holder: Self.holder, ttl: 9000, notice: .overdue)
+    tokens.next.update { $0 = "new" }
+    _ = try await handler.respond(
+      to: operation, request.encoded(), from: #require(tokens.review("good")), start: time.now)
+    #expect((tokens.next.current == nil) == isIssued)
   }
 
   /// The request allows the store ten seconds from its head.
