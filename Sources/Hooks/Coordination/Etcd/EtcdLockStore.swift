@@ -113,7 +113,7 @@ package final class EtcdLockStore: LockStore {
       return try grant(attempt, revision: owner.createRevision, ttl: ttl, deadline: deadline)
     }
     discard(attempt, mayHaveRun: result.mayHaveRunBefore, ttl: ttl)
-    // The decision is made, and must not come late for the sake of a detail in its message.
+    // Reading the remaining TTL is optional, so it must not use up the whole deadline.
     return .taken(await ownership(owner, deadline: time.now + (deadline - time.now) / 2))
   }
 

@@ -15,7 +15,7 @@ struct ClusterServices: Sendable {
   /// The most searches for the Pods of claims that run at once. Two watches share their client.
   private static let podSearches = 16
 
-  /// Marks this installation's Pods in the store; `nil` unless no other cluster can have it.
+  /// Marks this installation's Pods in the store; `nil` if the webhook has no service account.
   let issuer: String?
   let claimCollector: OrphanedClaimCollector
   let waker: ControllerWaker

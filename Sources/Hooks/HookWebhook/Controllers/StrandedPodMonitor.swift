@@ -36,7 +36,7 @@ final class StrandedPodMonitor: Sendable {
   private static let absentInterval = Duration.seconds(10)
   /// A sidecar that has given way can return after a pause of up to five minutes.
   private static let missingLifetime = Duration.seconds(360)
-  /// What one search for unseen Pods looks at. One notice is enough, so the others can wait their turn.
+  /// The limits of one search for unseen Pods. Each search takes a new random sample.
   private static let keysPerNamespace = 20
   private static let podsPerKey = 4
   private static let storeTimeout = Duration.seconds(2)
