@@ -112,6 +112,11 @@ simulate: ## Simulate the hooks under faults for DURATION=60 seconds; ONLY=lock/
 	@$(if $(SEED),$(SIMULATOR) --trace --seed '$(SEED)', \
 	  scripts/test/simulate $(SIMULATOR) '$(or $(DURATION),60)' --only '$(ONLY)')
 
+.PHONY: model
+model: ## Check the model of the witness protocol exhaustively, with spin
+	@scripts/setup/tools gcc spin
+	@Tests/Hooks/Model/check
+
 .PHONY: fuzz
 fuzz: ## Fuzz each network parser for DURATION=600 seconds, with AddressSanitizer; ONLY=json selects
 	@scripts/setup/tools c-libraries python3

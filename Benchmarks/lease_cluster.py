@@ -46,11 +46,13 @@ class Cluster:
         self.store_ports = [free_port(), free_port()]
         for number, store_port in enumerate(self.store_ports, 1):
             port, probes, log = free_port(), free_port(), folder / f"{number}.log"
+            (folder / str(number)).mkdir()
+            witness = {"POD_IP": "127.0.0.1", "NODE_NAME": "webhooks", "STATE_DIRECTORY": str(folder / str(number))}
             self.processes[f"webhook {number}"] = stack.enter_context(MeasuredProcess(
                 pathlib.Path(binaries) / HOOK, "webhook", "--kubeconfig", folder / "kubeconfig",
                 "--certificate-mode", "files", "--certDir", folder, "--host", "127.0.0.1", "--port", port,
                 "--store-port", store_port, "--monitor-address", f"127.0.0.1:{free_port()}",
-                "--probe-address", f"127.0.0.1:{probes}", "--lameduck", "0s", env=environment, log=log))
+                "--probe-address", f"127.0.0.1:{probes}", "--lameduck", "0s", env=environment | witness, log=log))
             try:
                 eventually(lambda: urllib.request.urlopen(f"http://127.0.0.1:{probes}/readyz", timeout=5).read(),
                            "the webhook is ready")

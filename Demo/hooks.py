@@ -33,6 +33,7 @@ class Demo:
         self.standby()
         self.jobs()
         self.semaphore()
+        self.outage()
         title("Summary")
         for key in "writer", "standby", "ledger":
             tokens = self.tokens.get(key, [])
@@ -121,6 +122,18 @@ class Demo:
         self.show(SEMAPHORE, "status")
         self.kubectl("delete", "deployment", "renderer")
         eventually(lambda: all(run.end != "still running" for run in self.timeline.runs), "all applications have stopped")
+
+    def outage(self):
+        title(f'The API server is down for longer than the lock of the key "outage" lasts (expiration: {EXPIRATION} s)')
+        self.apply(LOCK, "deployment", "blue", {"key: writer": "key: outage"})
+        blue = self.next_holder("gets the lock and runs")
+        blue.wait_until(lambda: "witness bound" in self.sidecar(blue).output, "its lock has a witness")
+        self.say("a replica of the webhook becomes the lock's witness")
+        with self.cluster.api.api_server_killed():
+            killed = self.say("the API server crashes (SIGKILL)")
+            time.sleep(EXPIRATION + 1)
+        self.check(not blue.containers[-1].exits and self.grant(blue)["held"],
+                   f"the API server is back after {self.timeline.now - killed:.0f} s; the application never stopped")
 
     # What an operator would do.
 

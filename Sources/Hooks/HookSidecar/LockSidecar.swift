@@ -106,7 +106,8 @@ final class LockSidecar: PodSidecar {
   private func renew(
     _ grant: LockGrant, as holder: Holder, deadline: Duration
   ) async throws -> LockExtension {
-    let reference = LockGrant.Reference(token: grant.token, fencingToken: grant.fencingToken)
+    let reference = LockGrant.Reference(
+      token: grant.token, fencingToken: grant.fencingToken, validUntil: grant.validUntil)
     do {
       return try await store.extend(key, reference, as: holder, ttl: timing.ttl, deadline: deadline)
     } catch {
@@ -162,7 +163,8 @@ final class LockSidecar: PodSidecar {
       let result = try await runtime.retrier.retry("lock could not be resumed", until: giveUpAt) {
         [self, holder] in
         try await store.extend(
-          key, .init(token: record.token), as: holder, ttl: timing.ttl, deadline: $0)
+          key, .init(token: record.token, validUntil: giveUpAt), as: holder, ttl: timing.ttl,
+          deadline: $0)
       }
       if case .extended(let grant) = result { return didAcquire(grant, as: holder, "lock resumed") }
       if case .notHeld = result { supervisors.revoke() }

@@ -11,6 +11,7 @@ extension MetricCatalog {
     "lock_renewed_total": "Renewals that succeeded.",
     "lock_renewal_failures_total": "Renewals that failed with a store error.",
     "lock_direct_renewals_total": "Renewals at the API server, because the webhook failed.",
+    "lock_witnessed": "With an outage tolerance, 1 while a witness promises this Pod its lock.",
     "lock_released_total": "Locks released.",
     "lock_given_up_total": "Locks passed to a waiting Pod, because the application could not run.",
     "lock_lost_total": "Locks lost, by reason.",

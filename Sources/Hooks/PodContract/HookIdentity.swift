@@ -33,6 +33,7 @@ package final class HookIdentity: Sendable {
   package let keyAnnotation: String
   package let lengthAnnotation: String
   package let expirationAnnotation: String
+  package let toleranceAnnotation: String
   package let policyAnnotation: String
   package let unguardedContainersAnnotation: String
   package let imageCommandsAnnotation: String
@@ -75,6 +76,7 @@ package final class HookIdentity: Sendable {
     keyAnnotation = prefix + "key"
     lengthAnnotation = prefix + "length"
     expirationAnnotation = prefix + "expiration"
+    toleranceAnnotation = prefix + "outage-tolerance"
     policyAnnotation = prefix + "policy"
     unguardedContainersAnnotation = prefix + "unguarded-containers"
     imageCommandsAnnotation = prefix + "image-commands"
@@ -119,7 +121,8 @@ package final class HookIdentity: Sendable {
       resolverAnnotation, bypassedProxiesAnnotation,
     ]
     return common.union(
-      isLock ? [fencingTokenAnnotation, forceDeleteAnnotation] : [lengthAnnotation])
+      isLock
+        ? [fencingTokenAnnotation, forceDeleteAnnotation, toleranceAnnotation] : [lengthAnnotation])
   }
 
   /// The full name of an annotation or label.

@@ -1,6 +1,7 @@
 /// The options with a value that ``SidecarSettings`` writes and reads.
 enum SidecarFlag: String, CaseIterable {
   case expiration = "--expiration-seconds"
+  case tolerance = "--outage-tolerance-seconds"
   case length = "--length"
   case lockTTL = "--lock-seconds"
   case heartbeatInterval = "--heartbeat-interval-seconds"

@@ -59,6 +59,7 @@ package struct SidecarSettings: Sendable, Hashable {
     switch terms {
     case .lock(let lock):
       add(.expiration, lock.expirationSeconds)
+      if lock.toleranceSeconds != 0 { add(.tolerance, lock.toleranceSeconds) }
     case .permit(let permit):
       add(.length, permit.length)
       add(.lockTTL, permit.lockSeconds)
@@ -114,6 +115,7 @@ package struct SidecarSettings: Sendable, Hashable {
       guard let value = words.next() else { return nil }
       switch (flag, Int(value)) {
       case (.expiration, let seconds?): lock.expirationSeconds = seconds
+      case (.tolerance, let seconds?): lock.toleranceSeconds = seconds
       case (.length, let length?):
         permit.length = length
         isPermit = true

@@ -13,6 +13,8 @@ package struct AdmittedPod: Sendable, Hashable {
   var issuedToken: ServiceAccountToken?
   /// Whether it was deleted by force. Its key is then unknown.
   var isGone = false
+  /// What it presented instead of a token. It can then only ask for a promise.
+  var ticket: WitnessTicket?
 
   /// - Parameters:
   ///   - reference: The Pod.

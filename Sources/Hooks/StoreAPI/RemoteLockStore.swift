@@ -10,30 +10,42 @@ package import PodContract
 /// If the response to an acquisition is lost, the lock stays with this Pod until the sidecar finds
 /// it at its next poll. Snapshots have only the first waiter.
 package struct RemoteLockStore: LockHolderStore {
-  /// How long a renewal waits for the webhook before it is also sent to the API server.
-  private static let directRenewalDelay = Duration.seconds(1)
+  private typealias Attempt = @Sendable () async throws(StoreError) -> LockExtension
+
+  /// How long a renewal waits for one server before it is also sent to the next.
+  private static let fallbackDelay = Duration.seconds(1)
 
   package let hasReliableWatch = true
   private let client: StoreAPIClient
   private let apiServer: KubernetesClient?
+  private let witness: WitnessClient?
   private let directRenewals = Counter(label: "lock_direct_renewals_total")
 
-  /// - Parameter apiServer: A client without credentials, for renewals and releases while the
-  ///   webhook fails.
-  package init(client: StoreAPIClient, apiServer: KubernetesClient? = nil) {
+  /// - Parameters:
+  ///   - client: Reaches the webhook.
+  ///   - apiServer: A client without credentials, for renewals and releases while the webhook fails.
+  ///   - witness: Without it, every renewal is a write.
+  package init(
+    client: StoreAPIClient, apiServer: KubernetesClient? = nil, witness: WitnessClient? = nil
+  ) {
     self.client = client
     self.apiServer = apiServer
+    self.witness = witness
   }
 
   package func acquire(
     _ key: NamespacedKey, as holder: Holder, ttl: Duration, waiter: Waiter?, deadline: Duration
   ) async throws(StoreError) -> LockAcquisition {
     let validUntil = client.time.now + ttl.minusClockDrift
+    let start = witness?.uptime() ?? .zero
     let request = StoreRequest(key: key, holder: holder, ttl: ttl.inMilliseconds, waiter: waiter)
     return try await client.call(.acquire, request, deadline: deadline) {
       response -> LockAcquisition? in
-      if let grant = response.grant(validUntil: validUntil) { return .granted(grant) }
-      return response.owner.map { .taken($0.value) }
+      guard let grant = response.grant(validUntil: validUntil) else {
+        return response.owner.map { .taken($0.value) }
+      }
+      witness?.recordWrite(key, grant, start: start)
+      return .granted(grant)
     }
   }
 
@@ -49,44 +61,92 @@ package struct RemoteLockStore: LockHolderStore {
     await client.watch(.watchLockQueue, .init(key: key, waiter: waiter), onWakeup: onWakeup)
   }
 
+  /// Asks the witness, the webhook and the API server, in this order. The first success counts.
   package func extend(
     _ key: NamespacedKey, _ grant: LockGrant.Reference, as holder: Holder, ttl: Duration,
     deadline: Duration
   ) async throws(StoreError) -> LockExtension {
-    guard let apiServer, client.credentials.canRenew else {
-      return try await extendAtWebhook(key, grant, as: holder, ttl: ttl, deadline: deadline)
+    let request = StoreRequest(
+      key: key, token: grant.token, holder: holder, ttl: ttl.inMilliseconds)
+    guard let witness, let validUntil = grant.validUntil, witness.canRenew(grant.token, ttl: ttl)
+    else { return try await write(request, deadline: deadline) }
+    return try await firstSuccess(key, waits: !witness.hasFailed, deadline: deadline) {
+      () throws(StoreError) in
+      .extended(
+        try await witness.renew(request, ttl: ttl, validUntil: validUntil, deadline: deadline))
+    } fallback: { () throws(StoreError) in
+      witness.recordFailure()
+      return try await write(request, deadline: deadline)
     }
+  }
+
+  /// Renews the Lease through the webhook or, if that fails or is slow, at the API server.
+  private func write(
+    _ request: StoreRequest, deadline: Duration
+  ) async throws(StoreError) -> LockExtension {
+    let start = witness?.uptime() ?? .zero
+    let result: LockExtension
+    if let apiServer, let token = request.token, client.credentials.canRenew {
+      result = try await firstSuccess(
+        request.key, deadline: deadline, whenOvertaken: client.recordOverdueCall
+      ) { () throws(StoreError) in
+        try await extendAtWebhook(request, deadline: deadline)
+      } fallback: { () throws(StoreError) in
+        try await renewDirectly(request.key, token, at: apiServer, deadline: deadline)
+      }
+    } else {
+      result = try await extendAtWebhook(request, deadline: deadline)
+    }
+    switch result {
+    case .extended(let grant): witness?.recordWrite(request.key, grant, start: start)
+    case .notHeld: witness?.forget()
+    }
+    return result
+  }
+
+  /// Runs `first`, and `fallback` beside it once that has failed or is overdue.
+  ///
+  /// - Parameters:
+  ///   - waits: If false, both start at once.
+  ///   - whenOvertaken: Called if `fallback` succeeds while `first` is still running.
+  private func firstSuccess(
+    _ key: NamespacedKey, waits: Bool = true, deadline: Duration, whenOvertaken: () -> Void = {},
+    _ first: @escaping Attempt, fallback: @escaping Attempt
+  ) async throws(StoreError) -> LockExtension {
     let time = client.time
-    let delay = min(Self.directRenewalDelay, (deadline - time.now) / 3)
-    let webhookFailed = WakeupSignal()
-    let result = await withTaskGroup(of: (Result<LockExtension, StoreError>, isDirect: Bool).self) {
+    let delay = waits ? min(Self.fallbackDelay, (deadline - time.now) / 3) : .zero
+    let firstFailed = WakeupSignal()
+    let result = await withTaskGroup(of: (Result<LockExtension, StoreError>, isFirst: Bool).self) {
       group -> Result<LockExtension, StoreError> in
       defer { group.cancelAll() }
       group.addTask {
         do throws(StoreError) {
-          let result = try await extendAtWebhook(
-            key, grant, as: holder, ttl: ttl, deadline: deadline)
-          return (.success(result), isDirect: false)
+          return (.success(try await first()), isFirst: true)
         } catch {
-          webhookFailed.signal()
-          return (.failure(error), isDirect: false)
+          firstFailed.signal()
+          return (.failure(error), isFirst: true)
         }
       }
       group.addTask {
-        try? await webhookFailed.wait(timeout: delay, time: time)
-        let result = await renewDirectly(key, grant.token, at: apiServer, deadline: deadline)
-        return (result, isDirect: true)
+        try? await firstFailed.wait(timeout: delay, time: time)
+        if Task.isCancelled { return (.failure(.cancelled(key)), isFirst: false) }
+        do throws(StoreError) {
+          return (.success(try await fallback()), isFirst: false)
+        } catch {
+          return (.failure(error), isFirst: false)
+        }
       }
       var failures: [StoreError.MemberFailure] = []
-      for await (result, isDirect) in group {
+      for await (result, isFirst) in group {
         if Task.isCancelled { return result }
         guard case .failure(let error) = result else {
-          if isDirect, failures.isEmpty { client.recordOverdueCall() }
+          if !isFirst, failures.isEmpty { whenOvertaken() }
           return result
         }
         failures += error.failures
       }
-      return .failure(StoreError(.noQuorum, key: key, quorum: 1, members: 2, failures: failures))
+      return .failure(
+        StoreError(.noQuorum, key: key, quorum: 1, members: failures.count, failures: failures))
     }
     return try result.get()
   }
@@ -94,8 +154,7 @@ package struct RemoteLockStore: LockHolderStore {
   /// A refusal is an error here, because only the webhook can tell that the lock is lost.
   private func renewDirectly(
     _ key: NamespacedKey, _ token: Token, at apiServer: KubernetesClient, deadline: Duration
-  ) async -> Result<LockExtension, StoreError> {
-    if Task.isCancelled { return .failure(.cancelled(key)) }
+  ) async throws(StoreError) -> LockExtension {
     let start = client.time.now
     do {
       let (fencingToken, ttl) = try await client.time.withDeadline(deadline) {
@@ -105,21 +164,17 @@ package struct RemoteLockStore: LockHolderStore {
       }
       directRenewals.increment()
       let validUntil = start + ttl.minusClockDrift
-      return .success(
-        .extended(LockGrant(token: token, fencingToken: fencingToken, validUntil: validUntil)))
+      return .extended(LockGrant(token: token, fencingToken: fencingToken, validUntil: validUntil))
     } catch {
       let reason = error is DeadlineExceededError ? "no response before the deadline" : "\(error)"
-      return .failure(.unavailable(key, member: "the API server", reason: reason))
+      throw .unavailable(key, member: "the API server", reason: reason)
     }
   }
 
   private func extendAtWebhook(
-    _ key: NamespacedKey, _ grant: LockGrant.Reference, as holder: Holder, ttl: Duration,
-    deadline: Duration
+    _ request: StoreRequest, deadline: Duration
   ) async throws(StoreError) -> LockExtension {
-    let validUntil = client.time.now + ttl.minusClockDrift
-    let request = StoreRequest(
-      key: key, token: grant.token, holder: holder, ttl: ttl.inMilliseconds)
+    let validUntil = client.time.now + Duration.milliseconds(request.ttl ?? 0).minusClockDrift
     let response = try await client.call(.extend, request, deadline: deadline)
     if let grant = response.grant(validUntil: validUntil) { return .extended(grant) }
     return .notHeld(response.owner?.value)
@@ -128,6 +183,7 @@ package struct RemoteLockStore: LockHolderStore {
   package func release(
     _ key: NamespacedKey, token: Token, podUID: String?, deadline: Duration
   ) async throws(StoreError) -> Bool {
+    witness?.forget()
     let request = StoreRequest(key: key, token: token, podUID: podUID)
     return try await client.release(.releaseLock, request, orAt: apiServer, deadline: deadline)
   }
@@ -143,5 +199,12 @@ package struct RemoteLockStore: LockHolderStore {
     }
   }
 
-  package func run() async throws { await client.run() }
+  package func run() async throws {
+    await withDiscardingTaskGroup { group in
+      // After a failure, the next promise asks for another write.
+      group.addTask { await witness?.run { _ = try? await write($0, deadline: $1) } }
+      await client.run()
+      group.cancelAll()
+    }
+  }
 }

@@ -21,12 +21,14 @@ import Synchronization
 package final class StoreAPIClient: NoticeReader {
   /// Where the store API is, and how each side proves who it is.
   package struct Settings: Sendable {
-    let host: String
-    let port: Int
+    fileprivate(set) var host: String
+    fileprivate(set) var port: Int
     let serverName: String
     let tls: NIOSSLContext
     let tokenFile: String
     let stateFile: String?
+    /// Replaces the tokens if the address is that of a witness.
+    fileprivate var ticket: String?
 
     /// - Parameters:
     ///   - serverName: The name in the serving certificate.
@@ -65,12 +67,11 @@ package final class StoreAPIClient: NoticeReader {
 
   let time: any TimeSource
   let credentials: CredentialCache
-  private let settings: Settings
+  let settings: Settings
   private let makeTransport: HTTPTransport.Factory
   private let state = Mutex(State())
-  private let errors = Counter(label: "lock_store_errors_total", dimensions: [("node", "webhook")])
-  private let durations = Timer(
-    label: "lock_store_duration_seconds", dimensions: [("node", "webhook")])
+  private let errors: Counter
+  private let durations: Timer
   private let background = AsyncStream.makeStream(
     of: (StoreOperation, StoreRequest).self, bufferingPolicy: .bufferingNewest(16))
 
@@ -81,11 +82,35 @@ package final class StoreAPIClient: NoticeReader {
     self.init(settings, time: time, makeTransport: HTTPUpstream.factory(on: eventLoopGroup))
   }
 
-  init(_ settings: Settings, time: any TimeSource, makeTransport: @escaping HTTPTransport.Factory) {
+  init(
+    _ settings: Settings, time: any TimeSource, credentials: CredentialCache? = nil,
+    makeTransport: @escaping HTTPTransport.Factory
+  ) {
     self.settings = settings
     self.makeTransport = makeTransport
     self.time = time
-    credentials = CredentialCache(path: settings.stateFile, time: time)
+    self.credentials = credentials ?? CredentialCache(path: settings.stateFile, time: time)
+    let dimensions = [("node", settings.ticket == nil ? "webhook" : "witness")]
+    errors = Counter(label: "lock_store_errors_total", dimensions: dimensions)
+    durations = Timer(label: "lock_store_duration_seconds", dimensions: dimensions)
+  }
+
+  deinit { state.withLock { $0.upstream }?.shutDown() }
+
+  /// Returns a client with a connection of its own, which may reach another replica.
+  func withNewConnection() -> StoreAPIClient {
+    StoreAPIClient(settings, time: time, credentials: credentials, makeTransport: makeTransport)
+  }
+
+  /// Returns a client that asks one replica for promises.
+  func client(of witness: WitnessBinding) -> StoreAPIClient {
+    var settings = settings
+    settings.host = witness.host
+    settings.port = Int(witness.port)
+    settings.ticket = witness.ticket
+    return StoreAPIClient(
+      settings, time: time, credentials: CredentialCache(path: nil, time: time),
+      makeTransport: makeTransport)
   }
 
   /// Whether the next request can reuse a connection.
@@ -238,7 +263,7 @@ package final class StoreAPIClient: NoticeReader {
   }
 
   private func token(_ key: NamespacedKey) throws(StoreError) -> String {
-    if let token = credentials.token { return token }
+    if let token = settings.ticket ?? credentials.token { return token }
     do throws(SmallFile.Failure) {
       let bytes = try SmallFile.read(settings.tokenFile, limit: 8 << 10)
       return String(decoding: bytes.filter { $0 > 0x20 && $0 < 0x7f }, as: UTF8.self)
@@ -254,7 +279,8 @@ package final class StoreAPIClient: NoticeReader {
       if let upstream = state.upstream { return upstream }
       var configuration = HTTPUpstreamConfiguration(
         origin: HTTPOrigin(usesTLS: true, host: settings.serverName, port: settings.port))
-      let usesDNS = allowsDNS && state.failures % Self.dnsPeriod == Self.dnsPeriod - 1
+      let isDNSDue = state.failures % Self.dnsPeriod == Self.dnsPeriod - 1
+      let usesDNS = isDNSDue && allowsDNS && settings.ticket == nil
       configuration.address = usesDNS ? nil : settings.host
       configuration.tlsContext = settings.tls
       configuration.maximumConnections = 4
@@ -292,6 +318,7 @@ package final class StoreAPIClient: NoticeReader {
 
   private func failure(_ key: NamespacedKey, _ reason: String) -> StoreError {
     let address = ListenAddress.tcp(host: settings.host, port: settings.port)
-    return .unavailable(key, member: "the webhook at \(address)", reason: reason)
+    let server = settings.ticket == nil ? "webhook" : "witness"
+    return .unavailable(key, member: "the \(server) at \(address)", reason: reason)
   }
 }

@@ -31,11 +31,21 @@ struct StoreAPIHandler: Sendable {
 
   /// Returns the Pod of a bearer token. `PodAuthenticator` describes the parameters.
   func authenticate(
-    _ token: String, from address: String, beforeReview: (_ namespace: String) -> Void
+    _ token: String, for operation: StoreOperation, from address: String,
+    beforeReview: (_ namespace: String) -> Void
   ) async throws(StoreAPIError) -> AdmittedPod {
-    try await authenticator.authenticate(
-      token, from: address, deadline: time.now + HedgedRequest.hedgeTimeout * 0.9,
-      beforeReview: beforeReview)
+    guard operation == .promise else {
+      return try await authenticator.authenticate(
+        token, from: address, deadline: time.now + HedgedRequest.hedgeTimeout * 0.9,
+        beforeReview: beforeReview)
+    }
+    guard let ticket = endpoint.witness?.verify(ticket: token) else {
+      throw StoreAPIError(.unauthenticated, "a ticket of this replica is needed")
+    }
+    let reference = PodReference(namespace: ticket.key.namespace, name: "", uid: ticket.podUID)
+    var pod = AdmittedPod(reference, key: ticket.key)
+    pod.ticket = ticket
+    return pod
   }
 
   /// - Parameter start: When the request's head arrived.
@@ -43,6 +53,10 @@ struct StoreAPIHandler: Sendable {
     to operation: StoreOperation, _ body: [UInt8], from pod: AdmittedPod, start: Duration
   ) async throws -> StoreEndpoint.Reply {
     try rateLimit.countRequest(of: pod.reference.uid)
+    // A promise takes no slot of the store, which may all wait for the API server.
+    if let ticket = pod.ticket {
+      return .body(StoreResponse(promise: endpoint.witness?.promise(ticket)))
+    }
     let request = try StoreRequest(validating: body)
     // A slow body must not use up the store's time.
     let deadline = max(start + request.timeLimit, time.now + StoreRequest.minimumTimeout)

@@ -15,7 +15,7 @@ import ServiceLifecycle
 package struct StoreAPIServer: Service {
   /// The connections to the API server that token reviews need.
   package static let reviewConnections = 3 * PodAuthenticator.Limits().reviews
-  /// A sidecar keeps one connection, and a second one while it is in a wait queue.
+  /// A sidecar keeps one connection, and a second one for its witness or its wait queue.
   private static let connectionsPerPod = 16
   /// How long a request's body may take after the client has authenticated.
   private static let bodyTimeout = TimeAmount.seconds(5)
@@ -79,7 +79,7 @@ package struct StoreAPIServer: Service {
     let token = header.hasPrefix("Bearer ") ? String(header.dropFirst("Bearer ".count)) : ""
     // The body of an unknown client is never read.
     let pod = try await handler.authenticate(
-      token, from: exchange.channel.remoteAddress?.ipAddress ?? ""
+      token, for: operation, from: exchange.channel.remoteAddress?.ipAddress ?? ""
     ) { namespace in
       // A flood from the same address must not evict the connection during the review.
       try? exchange.authenticate(client: token, tenant: namespace)

@@ -9,8 +9,12 @@ import PodContract
 /// A Pod can use only the key that it was admitted with, and can act only under its own UID. Its
 /// lock lasts no longer than the expiration that it was admitted with.
 package enum StoreEndpoint: Sendable {
-  case locks(any LockHolderStore)
+  case locks(any LockHolderStore, witness: Witness? = nil)
   case permits(any PermitHolderStore)
+
+  var witness: Witness? {
+    if case .locks(_, let witness) = self { witness } else { nil }
+  }
 
   /// Calls its argument whenever the waiter should poll again, until the task is cancelled.
   typealias Watch = @Sendable (_ onWakeup: @escaping @Sendable () -> Void) async -> Void
@@ -61,35 +65,42 @@ package enum StoreEndpoint: Sendable {
 
     var response = StoreResponse()
     switch (operation, self) {
-    case (.acquire, .locks(let store)):
+    case (.acquire, .locks(let store, _)):
       switch try await store.acquire(
         key, as: holder, ttl: lockTTL, waiter: request.waiter, deadline: deadline)
       {
       case .granted(let grant):
-        response = .init(token: grant.token, fencingToken: grant.fencingToken)
+        response = .init(
+          token: grant.token, fencingToken: grant.fencingToken, renewalID: grant.renewalID)
       case .taken(let owner): response.owner = .init(owner)
       }
-    case (.extend, .locks(let store)):
+    case (.extend, .locks(let store, _)):
       // The fencing token is always read from the store, so that a Pod cannot choose it.
       let reference = try LockGrant.Reference(token: token)
       switch try await store.extend(key, reference, as: holder, ttl: lockTTL, deadline: deadline) {
       case .extended(let grant):
-        response = .init(token: grant.token, fencingToken: grant.fencingToken)
+        response = .init(
+          token: grant.token, fencingToken: grant.fencingToken, renewalID: grant.renewalID)
       case .notHeld(let owner): response.owner = owner.map { .init($0) }
       }
-    case (.releaseLock, .locks(let store)):
+    case (.releaseLock, .locks(let store, _)):
       response.done = try await store.release(
         key, token: token, podUID: request.podUID, deadline: deadline)
-    case (.inspect, .locks(let store)):
+    case (.inspect, .locks(let store, _)):
       let snapshot = try await store.inspect(key, deadline: deadline)
       response.owner = snapshot.owner.map { .init($0) }
       response.fencingToken = snapshot.fencingToken
       response.firstWaiter = snapshot.waiters.first
-    case (.leaveLockQueue, .locks(let store)):
+    case (.leaveLockQueue, .locks(let store, _)):
       try await store.leaveWaitQueue(key, waiter, deadline: deadline)
-    case (.watchLockQueue, .locks(let store)):
+    case (.watchLockQueue, .locks(let store, _)):
       let watcher = try waiter
       return .wakeups { await store.watchWaitQueue(key, watcher, onWakeup: $0) }
+    case (.bind, .locks(_, let witness?)):
+      (response.witness, response.renewalID) = try await witness.bind(
+        key, podUID: pod.uid, after: Self.require(request.renewalID, "renewalID"),
+        toleranceSeconds: Self.require(request.toleranceSeconds, "toleranceSeconds"),
+        deadline: deadline)
 
     case (.reconcile, .permits(let store)):
       response.counts = .init(try await store.reconcile(key, length: length, deadline: deadline))

@@ -1,6 +1,6 @@
 /// An operation of the store API, through which sidecars use the webhook's Lease stores. Each is a
 /// POST to `/v1/<raw value>`, and corresponds to a method of `LockHolderStore`,
-/// `PermitHolderStore` or `NoticeReader`.
+/// `PermitHolderStore`, `NoticeReader` or `Witness`.
 enum StoreOperation: String, CaseIterable, Sendable {
   case acquire = "locks/acquire"
   case extend = "locks/extend"
@@ -8,6 +8,9 @@ enum StoreOperation: String, CaseIterable, Sendable {
   case inspect = "locks/inspect"
   case leaveLockQueue = "locks/leave"
   case watchLockQueue = "locks/watch"
+  case bind = "locks/bind"
+  /// Its bearer token is a witness's ticket.
+  case promise = "locks/promise"
   case reconcile = "permits/reconcile"
   case pop = "permits/pop"
   case heartbeat = "permits/heartbeat"

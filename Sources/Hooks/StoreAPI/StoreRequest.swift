@@ -28,6 +28,8 @@ struct StoreRequest: StoreMessage, Equatable {
   var length: Int?
   var ahead: Int?
   var notice: Notice.Kind?
+  var renewalID: String?
+  var toleranceSeconds: Int?
   var timeout: Int64?
 
   /// How long the store may take.
@@ -51,6 +53,8 @@ extension StoreRequest {
     }
     try Self.check("token", identifier: token?.text)
     try Self.check("podUID", identifier: podUID)
+    try Self.check("renewalID", identifier: renewalID)
+    try Self.check("toleranceSeconds", toleranceSeconds, in: LockTerms.toleranceRange)
     try Self.check("waiter.id", identifier: waiter?.id)
     try Self.check("waiter.arrival", waiter?.arrival, in: 0...Self.maximumArrival)
     try Self.check("the size of holder", holder?.text.utf8.count, in: 1...Self.maximumHolderBytes)

@@ -16,6 +16,10 @@ struct StoreResponse: StoreMessage {
   /// webhook's clock.
   var token: Token?
   var fencingToken: UInt64?
+  /// The write after which the caller can bind a witness.
+  var renewalID: String?
+  var witness: WitnessBinding?
+  var promise: Witness.Promise?
   var owner: Owner?
   var firstWaiter: Holder?
   var position: Position?
@@ -26,7 +30,8 @@ struct StoreResponse: StoreMessage {
 
   func grant(validUntil: Duration) -> LockGrant? {
     guard let token, let fencingToken else { return nil }
-    return LockGrant(token: token, fencingToken: fencingToken, validUntil: validUntil)
+    return LockGrant(
+      token: token, fencingToken: fencingToken, validUntil: validUntil, renewalID: renewalID)
   }
 
   struct Owner: Codable {

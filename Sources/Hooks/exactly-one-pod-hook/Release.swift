@@ -15,7 +15,8 @@ struct Release: AsyncParsableCommand {
     discussion: """
       Either --value or --force is required.
       Use this only if the holder has stopped. A holder that is still running stops at its next \
-      renewal, and until then two Pods can run.
+      renewal, and until then two Pods can run. If it is cut off together with its witness, that \
+      can take the whole outage tolerance.
       The exit code is 0 if the lock was released or already free, and 1 if another token holds it.
       """)
 

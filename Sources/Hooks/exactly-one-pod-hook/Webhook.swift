@@ -13,13 +13,16 @@ struct Webhook: AsyncParsableCommand {
 
   @OptionGroup var webhook: WebhookOptions
   @OptionGroup(title: "Store") var store: StoreOptions
+  @OptionGroup(title: "Witness") var witness: WitnessOptions
 
   func run() async throws {
     let process = try WebhookProcess(webhook, identity: .exactlyOne(variant: webhook.variant))
     let locks = try process.stores.makeLockStore(store)
     store.warn(process.logger)
     let claims = LockClaimProvider(
-      store: locks, claimTTL: webhook.claimTTL, usesLeases: store.usesLeases)
-    try await process.run(claims: claims, store: .locks(locks), storeAccess: store.sidecarAccess)
+      store: locks, claimTTL: webhook.claimTTL, usesLeases: store.usesLeases,
+      maximumTolerance: store.usesLeases ? witness.maximumTolerance : 0)
+    try await process.run(
+      claims: claims, store: .locks(locks), storeAccess: store.sidecarAccess, witness: witness)
   }
 }

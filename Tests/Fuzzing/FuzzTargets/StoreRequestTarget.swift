@@ -46,7 +46,7 @@ enum StoreRequestTarget {
     try require(reread == request, "a request survives encoding")
     try require(request.key.key.utf8.count <= NamespacedKey.maximumKeyBytes, "the key is bounded")
     try require(request.timeLimit >= Duration.seconds(1), "the store gets at least a second")
-    try require(request.timeLimit <= Duration.seconds(10), "the store gets at most ten seconds")
+    try require(request.timeLimit <= Duration.seconds(30), "the store gets at most 30 seconds")
     let credentialIDs: [String] = request.holder?.credentialIDs ?? []
     try require(credentialIDs.isEmpty, "a Pod cannot name the tokens that may renew")
   }

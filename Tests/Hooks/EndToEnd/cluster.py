@@ -191,28 +191,28 @@ class Cluster(abc.ABC):
     # Network faults
 
     @contextlib.contextmanager
-    def partitioned(self, pod, ports=None):
+    def partitioned(self, pod, ports=None, but=None):
         """Drops the packets that a Pod sends to `ports` for a `with` block. Container restarts do not end it.
 
         The default is all routes to the store. It waits for the Pod's sandbox. A hostNetwork Pod is cut off with all
-        other hostNetwork Pods of its node.
+        other hostNetwork Pods of its node. `but` is an address that the Pod still reaches.
         """
         ports = ports or (self.hooks.store_port, *self.hooks.fallback_ports, *self.hooks.queue_ports)
         sandbox = wait_until(f"the sandbox of {pod['metadata']['name']}", lambda: self._sandbox(pod))
         try:
             for port in ports:
-                self._drop_rule("--insert", pod, sandbox, port)
+                self._drop_rule("--insert", pod, sandbox, port, but)
             yield
         finally:
             # The Pod may be gone.
             sandbox = self._sandbox(pod)
             for port in ports:
-                self._drop_rule("--delete", pod, sandbox, port, check=False)
+                self._drop_rule("--delete", pod, sandbox, port, but, check=False)
 
     def _sandbox(self, pod):
         return next(iter(self._processes(pod, 'labels."io.cri-containerd.kind"==sandbox')), None)
 
-    def _drop_rule(self, action, pod, sandbox, port, check=True):
+    def _drop_rule(self, action, pod, sandbox, port, but, check=True):
         # The rule of a hostNetwork Pod is in the node's namespace, after kube-proxy's, and outlives the sandbox.
         if pod["spec"].get("hostNetwork"):
             enter, match = [], ["--match", "conntrack", "--ctdir", "ORIGINAL", "--ctorigdstport"]
@@ -221,7 +221,7 @@ class Cluster(abc.ABC):
         else:
             return
         self.on_node(pod["spec"]["nodeName"], *enter, "iptables", "--wait", action, "OUTPUT", "--protocol", "tcp",
-                     *match, port, "--jump", "DROP", check=check)
+                     *(["!", "--destination", but] if but else []), *match, port, "--jump", "DROP", check=check)
 
 
 def _scope(namespace):

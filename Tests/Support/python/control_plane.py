@@ -101,9 +101,18 @@ class ControlPlane:
 
     def restart_api_server(self):
         """Kills kube-apiserver and starts it again. etcd keeps the data."""
+        with self.api_server_killed():
+            pass
+
+    @contextlib.contextmanager
+    def api_server_killed(self):
+        """Kills kube-apiserver for a `with` block, which ends when a new one is ready."""
         self.api_server.kill()
-        self.api_server.start()
-        self._wait_for(self.api_server, "/readyz")
+        try:
+            yield
+        finally:
+            self.api_server.start()
+            self._wait_for(self.api_server, "/readyz")
 
     def write_kubeconfig(self, path):
         write_kubeconfig(path, "control-plane", self.token, {

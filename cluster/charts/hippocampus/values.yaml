@@ -166,7 +166,14 @@ resources:
 # By default, the chart creates a PriorityClass with the highest priority that users can set.
 priorityClassName: ""
 nodeSelector: {}
-affinity: {}
+# A witness on a control plane node would be down together with the API server.
+affinity:
+  nodeAffinity:
+    preferredDuringSchedulingIgnoredDuringExecution:
+      - weight: 100
+        preference:
+          matchExpressions:
+            - {key: node-role.kubernetes.io/control-plane, operator: DoesNotExist}
 # Replaces a replica on a failed node after 30 seconds instead of 5 minutes.
 tolerations:
   - key: node.kubernetes.io/not-ready

@@ -69,16 +69,18 @@ extension LeaseLockStore {
     storage.cache[key]?.state.ownership(now: time.now) != nil
   }
 
-  /// The Pods that may renew their locks directly, as the watch last showed them.
+  /// The Pods that may keep their locks without the store API's renewals, as the watch last showed
+  /// them: they have tokens for the API server, or a witness.
   package var directRenewers: [(key: NamespacedKey, pod: PodReference)] {
     storage.cache.all.compactMap { key, entry in
-      guard let owner = entry.state.owner, owner.credentialIDs != nil, let uid = owner.holder.podUID
+      guard let owner = entry.state.owner, let uid = owner.holder.podUID,
+        owner.credentialIDs != nil || owner.witness != nil && owner.isRevoked != true
       else { return nil }
       return (key, PodReference(namespace: key.namespace, name: owner.holder.pod, uid: uid))
     }
   }
 
-  /// Ends the direct renewals of this Pod's lock. The lock itself stays until it expires.
+  /// Ends the direct renewals and the promises of this Pod's lock. It stays until it expires.
   ///
   /// - Parameters:
   ///   - key: The lock.
@@ -89,7 +91,9 @@ extension LeaseLockStore {
     _ key: NamespacedKey, podUID: String, deadline: Duration
   ) async throws(StoreError) {
     try await storage.update(key, deadline: deadline) { state, _ in
-      if state.owner?.holder.podUID == podUID { state.owner?.credentialIDs = nil }
+      guard state.owner?.holder.podUID == podUID else { return }
+      state.owner?.credentialIDs = nil
+      state.owner?.isRevoked = true
     }
   }
 }

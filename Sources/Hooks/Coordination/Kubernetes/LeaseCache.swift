@@ -30,6 +30,7 @@ final class LeaseCache<State: LeaseState>: Sendable {
   private let entries = Mutex<[NamespacedKey: Entry]>([:])
   private let bytesByNamespace = Mutex<[String: Int]>([:])
   private let eventTime = Mutex<Duration?>(nil)
+  private let hasListed = Mutex(false)
 
   init(layout: LeaseLayout<State>, time: any TimeSource) {
     self.layout = layout
@@ -42,6 +43,9 @@ final class LeaseCache<State: LeaseState>: Sendable {
 
   /// When the watch last showed that it works. That vouches for all entries.
   var lastEventAt: Duration? { eventTime.withLock { $0 } }
+
+  /// Whether the watch has ever listed all Leases, so that a missing entry means something.
+  var isListed: Bool { hasListed.withLock { $0 } }
 
   /// The size of the Leases of a tenant's namespace.
   func bytes(of namespace: String) -> Int { bytesByNamespace.withLock { $0[namespace] ?? 0 } }
@@ -109,6 +113,7 @@ final class LeaseCache<State: LeaseState>: Sendable {
       case .listFinished:
         for (key, version) in unlisted { remove(key, upTo: version) }
         unlisted = [:]
+        hasListed.withLock { $0 = true }
       case .upserted(let lease):
         guard let key = layout.key(of: lease) else { return }
         // An unreadable state is reported to the callers that use its key.

@@ -49,17 +49,18 @@ extension LockState: LeaseState {
   package static var kind: String { "lock" }
 
   package func leaseHolder(in namespace: String) -> KubernetesLease.Holder? {
-    owner.map { .init("\(namespace)/\($0.holder.displayName)", $0.renewal) }
+    owner.map { .init("\(namespace)/\($0.holder.displayName)", $0.renewal.at, for: $0.lifetime) }
   }
 
   package var credentialIDs: [String] { owner?.credentialIDs ?? [] }
   package var entryCount: Int { waitQueue.ids.count }
-  package var freeAt: Duration? { owner?.renewal.expiresAt }
+  package var freeAt: Duration? { owner?.expiresAt }
 
   package var renewals: [Token: HolderRenewal] {
-    owner.map {
-      [$0.token: HolderRenewal($0.renewal, of: $0.holder, credentialIDs: $0.credentialIDs)]
-    } ?? [:]
+    guard let owner else { return [:] }
+    let renewal = HolderRenewal(
+      owner.renewal, of: owner.holder, credentialIDs: owner.credentialIDs, witness: owner.witness)
+    return [owner.token: renewal]
   }
 
   /// The admission policy lets `renewTime` only increase, so each renewal is a new event.
@@ -92,7 +93,8 @@ extension SemaphoreState: LeaseState {
   package func leaseHolder(in namespace: String) -> KubernetesLease.Holder? {
     inFlight.last.map { last in
       let others = inFlight.count > 1 ? " and \(inFlight.count - 1) more" : ""
-      return .init("\(namespace)/\(last.holder.displayName)\(others)", last.renewal)
+      let identity = "\(namespace)/\(last.holder.displayName)\(others)"
+      return .init(identity, last.renewal.at, for: last.renewal.ttl)
     }
   }
 
@@ -140,9 +142,9 @@ extension SemaphoreState: LeaseState {
 }
 
 extension KubernetesLease.Holder {
-  fileprivate init(_ identity: String, _ renewal: Renewal) {
+  fileprivate init(_ identity: String, _ renewedAt: Timestamp, for lifetime: Duration) {
     self.init(
-      identity: identity, durationSeconds: renewal.ttlMilliseconds / 1000,
-      renewedAtUnixMilliseconds: Timestamp.unixMilliseconds(of: renewal.at.id))
+      identity: identity, durationSeconds: Int(lifetime.components.seconds),
+      renewedAtUnixMilliseconds: Timestamp.unixMilliseconds(of: renewedAt.id))
   }
 }

@@ -240,7 +240,7 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
   package func readRecent(
     _ key: NamespacedKey, deadline: Duration
   ) async throws(StoreError) -> State {
-    if let state = watchedState(key) { return state }
+    if !configuration.isOneShot, let state = watchedState(key) { return state }
     return try await read(key, deadline: deadline)
   }
 

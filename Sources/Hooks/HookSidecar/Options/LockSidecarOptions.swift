@@ -1,5 +1,6 @@
 import ArgumentParser
 import Coordination
+import GrantFile
 import PodContract
 import ServiceKit
 import StoreAPI
@@ -11,6 +12,11 @@ package struct LockSidecarOptions: ParsableArguments, Sendable {
     "expiration-seconds", .integer(in: LockTerms.expirationRange),
     help: "Seconds from the last renewal until the lock expires.")
   private var expirationSeconds = LockTerms().expirationSeconds
+
+  @Option(
+    "outage-tolerance-seconds", .integer(in: LockTerms.toleranceRange),
+    help: "With Leases, for how long a witness can stand in for the API server. 0 binds none.")
+  private var toleranceSeconds = LockTerms().toleranceSeconds
 
   @Option(
     "fence-margin-seconds", .integer(in: 0...LockTerms.expirationRange.upperBound),
@@ -43,8 +49,15 @@ package struct LockSidecarOptions: ParsableArguments, Sendable {
     let notices: any NoticeReader
     if store.usesLeases {
       let client = try sidecar.remote.makeClient(on: process.eventLoopGroup)
+      let witness =
+        toleranceSeconds == 0
+        ? nil
+        : WitnessClient(
+          client: client, toleranceSeconds: toleranceSeconds, uptime: { LocalGrant.now },
+          logger: process.logger)
       locks = RemoteLockStore(
-        client: client, apiServer: sidecar.remote.makeAPIServerClient(on: process.eventLoopGroup))
+        client: client, apiServer: sidecar.remote.makeAPIServerClient(on: process.eventLoopGroup),
+        witness: witness)
       notices = client
     } else {
       let direct = try process.stores.makeLockStore(store)

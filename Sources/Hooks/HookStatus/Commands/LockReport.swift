@@ -10,6 +10,7 @@ package struct LockReport: StatusReport {
     let owner: LockRecord?
     let fencingToken: UInt64
     let waiters: [Holder]
+    let isFailoverDelayed: Bool
   }
 
   package static let emptyMessage = "No locks are held."
@@ -25,7 +26,17 @@ package struct LockReport: StatusReport {
   package var state: State {
     State(
       key: key, owner: snapshot.owner?.record, fencingToken: snapshot.fencingToken,
-      waiters: waiters)
+      waiters: waiters, isFailoverDelayed: snapshot.isFailoverDelayed)
+  }
+
+  /// Why the lock does not pass on and what frees it, if its holder and its witness are both silent.
+  var delayedFailover: String? {
+    guard snapshot.isFailoverDelayed, let holder = snapshot.owner?.record.holder else { return nil }
+    return TextTable.printable(
+      "\(key): Pod \(holder.pod) and its witness \(snapshot.witness ?? "") are both silent, so the "
+        + "lock stays held for \(snapshot.owner?.timeLeft?.age ?? "-"). If the node "
+        + "\(holder.node ?? "of that Pod") is off, give it the taint "
+        + "node.kubernetes.io/out-of-service:NoExecute, or run `release --force` for this key.")
   }
 
   /// Formats the locks and their waiters. Ages count up to `now`, in Unix seconds.
@@ -37,6 +48,7 @@ package struct LockReport: StatusReport {
       + (style.isWide ? HolderFormat.wideHeader : [])
     return TextTable.text([header] + reports.map { $0.row(now: now, isWide: style.isWide) }, style)
       + HolderFormat.waitersTable(reports.map { ($0.key, $0.waiters) }, now: now, style)
+      + reports.compactMap(\.delayedFailover).map { "\nFailover is delayed: \($0)\n" }.joined()
   }
 
   private func row(now: Int, isWide: Bool) -> [String] {
@@ -58,6 +70,10 @@ package struct LockReport: StatusReport {
     HolderFormat.writeWaiters(waiters, to: &lock, now: now)
     guard let owner = snapshot.owner else { return }
     if let timeLeft = owner.timeLeft { lock.field("timeLeftMilliseconds", timeLeft.inMilliseconds) }
+    if let witness = snapshot.witness {
+      lock.field("witness", witness)
+      lock.field("failoverDelayed", snapshot.isFailoverDelayed)
+    }
     guard let holder = owner.record.holder else { return }
     lock.object("holder") { HolderFormat.write(holder, to: &$0, now: now) }
   }

@@ -1,7 +1,8 @@
 import Coordination
 import StatusPage
 
-/// The notice at the top of the status page when the store is degraded or unavailable.
+/// The notice at the top of the status page when the store is degraded or unavailable, or a failover is
+/// delayed.
 struct Banner {
   var isCritical = false
   var title: String
@@ -30,6 +31,14 @@ struct Banner {
       title = age == nil ? "The store has not been read yet" : "The data is out of date"
       effect = age ?? "The \(held) appear when a read succeeds."
       causes = [error] + failing
+    } else if let delayed = page.contents?.delayedFailovers, !delayed.isEmpty {
+      isCritical = true
+      title = "Failover is delayed"
+      effect = """
+        No other Pod can take over \(delayed.count == 1 ? "this lock" : "\(delayed.count) locks") \
+        yet, because the holder may be cut off and still run.
+        """
+      causes = Array(delayed.prefix(20))
     } else if !failing.isEmpty {
       title = "The store is degraded"
       effect = """

@@ -91,7 +91,8 @@ struct OperatorPage: Sendable {
         case .acquired: "The Pod became a holder."
         case .refused: "The webhook refused the Pod."
         case .ended(.released):
-          "The Pod was last seen as a holder. Then its lock or permit was released, or the store lost it."
+          "The Pod was last seen as a holder. Then its lock or permit was released, freed by its "
+            + "witness, or lost by the store."
         case .ended(.expired): "The Pod was last seen as a holder. Then its lock or permit expired."
         case .ended(.unknown):
           "The Pod was last seen as a holder. Then its lock or permit was released or expired."
@@ -125,6 +126,8 @@ struct OperatorPage: Sendable {
     var observed: [ClosedRange<Int>] = []
     /// Why some keys could not be read.
     var keyErrors: [String] = []
+    /// A message for each lock whose holder and witness are both silent, regardless of the query.
+    var delayedFailovers: [String] = []
   }
 
   var component: String

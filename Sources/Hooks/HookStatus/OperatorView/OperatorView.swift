@@ -139,7 +139,8 @@ struct OperatorView<Report: KeyReport>: OperatorViewService {
       matching: matching.count, total: snapshot.total,
       holders: snapshot.reports.reduce(0) { $0 + $1.holderCount },
       waiting: snapshot.reports.reduce(0) { $0 + $1.waitingCount },
-      observed: snapshot.history.observed, keyErrors: snapshot.keyErrors)
+      observed: snapshot.history.observed, keyErrors: snapshot.keyErrors,
+      delayedFailovers: snapshot.reports.compactMap { ($0 as? LockReport)?.delayedFailover })
     return page
   }
 

@@ -10,21 +10,31 @@ package struct LockClaimProvider: ClaimProvider {
   /// How long a claim lasts if no sidecar takes it over.
   private let claimTTL: Duration
   private let usesLeases: Bool
+  private let maximumTolerance: Int
   private let time: any TimeSource
 
   /// Below this many seconds, a busy node or a slow store can make a healthy Pod lose its lock.
   private static let minimumSafeExpiration = 10
   /// Below this many seconds, a restart of the API server can outlast a lock in a Lease.
   private static let minimumLeaseExpiration = 60
+  /// A tolerance must exceed the expiration by this many seconds, or no promise would fit into it.
+  private static let minimumToleranceGain = 15
 
-  /// - Parameter usesLeases: Whether `store` keeps its locks in Kubernetes Leases.
+  /// - Parameters:
+  ///   - store: Keeps the locks.
+  ///   - claimTTL: How long a claim lasts if no sidecar takes it over.
+  ///   - usesLeases: Whether `store` keeps its locks in Kubernetes Leases.
+  ///   - maximumTolerance: The outage tolerance in seconds, unless a Pod asks for less. 0 if the
+  ///     webhook is no witness.
+  ///   - time: Dates the messages of refusals.
   package init(
-    store: any LockStore, claimTTL: Duration, usesLeases: Bool = false,
+    store: any LockStore, claimTTL: Duration, usesLeases: Bool = false, maximumTolerance: Int = 0,
     time: any TimeSource = SystemTime()
   ) {
     self.store = store
     self.claimTTL = claimTTL
     self.usesLeases = usesLeases
+    self.maximumTolerance = maximumTolerance
     self.time = time
   }
 
@@ -79,7 +89,15 @@ package struct LockClaimProvider: ClaimProvider {
   }
 
   package func terms(for annotations: PodAnnotations) -> SidecarSettings.Terms {
-    .lock(LockTerms(expirationSeconds: min(annotations.expiration, maximumExpiration)))
+    .lock(
+      LockTerms(
+        expirationSeconds: min(annotations.expiration, maximumExpiration),
+        toleranceSeconds: tolerance(for: annotations)))
+  }
+
+  private func tolerance(for annotations: PodAnnotations) -> Int {
+    let seconds = min(annotations.tolerance ?? .max, maximumTolerance)
+    return seconds >= annotations.expiration + Self.minimumToleranceGain ? seconds : 0
   }
 
   private var maximumExpiration: Int {
@@ -87,6 +105,24 @@ package struct LockClaimProvider: ClaimProvider {
   }
 
   package func warnings(for annotations: PodAnnotations) -> [String] {
+    expirationWarnings(for: annotations) + toleranceWarnings(for: annotations)
+  }
+
+  private func toleranceWarnings(for annotations: PodAnnotations) -> [String] {
+    let granted = tolerance(for: annotations)
+    guard let wanted = annotations.tolerance, wanted != granted else { return [] }
+    let reason =
+      if !usesLeases {
+        "with Redis and etcd, holders do not need the API server"
+      } else if wanted > maximumTolerance {
+        "the webhook allows at most \(maximumTolerance)"
+      } else {
+        "it must exceed the expiration by \(Self.minimumToleranceGain) or more"
+      }
+    return ["outage-tolerance \(wanted) is reduced to \(granted): \(reason)"]
+  }
+
+  private func expirationWarnings(for annotations: PodAnnotations) -> [String] {
     let expiration = annotations.expiration
     if expiration > maximumExpiration {
       return [
@@ -94,7 +130,7 @@ package struct LockClaimProvider: ClaimProvider {
           + "Redis and etcd allow more"
       ]
     }
-    if usesLeases, expiration < Self.minimumLeaseExpiration {
+    if usesLeases, expiration < Self.minimumLeaseExpiration, tolerance(for: annotations) == 0 {
       return [
         "expiration \(expiration) is short for Leases: a brief outage of the API server stops the "
           + "Pod; use \(Self.minimumLeaseExpiration) or more, or Redis or etcd"

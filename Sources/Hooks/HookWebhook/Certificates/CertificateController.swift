@@ -19,6 +19,7 @@ struct CertificateController: Service, CustomStringConvertible {
   private let policy: CertificatePolicy
   private let annotation: String
   private let certificates: ServingCertificates
+  private let cache: CertificateCache
   private let logger: Logger
   private let start = ContinuousClock.now
   /// The last contents of the Secret that were accepted.
@@ -28,18 +29,22 @@ struct CertificateController: Service, CustomStringConvertible {
   /// - Parameter annotation: The annotation of the Secret that requests a rotation.
   init(
     resources: CertificateResources, policy: CertificatePolicy, annotation: String,
-    certificates: ServingCertificates, logger: Logger
+    certificates: ServingCertificates, cache: CertificateCache, logger: Logger
   ) {
     self.resources = resources
     self.policy = policy
     self.annotation = annotation
     self.certificates = certificates
+    self.cache = cache
     self.logger = logger
   }
 
   var description: String { "certificates" }
 
   func run() async throws {
+    if let cached = cache.read() {
+      try? certificates.use(chain: cached.chain, key: cached.key, trustBundle: cached.trustBundle)
+    }
     try? await cancelWhenGracefulShutdown {
       var controller = self
       while true {
@@ -145,7 +150,10 @@ struct CertificateController: Service, CustomStringConvertible {
 
   private mutating func serve(_ set: CertificateSet) throws {
     guard set != served else { return }
-    try certificates.use(chain: set.chain(), key: set.leafKey(), trustBundle: set.trustBundle())
+    let next = try CertificateCache.Contents(
+      chain: set.chain(), key: set.leafKey(), trustBundle: set.trustBundle())
+    try certificates.use(chain: next.chain, key: next.key, trustBundle: next.trustBundle)
+    cache.write(next)
     served = set
   }
 }

@@ -29,7 +29,10 @@ struct CertificateOptions: ParsableArguments, Sendable {
 
   @Option(
     "certDir", .directory,
-    help: "The directory with tls.crt and tls.key, which are reloaded when they change.")
+    help: """
+      The directory with tls.crt and tls.key, which are reloaded when they change. A self-managed \
+      certificate is cached there, if it is writable.
+      """)
   var directory = "/var/k8s-webhook-server/serving-certs"
 
   /// Returns the certificates and the service that keeps them up to date.
@@ -57,7 +60,8 @@ struct CertificateOptions: ParsableArguments, Sendable {
       policy: CertificatePolicy(
         service: service, namespace: cluster.namespace, authorityLifetime: Self.authorityLifetime,
         leafLifetime: Self.leafLifetime),
-      annotation: "\(identity.domain)/rotate", certificates: certificates, logger: logger)
+      annotation: "\(identity.domain)/rotate", certificates: certificates,
+      cache: CertificateCache(directory: directory), logger: logger)
     return (certificates, controller)
   }
 }

@@ -15,6 +15,7 @@ extension MetricCatalog {
     "store_api_requests_total": "Requests of sidecars to the store API, by operation and outcome.",
     "sidecar_tokens_available":
       "With Leases, 0 if sidecars get no tokens, or none that the API server accepts.",
+    "locks_with_delayed_failover": "Locks whose holder and witness are both silent.",
     "controller_wakes_total": "Times that a controller was made to create its missing Pods again.",
     "webhook_replicas_share_node": "1 if all replicas are on one node, and another could run one.",
     "at_least_semaphore_queue": "Free permits of a semaphore.",

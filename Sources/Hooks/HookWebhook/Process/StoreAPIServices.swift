@@ -13,16 +13,19 @@ import TLS
 struct StoreAPIServices: Sendable {
   let server: StoreAPIServer
   let monitor: StoreRouteMonitor
+  let witness: Witness?
 
   /// The name of the store API's port in the webhook's Service.
   private static let portName = "https-store"
 
   /// Binds the port.
   ///
-  /// - Parameter name: The name of the webhook's Service.
+  /// - Parameters:
+  ///   - name: The name of the webhook's Service.
+  ///   - witnessSettings: Nil if this replica is no witness.
   init(
     _ options: WebhookOptions, identity: HookIdentity, service name: String, cluster: ClusterAccess,
-    store: HookStore,
+    store: HookStore, witness witnessSettings: Witness.Settings?,
     checking stores: [any CoordinationStore], share: FairShare, certificates: ServingCertificates,
     time: any TimeSource, logger: Logger
   ) throws {
@@ -43,9 +46,14 @@ struct StoreAPIServices: Sendable {
     else {
       throw cluster.missingAccess(for: "lock-mode", value: "kubernetes")
     }
+    if let witnessSettings, let locks = store.lockLeases {
+      witness = try Witness(witnessSettings, store: locks, client: client, logger: logger)
+    } else {
+      witness = nil
+    }
     let endpoint: StoreEndpoint =
       switch store {
-      case .locks(let locks): .locks(locks)
+      case .locks(let locks): .locks(locks, witness: witness)
       case .semaphores(let permits, _, _): .permits(permits)
       }
     let tokens = SidecarTokens(

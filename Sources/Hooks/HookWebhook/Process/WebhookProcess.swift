@@ -45,12 +45,13 @@ package struct WebhookProcess {
   ///   - claims: Acquires locks or permits at admission.
   ///   - store: The stores that `claims` uses.
   ///   - storeAccess: How the sidecars reach the stores.
+  ///   - witness: Makes the replica a witness, if the store keeps locks in Leases.
   ///   - services: Additional services that run while the stores do.
   /// - Throws: `FatalError` if a port or the certificates cannot be used, or `UsageError` if an
   ///   option needs the API server and there is none.
   package func run(
     claims: any ClaimProvider, store: HookStore,
-    storeAccess: SidecarStoreAccess, services: [any Service] = []
+    storeAccess: SidecarStoreAccess, witness: WitnessOptions? = nil, services: [any Service] = []
   ) async throws {
     let time = SystemTime()
     let share = FairShare(
@@ -75,8 +76,9 @@ package struct WebhookProcess {
       storeAccess.usesStoreAPI
       ? try StoreAPIServices(
         options, identity: identity, service: serviceName, cluster: cluster, store: store,
-        checking: stores, share: share,
-        certificates: certificates, time: time, logger: logger) : nil
+        witness: witness?.settings(replica: replica, port: options.storePort), checking: stores,
+        share: share, certificates: certificates, time: time, logger: logger) : nil
+    if api?.witness != nil { template.storePorts = [options.storePort] }
     let reaper =
       options.isReaperEnabled
       ? ClusterServices(
@@ -116,6 +118,7 @@ package struct WebhookProcess {
     for service in services + (reaper?.services ?? []) { entries.append(.init(service)) }
     if let view { entries.append(.init(view, name: "view")) }
     if let api {
+      if let witness = api.witness { entries.append(.init(witness, name: "witness")) }
       entries.append(.init(api.monitor, name: "store monitor"))
       entries.append(.init(api.server, name: "store API"))
     } else {

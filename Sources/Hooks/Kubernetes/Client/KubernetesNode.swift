@@ -2,7 +2,7 @@ package import Core
 import JSON
 package import Logging
 
-/// The fields of a Node that show whether Kubernetes has given up on it.
+/// The fields of a Node that show where it is, and whether Kubernetes has given up on it.
 package struct KubernetesNode: Sendable {
   /// The taint of a node whose kubelet has stopped reporting.
   package static let unreachableTaint = "node.kubernetes.io/unreachable"
@@ -14,6 +14,14 @@ package struct KubernetesNode: Sendable {
   package let isUnreachable: Bool
   /// Whether its kubelet reports, and can run containers. The taints that say otherwise come at once.
   package let isReady: Bool
+  /// The value of the label `topology.kubernetes.io/zone`.
+  package private(set) var zone: String?
+  /// The taints that reserve it for some Pods, as `key=value`. Those of conditions and of a cordon
+  /// pass, and are left out.
+  package private(set) var lastingTaints: Set<String> = []
+  /// Whether it is not ready, and an operator has confirmed with a taint that it is off
+  /// (https://kubernetes.io/docs/concepts/cluster-administration/node-shutdown/).
+  package private(set) var isOutOfService = false
 
   package init(name: String, isUnreachable: Bool) {
     isReady = !isUnreachable
@@ -33,6 +41,13 @@ package struct KubernetesNode: Sendable {
     isReady = !taints.contains {
       [Self.unreachableTaint, "node.kubernetes.io/not-ready"].contains($0["key"]?.string)
     }
+    zone = try? node.field("metadata", "labels")?.field("topology.kubernetes.io/zone")?.string
+    for taint in taints where taint["effect"]?.string != "PreferNoSchedule" {
+      guard let key = taint["key"]?.string, !key.hasPrefix("node.kubernetes.io/") else { continue }
+      lastingTaints.insert("\(key)=\(taint["value"]?.string ?? "")")
+    }
+    isOutOfService =
+      !isReady && taints.contains { $0["key"]?.string == "node.kubernetes.io/out-of-service" }
   }
 }
 

@@ -184,9 +184,11 @@ package struct SidecarInjection {
       identity.resolvedCommandsAnnotation, resolved.isEmpty ? nil : ImageCommands.encode(resolved),
       to: &patch)
     try writeAnnotation(identity.resolverAnnotation, plan.resolverConfiguration, to: &patch)
+    // A witness is reached at its Pod's port, which may differ from the Service's.
+    let servicePort = template.storeRoute?.address.port
     try MeshBypass(
       pod: pod, inboundPorts: probePort.map { [$0] } ?? [],
-      outboundPorts: template.storeRoute?.address.port.map { [$0] } ?? template.storePorts,
+      outboundPorts: Set(template.storePorts).union(servicePort.map { [$0] } ?? []).sorted(),
       outboundRanges: template.apiServerRange.map { [$0] } ?? []
     ).write(to: &patch)
     let proxies = ServiceMesh.all.filter { $0.includes(pod) }.map(\.proxy).joined(separator: ",")

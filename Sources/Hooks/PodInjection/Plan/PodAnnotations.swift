@@ -43,6 +43,8 @@ package struct PodAnnotations: Sendable, Hashable {
   package let length: Int
   /// In seconds.
   package let expiration: Int
+  /// A lock's outage tolerance in seconds; `nil` leaves the webhook's.
+  package let tolerance: Int?
   package let policy: Policy
   package let standby: Standby
   /// The containers that may run without the lock or permit.
@@ -104,10 +106,21 @@ package struct PodAnnotations: Sendable, Hashable {
     guard Bool(try text(identity.forceDeleteAnnotation) ?? "false") != nil else {
       throw PodRefusal(.invalidAnnotation, "force-delete must be \"true\" or \"false\"")
     }
+    tolerance = try text(identity.toleranceAnnotation).map(Self.tolerance)
     policy = try Self.policy(text(identity.policyAnnotation), standby: standby)
     let names = try text(identity.unguardedContainersAnnotation) ?? ""
     unguardedContainers = Set(names.split { $0 == "," || $0.isWhitespace }.map(String.init))
     imageCommands = try text(identity.imageCommandsAnnotation).map(Self.imageCommands) ?? [:]
+  }
+
+  private static func tolerance(_ text: String) throws -> Int {
+    guard let seconds = number(text, in: LockTerms.toleranceRange) else {
+      throw PodRefusal(
+        .invalidAnnotation,
+        "outage-tolerance must be a number of seconds from 0 to "
+          + "\(LockTerms.toleranceRange.upperBound)")
+    }
+    return seconds
   }
 
   private static func policy(_ text: String?, standby: Standby) throws -> Policy {

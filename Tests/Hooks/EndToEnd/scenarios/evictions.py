@@ -137,9 +137,9 @@ def kubelet_outage(case):
 
 @scenario(alone=True, store="leases", limit=600)
 def control_plane_outage(case):
-    """All locks expire, and Kubernetes hears from no node for longer than its grace period."""
+    """Without witnesses all locks expire, and Kubernetes hears from no node for longer than its grace period."""
     names = [f"holder-{number}" for number in range(3)]
-    before = start(case, {name: (deployment, lock(name)) for name in names})
+    before = start(case, {name: (deployment, lock(name, outage_tolerance=0)) for name in names})
     with case.api_server_killed():
         case.sleep(75)
     back = time.time()

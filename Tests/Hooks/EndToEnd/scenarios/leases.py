@@ -37,7 +37,7 @@ def deleted_lease(case):
 def waiters(case):
     """Waiting Pods cost no regular writes, and a dead one at the head of the wait queue delays a handover only briefly."""
     seconds, renewal_interval, delay_limit = 40, 8, 15
-    annotations = lock(expiration=60)
+    annotations = lock(expiration=60, outage_tolerance=0)
     case.create("holder", annotations=annotations)
     case.wait_for_heartbeat("holder")
     for name in ("dead", "standby"):

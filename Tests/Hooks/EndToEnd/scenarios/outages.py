@@ -1,11 +1,11 @@
-"""A holder survives an outage of its store that is shorter than its tolerated pause, and no other."""
+"""A holder without a witness survives an outage of its store that is shorter than its tolerated pause, and no other."""
 
 import contextlib
 import signal
 import time
 
 from case import require, scenario
-from workloads import EXPIRATION, application, lock, permit
+from workloads import EXPIRATION, KEY, application, lock, permit
 
 LONG_EXPIRATION = 60
 RENEWAL_INTERVAL = 10
@@ -16,16 +16,19 @@ PHASES = 5
 ETCD_PAUSE = 20
 
 
+def guard(case, key=KEY, expiration=LONG_EXPIRATION):
+    return lock(key, expiration=expiration, outage_tolerance=0 if case.cluster.hooks.store == "leases" else None)
+
+
 def start_holders(case):
     """Starts holders whose renewals are spread over the interval, a permit holder, and a pair with a short lock."""
     keys = [f"phase-{number}" for number in range(PHASES)]
     for number, key in enumerate(keys):
-        case.create(key, application(key=key), annotations=lock(key, expiration=LONG_EXPIRATION),
-                    node=case.cluster.nodes[number % 2])
+        case.create(key, application(key=key), annotations=guard(case, key), node=case.cluster.nodes[number % 2])
         case.sleep(RENEWAL_INTERVAL / PHASES)
     case.create("permit", application(key="permit"), annotations=permit(length=1))
-    case.start_pair(application("--ignore-term"))
-    case.start_standby("waiter", application(key=keys[0]), annotations=lock(keys[0], expiration=LONG_EXPIRATION))
+    case.start_pair(application("--ignore-term"), annotations=guard(case, expiration=EXPIRATION))
+    case.start_standby("waiter", application(key=keys[0]), annotations=guard(case, keys[0]))
     for key in [*keys, "permit"]:
         case.wait_for_heartbeat(key, key=key)
     return [*keys, "permit"]

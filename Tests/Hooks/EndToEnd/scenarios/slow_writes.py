@@ -8,10 +8,13 @@ from case import require, scenario
 from installation import HOOKS, LOCK
 from workloads import PORT, application, lock, permit
 
+from .witness import wait_for_witnesses
+
 EXPIRATION = 60
 # Longer than a permit lasts without a heartbeat.
 SECONDS = 150
 NAME = "hanging-webhook"
+WITH_STANDBYS = ("lock-0", "permit", "witnessed-0")
 
 
 @contextlib.contextmanager
@@ -49,18 +52,22 @@ def time_of_a_write(case):
 
 
 def guard(key):
-    return permit(1, key) if key.startswith("permit") else lock(key, expiration=EXPIRATION)
+    if key.startswith("permit"):
+        return permit(1, key)
+    return lock(key, expiration=EXPIRATION, outage_tolerance=None if key.startswith("witnessed") else 0)
 
 
 def start_holders(case):
-    """Starts holders whose renewals are spread over the interval. Those of the first lock and of the permit have standbys."""
-    keys = ["lock-0", "lock-1", "lock-2", "lock-3", "permit"]
+    """Starts holders whose renewals are spread over the interval. Some have standbys."""
+    keys = ["lock-0", "lock-1", "lock-2", "lock-3", "permit", "witnessed-0", "witnessed-1"]
     for number, key in enumerate(keys):
-        case.create(key, application(key=key), annotations=guard(key), node=case.cluster.nodes[number % 2])
+        node = case.holder_node if key.startswith("witnessed") else case.cluster.nodes[number % 2]
+        case.create(key, application(key=key), annotations=guard(key), node=node)
         case.sleep(2)
     for key in keys:
         case.wait_for_heartbeat(key, key=key)
-    for key in ("lock-0", "permit"):
+    wait_for_witnesses(case, keys[-2:])
+    for key in WITH_STANDBYS:
         case.start_standby(f"{key}-standby", application(key=key), annotations=guard(key))
     case.sleep(3)
     return keys
@@ -75,7 +82,7 @@ def outlast(case, seconds):
         case.sleep(SECONDS)
         for key in keys:
             case.require_undisturbed(key, key=key)
-        successors = {"lock-0": "lock-0-standby", "permit": "permit-standby"} | ({"lock-1": "late"} if seconds < 10 else {})
+        successors = {key: f"{key}-standby" for key in WITH_STANDBYS} | ({"lock-1": "late"} if seconds < 10 else {})
         deleted = {key: case.delete(key) for key in successors}
         gaps = {key: case.wait_for_heartbeat(name, key=key, since=deleted[key], timeout=180).start - deleted[key]
                 for key, name in successors.items()}

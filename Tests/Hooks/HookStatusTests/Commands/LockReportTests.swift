@@ -37,6 +37,21 @@ import Testing
       snapshot: LockSnapshot(owner: nil, fencingToken: 3)),
   ]
 
+  @Test func aDelayedFailoverNamesItsCauseAndItsRemedy() {
+    var snapshot = Self.reports[0].snapshot
+    snapshot.witness = "hook-1"
+    snapshot.isFailoverDelayed = true
+    let report = LockReport(key: Self.reports[0].key, snapshot: snapshot)
+    let text = LockReport.table([report], now: Self.now)
+    for part in [
+      "Failover is delayed: demo/web: Pod web-1 and its witness hook-1", "held for 41s",
+      "node node-1", "node.kubernetes.io/out-of-service", "release --force",
+    ] {
+      #expect(text.contains(part), "\(part)")
+    }
+    #expect(LockReport.json([report], now: Self.now).contains(#""failoverDelayed":true"#))
+  }
+
   @Test func textIsAlignedUnderAHeader() {
     #expect(
       LockReport.table(Self.reports, now: Self.now) == """

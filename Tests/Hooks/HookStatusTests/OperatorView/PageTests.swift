@@ -93,6 +93,12 @@ import Testing
     )
   }
 
+  @Test func aDelayedFailoverHasABanner() {
+    let html = page { $0.contents?.delayedFailovers = ["team-a/writer: both are silent"] }
+    #expect(html.contains("Failover is delayed"))
+    #expect(html.contains("team-a/writer: both are silent"))
+  }
+
   @Test func degradedStoreNamesItsFailingServers() {
     let servers: [StoreMember] = [
       .init(name: "redis-0", failure: nil), .init(name: "redis-1", failure: nil),

@@ -95,6 +95,52 @@ import Testing
     #expect(sidecar.argument("--expiration-seconds") == "3600")
   }
 
+  @Test(
+    arguments: [
+      (nil, "60", "900", ""), ("120", "60", "120", ""), ("0", "60", nil, ""), (nil, "900", nil, ""),
+      (nil, "15", "900", ""), ("0", "15", nil, "expiration 15 is short for Leases"),
+      (
+        "901", "60", "900", "outage-tolerance 901 is reduced to 900: the webhook allows at most 900"
+      ),
+      ("60", "60", nil, "outage-tolerance 60 is reduced to 0: it must exceed the expiration"),
+    ] as [(String?, String, String?, String)])
+  func aPodCanOnlyLowerItsOutageTolerance(
+    wanted: String?, expiration: String, granted: String?, warning: String
+  ) async throws {
+    var webhook = AdmissionFixture()
+    let claims = LockClaimProvider(
+      store: webhook.store, claimTTL: .seconds(120), usesLeases: true, maximumTolerance: 900)
+    webhook.hook = PodAdmission(
+      identity: webhook.identity, template: AdmissionFixture.template, claims: claims,
+      time: webhook.time)
+    let pod = Pods.pod(
+      expiration: expiration, annotations: ["outage-tolerance": wanted.map(JSONValue.string)])
+    #expect(try await webhook.admit(pod).sidecar.argument("--outage-tolerance-seconds") == granted)
+    let annotations = try JSONDocument(parsing: pod.encoded).root.field("metadata", "annotations")
+    let warnings = claims.warnings(
+      for: try PodAnnotations(
+        reading: #require(annotations), of: webhook.identity, by: claims.annotationRules))
+    #expect(warnings.map { $0.hasPrefix(warning) } == (warning.isEmpty ? [] : [true]))
+  }
+
+  @Test(arguments: ["", "-1", "3601", "15m"])
+  func anInvalidOutageToleranceIsRefused(text: String) async throws {
+    let pod = Pods.pod(annotations: ["outage-tolerance": .string(text)])
+    let message = try await AdmissionFixture().create(pod).response.denial?.message
+    #expect(message?.contains("outage-tolerance must be a number of seconds from 0 to") == true)
+  }
+
+  @Test func aMeshIsBypassedForTheServiceAndForWitnesses() async throws {
+    var template = AdmissionFixture.template
+    template.storePorts = [10444]
+    template.storeRoute = StoreRoute(
+      address: .tcp(host: "10.0.0.9", port: 9444), serverName: "hook.ns.svc", trustBundle: "PEM")
+    let containers: JSONValue = [Pods.container("app"), Pods.container("istio-proxy")]
+    let pod = try await AdmissionFixture(template).admit(Pods.pod(spec: ["containers": containers]))
+      .pod
+    #expect(pod.annotation("traffic.sidecar.istio.io/excludeOutboundPorts") == "9444,10444")
+  }
+
   @Test func limitsTheLengthAndWarnsAboutShortExpirations() throws {
     func read(_ expiration: String, length: String? = nil) throws -> [String] {
       let pod = Pods.pod(

@@ -13,6 +13,9 @@ enum Branch: String, CaseIterable {
   case evicted = "evicted a Pod from an unreachable node"
   case controllerWoken = "the controller is woken"
   case renewedDirectly = "a Lease is renewed directly"
+  case witnessBound = "witness bound"
+  case freedByWitness = "freed the lock of a silent holder"
+  case handedBack = "handed locks back"
   case releasedDirectly = "a Lease is released directly"
   case deposedLeaderRenewed = "a deposed leader renews a lease"
 
@@ -20,7 +23,8 @@ enum Branch: String, CaseIterable {
     switch self {
     case .lockResumed, .lockLost, .evicted: kind.hook == .lock
     case .permitReclaimed, .permitLost: kind.hook == .semaphore
-    case .renewedDirectly: kind == .init(hook: .lock, store: .leases)
+    case .renewedDirectly, .witnessBound, .freedByWitness, .handedBack:
+      kind == .init(hook: .lock, store: .leases)
     case .releasedDirectly: kind.store == .leases
     case .deposedLeaderRenewed: kind.store == .etcd
     case .gaveWay, .stoppedWhenOverdue, .reaped, .claimCollected, .controllerWoken: true

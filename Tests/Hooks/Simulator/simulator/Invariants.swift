@@ -96,6 +96,14 @@ final class Invariants: @unchecked Sendable {
     world.fail("the store denies \(pod.name) its lock, whose grant is still valid")
   }
 
+  /// Another Pod can get the lock from now on.
+  func didEndLock(_ token: Token) {
+    let term = UInt64(token.publicID, radix: 16)
+    for pod in pods where pod.hasValidGrant && pod.validGrant?.term == term {
+      world.fail("\(pod.name) can overlap with a successor, because it has lost a valid lock")
+    }
+  }
+
   func didObserve(_ observation: ObservedPermitStore.Observation, of pod: Pod) {
     switch observation {
     case .confirmed(let token, let sentAt):

@@ -33,6 +33,8 @@ struct Scenario: CustomStringConvertible {
   let replicas: Int
   /// How long a lock or permit lasts without a renewal.
   let lifetime: Duration
+  /// The outage tolerance of a lock in a Lease, or zero.
+  let tolerance: Duration
   let claimTTL = Duration.seconds(oneOf(10, 30, 120))
   /// Without a margin, nothing hides an error in the allowance for clock drift.
   let fenceMargin = Duration.seconds(oneOf(3, 3, 0))
@@ -54,6 +56,8 @@ struct Scenario: CustomStringConvertible {
     // With the longest expiration, the clocks drift by more than the margin.
     let expiration = Bool.random(probability: 0.04) ? 600 : oneOf(15, 15, 30, 60)
     lifetime = .seconds(isLock ? expiration : oneOf(20, 20, 40, 120))
+    let hasWitnesses = kind == Kind(hook: .lock, store: .leases)
+    tolerance = hasWitnesses ? lifetime * oneOf(0, 2, 3, 4, 6) : .zero
   }
 
   /// The annotation. For a semaphore, it is the TTL of the lock that guards its queue in Redis.
@@ -64,6 +68,7 @@ struct Scenario: CustomStringConvertible {
     return
       "\(kind)\(servers), \(limit) of \(replicas) Pods, lifetime \(lifetime.components.seconds) s,"
       + " claims \(claimTTL.components.seconds) s, policy \(policy)"
+      + (tolerance > .zero ? ", tolerance \(tolerance.components.seconds) s" : "")
       + (backsOff ? ", backoff" : "") + (restartsAfterWait ? ", startup probe" : "")
   }
 }

@@ -102,7 +102,8 @@ final class Simulation: @unchecked Sendable {
     world.timeline.record("simulator", "faults of any kind begin")
     let isAPIServerTheStore = scenario.kind.store == .leases
     let scope = FaultScope(
-      end: world.now + scenario.lifetime * 2 + .seconds(Int.random(in: 100...600)),
+      end: world.now + max(scenario.lifetime * 2, scenario.tolerance)
+        + .seconds(Int.random(in: 100...600)),
       hosts: cluster.stores.hosts + cluster.webhooks.hosts
         + (isAPIServerTheStore ? [] : [cluster.api.host]), world: world)
     invariants.protectsHolders = false
@@ -116,7 +117,7 @@ final class Simulation: @unchecked Sendable {
   /// Waits until the same applications have run for longer than a lifetime, so that each has
   /// renewed, and than a grace period, so that each sidecar that got SIGTERM has restarted.
   private func recover() async throws {
-    let limit = max(scenario.lifetime, scenario.claimTTL) + Self.recoveryTime
+    let limit = max(scenario.lifetime, scenario.tolerance, scenario.claimTTL) + Self.recoveryTime
     let deadline = world.now + limit
     var steadySince = world.now
     var starts = invariants.starts
@@ -132,12 +133,13 @@ final class Simulation: @unchecked Sendable {
 
   private func injectToleratedFaults() async throws {
     let holders = invariants.running
-    switch Int.random(in: 0..<7) {
+    switch Int.random(in: 0..<(scenario.tolerance > .zero ? 9 : 7)) {
     case 0: try await interruptStore()
     case 1: try await restartServersInTurn()
     case 2: try await interruptDispensableHosts()
     case 3: try await suspectHolder()
     case 4: try await slowDownStore()
+    case 7, 8: try await interruptControlPlane()
     default:
       world.timeline.record("simulator", "faults begin that must not stop a holder")
       let scope = FaultScope(
@@ -211,6 +213,22 @@ final class Simulation: @unchecked Sendable {
       }
     }
     try await sleep(duration)
+  }
+
+  /// The API server is down for as long as a witness allows. It and the sidecar may restart meanwhile.
+  private func interruptControlPlane() async throws {
+    // A sidecar that has found no witness pauses for up to a minute.
+    try await sleep(.seconds(90))
+    guard let holder = invariants.running.first, let witness = cluster.witness else {
+      return world.fail("a healthy holder has no witness")
+    }
+    let duration = scenario.tolerance * 0.84 - min(scenario.lifetime * 2 / 3, .seconds(20))
+    nemesis.crash(cluster.api.host, for: duration, losesPower: .random())
+    try await sleep(duration / 4)
+    if .random() { nemesis.crash(witness, for: .random(seconds: 0.1...1)) }
+    try await sleep(duration / 4)
+    if .random() { nemesis.crashSidecar(of: holder) }
+    try await sleep(duration / 2)
   }
 
   /// Every write of a Lease is slow, or every reply of another store, for longer than a lifetime.

@@ -18,6 +18,7 @@ class Network(contextlib.ExitStack):
     def __init__(self, folder, pods):
         super().__init__()
         self._pods, self._proxies, self._services, self._listeners = pods, [], {}, {}
+        self._routes = {}
         # Concurrent test jobs have distinct ranges of ports, and so get distinct ranges of addresses.
         block = ipaddress.ip_network(f"127.{free_port() // 256}.0.0/16")
         services, pod_addresses = block.subnets()
@@ -35,6 +36,14 @@ class Network(contextlib.ExitStack):
         """Returns the proxy through which Pods should reach a server, so that `partition` applies to it."""
         self._proxies.append(self.enter_context(FaultProxy(target, listen)))
         return self._proxies[-1]
+
+    def route_to(self, pod):
+        """Returns an address for the `ports` of a Pod's containers, which other Pods reach through proxies."""
+        if pod.uid not in self._routes:
+            address = self._routes[pod.uid] = next(self.pod_addresses)
+            for port in (entry["containerPort"] for each in pod.containers for entry in each.spec.get("ports", [])):
+                self.expose(lambda _, port=port: (pod.ip, port), (address, port))
+        return self._routes[pod.uid]
 
     def partition(self, address):
         for proxy in self._proxies:

@@ -18,7 +18,7 @@ class Pod:
 
     def __init__(self, kubelet, stored):
         self.api, self.runtime, self.variables = kubelet.api, kubelet.runtime, kubelet.variables
-        self.object, self._latest, self._network = stored, stored, kubelet.network
+        self.object, self._latest, self.network = stored, stored, kubelet.network
         self.name, self.namespace, self.uid = (stored["metadata"][key] for key in ("name", "namespace", "uid"))
         self.path = f"/api/v1/namespaces/{self.namespace}/pods/{self.name}"
         self.node, self.ip = stored["spec"]["nodeName"], next(kubelet.network.pod_addresses)
@@ -95,11 +95,11 @@ class Pod:
     def partition(self):
         """Cuts the node off from the API server, all Services and the stores."""
         self.is_cut_off = True
-        self._network.partition(self.ip)
+        self.network.partition(self.ip)
 
     def heal(self):
         self.is_cut_off = False
-        self._network.heal(self.ip)
+        self.network.heal(self.ip)
 
     # The kubelet's part.
 

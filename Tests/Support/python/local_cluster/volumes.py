@@ -13,7 +13,7 @@ def field(pod, reference):
     if found := re.fullmatch(r"metadata\.(\w+)\['(.+)'\]", reference["fieldPath"]):
         return pod.object["metadata"].get(found[1], {}).get(found[2], "")
     part, name = reference["fieldPath"].split(".")
-    return pod.ip if part == "status" else pod.object[part][name]
+    return pod.network.route_to(pod) if part == "status" else pod.object[part][name]
 
 
 def data(pod, kind, reference):

@@ -274,3 +274,39 @@ tests:
         exp_samples:
           - labels: ALERTS{alertname="ExactlyOneReplicasShareNode",alertstate="firing",namespace="hippocampus",severity="warning"}
             value: 1
+
+  - name: a witness seems silent for a moment, and later dies with a holder
+    interval: 30s
+    input_series:
+      - series: hippocampus_build_info{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",component="exactly-one-pod-hook",version="v1"}
+        values: 1x40
+      - series: locks_with_delayed_failover{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+        values: 0x4 3 0x14 1x20
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertstate="firing"}[10m])
+        eval_time: 10m
+      - expr: ALERTS{alertname="ExactlyOneFailoverDelayed"}
+        eval_time: 13m
+        exp_samples:
+          - labels: ALERTS{alertname="ExactlyOneFailoverDelayed",alertstate="firing",namespace="hippocampus",severity="critical"}
+            value: 1
+
+  - name: a holder has no witness, and a standby needs none
+    interval: 1m
+    input_series:
+      - series: lock_held{namespace="team-a",pod="holder",instance="10.3.0.1:65531"}
+        values: 1x30
+      - series: lock_witnessed{namespace="team-a",pod="holder",instance="10.3.0.1:65531"}
+        values: 1x4 0x25
+      - series: lock_held{namespace="team-b",pod="standby",instance="10.3.0.2:65531"}
+        values: 0x30
+      - series: lock_witnessed{namespace="team-b",pod="standby",instance="10.3.0.2:65531"}
+        values: 0x30
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertstate="firing"}[15m])
+        eval_time: 15m
+      - expr: ALERTS{alertname="ExactlyOneLocksWithoutWitness"}
+        eval_time: 25m
+        exp_samples:
+          - labels: ALERTS{alertname="ExactlyOneLocksWithoutWitness",alertstate="firing",namespace="team-a",severity="warning"}
+            value: 1

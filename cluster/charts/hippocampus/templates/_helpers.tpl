@@ -141,6 +141,13 @@ annotations: {{- . | nindent 2 }}
     {{- end }}
   {{- end }}
 {{- end }}
+{{- if and (eq $store.type "kubernetes") (eq .key "exactlyOne") }}
+  {{- /* With these, the replica is a witness. */}}
+  {{- $_ = set $env "POD_IP" (dict "fieldRef" (dict "fieldPath" "status.podIP")) }}
+  {{- $_ = set $env "NODE_NAME" (dict "fieldRef" (dict "fieldPath" "spec.nodeName")) }}
+  {{- $_ = set $env "STATE_DIRECTORY" "/var/run/witness" }}
+  {{- $_ = set $env "CERT_DIR" "/var/k8s-webhook-server/serving-certs" }}
+{{- end }}
 {{- if .Values.readPullSecrets }}
   {{- $_ = set $env "READ_PULL_SECRETS" "true" }}
 {{- end }}

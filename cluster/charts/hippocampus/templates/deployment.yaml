@@ -1,6 +1,7 @@
 {{- include "hippocampus.forEachHook" (list . "hippocampus.deployment") }}
 {{- define "hippocampus.deployment" -}}
 {{- $usesLeases := eq .Values.store.type "kubernetes" }}
+{{- $isWitness := and $usesLeases (eq .key "exactlyOne") }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -24,8 +25,11 @@ spec:
     matchLabels: {{- include "hippocampus.selector" . | nindent 6 }}
   template:
     metadata:
-      {{- $scrape := dict "prometheus.io/scrape" true "prometheus.io/port" .ports.metrics "prometheus.io/path" "/metrics" }}
-      {{- $annotations := include "hippocampus.strings" (list $scrape .Values.commonAnnotations .Values.podAnnotations) | fromYaml }}
+      {{- $defaults := dict "prometheus.io/scrape" true "prometheus.io/port" .ports.metrics "prometheus.io/path" "/metrics" }}
+      {{- if $isWitness }}
+      {{- $_ := set $defaults "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes" "witness" }}
+      {{- end }}
+      {{- $annotations := include "hippocampus.strings" (list $defaults .Values.commonAnnotations .Values.podAnnotations) | fromYaml }}
       {{- include "hippocampus.metadata" (list . (dict "labels" .Values.podLabels "annotations" $annotations)) | nindent 6 }}
     spec:
       serviceAccountName: {{ .name }}
@@ -127,6 +131,13 @@ spec:
             - name: serving-certs
               mountPath: /var/k8s-webhook-server/serving-certs
               readOnly: true
+            {{- else if $isWitness }}
+            - name: serving-certs
+              mountPath: /var/k8s-webhook-server/serving-certs
+            {{- end }}
+            {{- if $isWitness }}
+            - name: witness
+              mountPath: /var/run/witness
             {{- end }}
             {{- if .Values.store.credentialsSecret }}
             - name: store-credentials
@@ -156,6 +167,15 @@ spec:
           secret:
             secretName: {{ .name }}-serving-cert
             defaultMode: 0444
+        {{- else if $isWitness }}
+        # A witness that restarts while the API server is down finds its certificate here.
+        - name: serving-certs
+          emptyDir: {medium: Memory, sizeLimit: 1Mi}
+        {{- end }}
+        {{- if $isWitness }}
+        # On disk, so that the witness can still free its locks after a reboot of the node.
+        - name: witness
+          emptyDir: {sizeLimit: 1Mi}
         {{- end }}
         {{- with .Values.store.credentialsSecret }}
         - name: store-credentials

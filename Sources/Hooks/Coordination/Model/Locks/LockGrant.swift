@@ -9,11 +9,14 @@ package struct LockGrant: Sendable, Hashable {
   /// The time on the store's `TimeSource` until which the lock is certainly held. It is
   /// counted from before the request was sent, minus clock drift.
   package let validUntil: Duration
+  /// Identifies the write that stored this grant, if a ``Witness`` can be bound after it.
+  package let renewalID: String?
 
-  package init(token: Token, fencingToken: UInt64, validUntil: Duration) {
+  package init(token: Token, fencingToken: UInt64, validUntil: Duration, renewalID: String? = nil) {
     self.token = token
     self.fencingToken = fencingToken
     self.validUntil = validUntil
+    self.renewalID = renewalID
   }
 
   /// Identifies the lock to extend.
@@ -21,10 +24,13 @@ package struct LockGrant: Sendable, Hashable {
     package let token: Token
     /// Nil if only the token is known. The extension then reads the fencing token.
     package let fencingToken: UInt64?
+    /// Until when the caller certainly holds the lock. Nil if it may have lost it.
+    package let validUntil: Duration?
 
-    package init(token: Token, fencingToken: UInt64? = nil) {
+    package init(token: Token, fencingToken: UInt64? = nil, validUntil: Duration? = nil) {
       self.token = token
       self.fencingToken = fencingToken
+      self.validUntil = validUntil
     }
   }
 }

@@ -6,6 +6,10 @@ package struct LockSnapshot: Sendable {
   package let fencingToken: UInt64
   /// The waiting Pods in arrival order. A long queue is truncated.
   package let waiters: [Holder]
+  /// The webhook Pod that is the lock's ``Witness``, if it has one.
+  package var witness: String?
+  /// Whether the holder and its witness are both silent, so that nobody frees the lock on time.
+  package var isFailoverDelayed = false
 
   package init(owner: LockOwnership?, fencingToken: UInt64, waiters: [Holder] = []) {
     self.owner = owner

@@ -8,12 +8,30 @@ package struct LockState: KeyState {
     var renewal: Renewal
     /// The IDs of the service account tokens that may renew the lock directly, the newest last.
     var credentialIDs: [String]?
+    var witness: WitnessRecord?
+    /// True once the Pod is gone or past its deletion deadline. It then gets no promises.
+    var isRevoked: Bool?
 
-    init(token: Token, holder: Holder, renewal: Renewal, earlierIDs: [String]? = nil) {
+    /// - Parameter earlier: The same owner before this renewal, which never changes the witness.
+    init(token: Token, holder: Holder, renewal: Renewal, earlier: Owner? = nil) {
       self.token = token
       self.holder = holder
       self.renewal = renewal
-      credentialIDs = self.holder.takeCredentialIDs(after: earlierIDs, limit: 4)
+      credentialIDs = self.holder.takeCredentialIDs(after: earlier?.credentialIDs, limit: 4)
+      witness = earlier?.witness
+      isRevoked = earlier?.isRevoked
+    }
+
+    /// How long the lock lasts after its renewal. Only its witness knows whether it ends earlier.
+    var lifetime: Duration { max(renewal.ttl, witness?.tolerance ?? .zero) }
+    var expiresAt: Duration { renewal.at.observedAt + lifetime }
+
+    /// Changes the witness. That counts as a renewal, because no other process knows what the
+    /// previous one has promised.
+    mutating func setWitness(_ new: WitnessRecord?, _ context: ChangeContext) {
+      guard new != nil || witness != nil else { return }
+      witness = new
+      renewal.at = Timestamp(context)
     }
   }
 
@@ -32,7 +50,7 @@ package struct LockState: KeyState {
   /// Every change starts with this. Processes can disagree about whether an owner has expired, so
   /// one that says so must also store it.
   mutating func removeExpired(now: Duration) {
-    if let owner, owner.renewal.expiresAt <= now { self.owner = nil }
+    if let owner, owner.expiresAt <= now { self.owner = nil }
     waitQueue.removeExpired(now: now)
   }
 
@@ -54,7 +72,7 @@ package struct LockState: KeyState {
       fencingToken = max(min(fencingToken, .max - 1) + 1, context.version)
       owner = Owner(token: token, holder: holder, renewal: Renewal(ttl: ttl, context))
     }
-    return .granted(LockGrant(token: token, fencingToken: fencingToken, validUntil: validUntil))
+    return .granted(grant(token, validUntil: validUntil))
   }
 
   mutating func extend(
@@ -63,10 +81,26 @@ package struct LockState: KeyState {
     let now = context.now
     removeExpired(now: now)
     guard isOwned(by: token, podUID: holder.podUID) else { return .notHeld(ownership(now: now)) }
-    owner = Owner(
-      token: token, holder: holder, renewal: Renewal(ttl: ttl, context),
-      earlierIDs: owner?.credentialIDs)
-    return .extended(LockGrant(token: token, fencingToken: fencingToken, validUntil: validUntil))
+    owner = Owner(token: token, holder: holder, renewal: Renewal(ttl: ttl, context), earlier: owner)
+    return .extended(grant(token, validUntil: validUntil))
+  }
+
+  /// Replaces the witness, if the lock is this Pod's and `renewalID` is still its last renewal. So a
+  /// request that arrives late cannot undo a later one.
+  ///
+  /// A revoked lock gets no witness, and neither does one that would not last longer with it.
+  ///
+  /// - Returns: The owner after the change, or nil if the condition does not hold.
+  mutating func bind(
+    _ witness: WitnessRecord?, podUID: String, after renewalID: String, _ context: ChangeContext
+  ) -> Owner? {
+    removeExpired(now: context.now)
+    guard let old = owner, old.holder.podUID == podUID, old.renewal.at.id == renewalID else {
+      return nil
+    }
+    let isUseful = old.isRevoked != true && witness?.tolerance ?? .zero > old.renewal.ttl
+    owner?.setWitness(isUseful ? witness : nil, context)
+    return owner
   }
 
   mutating func release(_ token: Token, podUID: String?, now: Duration) -> Bool {
@@ -84,10 +118,16 @@ package struct LockState: KeyState {
 
   /// Returns nil if the lock is free or has expired.
   func ownership(now: Duration, position: QueuePosition? = nil) -> LockOwnership? {
-    guard let owner, owner.renewal.expiresAt > now else { return nil }
+    guard let owner, owner.expiresAt > now else { return nil }
     return LockOwnership(
       record: LockRecord(token: owner.token, holder: owner.holder),
-      timeLeft: owner.renewal.expiresAt - now, position: position)
+      timeLeft: owner.expiresAt - now, position: position)
+  }
+
+  private func grant(_ token: Token, validUntil: Duration) -> LockGrant {
+    LockGrant(
+      token: token, fencingToken: fencingToken, validUntil: validUntil,
+      renewalID: owner?.renewal.at.id)
   }
 
   /// Whether the lock has this token and belongs to this Pod or to no Pod yet.

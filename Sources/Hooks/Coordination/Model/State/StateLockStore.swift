@@ -58,7 +58,19 @@ package struct StateLockStore<Storage: StateStorage<LockState>>: LockStore {
   package func inspect(
     _ key: NamespacedKey, deadline: Duration
   ) async throws(StoreError) -> LockSnapshot {
-    try await storage.read(key, deadline: deadline).snapshot(now: time.now)
+    let state = try await storage.read(key, deadline: deadline)
+    var snapshot = state.snapshot(now: time.now)
+    guard snapshot.owner != nil, let owner = state.owner, let witness = owner.witness else {
+      return snapshot
+    }
+    snapshot.witness = witness.replica
+    // A live holder renews at once when its witness fails.
+    if owner.renewal.expiresAt <= time.now,
+      let heartbeat = try? await storage.readRecent(witness.heartbeatKey, deadline: deadline)
+    {
+      snapshot.isFailoverDelayed = heartbeat.ownership(now: time.now) == nil
+    }
+    return snapshot
   }
 
   package func recentHolder(

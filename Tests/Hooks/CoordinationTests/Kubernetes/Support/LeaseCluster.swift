@@ -18,6 +18,7 @@ struct LeaseReplica: Sendable {
   let permits: LeaseSemaphoreStore
   let clock: ManualTime
   let proxy: APIServerProxy
+  let client: KubernetesClient
 
   /// Lets the replica see the key's current state, and then advances its clock.
   func observe(_ key: NamespacedKey, for duration: Duration) async throws {
@@ -75,7 +76,7 @@ struct LeaseCluster: Sendable {
         client: client, configuration: configuration, time: clock, logger: .silent),
       permits: LeaseSemaphoreStore(
         client: client, configuration: configuration, staleAfter: SemaphoreSubject.staleAfter,
-        time: clock, logger: .silent), clock: clock, proxy: proxy)
+        time: clock, logger: .silent), clock: clock, proxy: proxy, client: client)
     scope.run { try? await replica.locks.run() }
     scope.run { try? await replica.permits.run() }
     return replica

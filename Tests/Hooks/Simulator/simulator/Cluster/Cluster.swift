@@ -38,17 +38,19 @@ final class Cluster: @unchecked Sendable {
     replicas = scenario.replicas
     api = APIServer(in: world)
     stores = Stores(scenario, api: api, in: world)
-    webhooks = Webhooks(scenario, stores: stores, api: api, in: world)
+    webhooks = Webhooks(scenario, stores: stores, api: api, directory: directory, in: world)
     nodes = (0..<3).map { Machine("node-\($0)", world.scheduler) }
     silence = nodes.map { _ in 0 }
     invariants = Invariants(scenario, in: world)
     api.onPodChange = { [unowned self] name in pods.first { $0.name == name }?.sync() }
     api.onEviction = invariants.didEvict
+    api.onLockEnd = invariants.didEndLock
     for node in nodes { api.nodes.put(["metadata": ["name": .string(node.name)]], as: node.name) }
     monitorNodes()
   }
 
   var activePods: [Pod] { pods.filter(\.isActive) }
+  var witness: Host? { api.witness.map { webhooks.chooseHost(at: $0) } }
   /// Whether as many applications run as may, and all belong to Pods that stay.
   var isFull: Bool {
     invariants.running.count == scenario.limit && invariants.running.allSatisfy(\.isActive)
@@ -89,6 +91,13 @@ final class Cluster: @unchecked Sendable {
     guard exchange(&node.hasPower, with: hasPower) != hasPower else { return }
     for pod in pods where pod.node === node {
       if hasPower { pod.boot() } else { pod.kill() }
+    }
+  }
+
+  func markAsOutOfService(_ node: Machine) {
+    let taint: JSONValue = ["key": "node.kubernetes.io/out-of-service", "effect": "NoExecute"]
+    api.nodes.update(node.name) {
+      $0[path: "spec", "taints"] = .array(($0[path: "spec", "taints"]?.array ?? []) + [taint])
     }
   }
 

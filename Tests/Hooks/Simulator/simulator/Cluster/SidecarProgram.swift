@@ -43,7 +43,7 @@ struct SidecarProgram {
     switch settings.terms {
     case .lock(let terms):
       let store: any LockHolderStore =
-        client.map { RemoteLockStore(client: $0, apiServer: cluster.api.makeClient(for: process)) }
+        client.map { makeRemoteStore($0, terms, for: process) }
         ?? cluster.stores.makeLockStore(for: process)
       if let direct = store as? any LockStore { effects.notices = LockNoticeBoard(direct) }
       let observed = ObservedLockStore(base: store) { [pod, cluster] in
@@ -74,6 +74,19 @@ struct SidecarProgram {
         effects: effects, logger: process.logger)
       process.run([semaphore, sidecar])
     }
+  }
+
+  private func makeRemoteStore(
+    _ client: StoreAPIClient, _ terms: LockTerms, for process: SimulatedProcess
+  ) -> RemoteLockStore {
+    let witness =
+      terms.toleranceSeconds == 0
+      ? nil
+      : WitnessClient(
+        client: client, toleranceSeconds: terms.toleranceSeconds, uptime: { process.now },
+        logger: process.logger)
+    return RemoteLockStore(
+      client: client, apiServer: cluster.api.makeClient(for: process), witness: witness)
   }
 
   private func makeSemaphore(over permits: any PermitHolderStore, for process: SimulatedProcess)

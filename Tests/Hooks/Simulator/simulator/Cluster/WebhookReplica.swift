@@ -19,7 +19,12 @@ struct WebhookReplica: Sendable {
   var isReady: Bool { admission.storeRoutes.map { (try? $0.route()) != nil } ?? true }
 
   /// Starts the stores, the reaper and, with Leases, the startup checks.
-  init(running process: SimulatedProcess, _ scenario: Scenario, stores: Stores, api: APIServer) {
+  ///
+  /// - Parameter volume: A directory that outlasts the process.
+  init(
+    running process: SimulatedProcess, _ scenario: Scenario, stores: Stores, api: APIServer,
+    volume: String
+  ) {
     let identity = scenario.identity
     let logger = process.logger
     let (claims, store) = Self.makeClaims(process, scenario, stores)
@@ -49,9 +54,13 @@ struct WebhookReplica: Sendable {
       let settings = Webhooks.tokenSettings(scenario)
       let tokens = SidecarTokens(
         settings, client: client, leases: leases, time: process, logger: logger)
+      let witness = store.lockLeases.map {
+        Self.makeWitness(process, store: $0, client: client, volume: volume)
+      }
+      if let witness { services.append(witness) }
       let endpoint: StoreEndpoint =
         switch store {
-        case .locks(let locks): .locks(locks)
+        case .locks(let locks): .locks(locks, witness: witness)
         case .semaphores(let permits, _, _): .permits(permits)
         }
       storeAPI = StoreAPIHandler(
@@ -70,6 +79,19 @@ struct WebhookReplica: Sendable {
     process.run(services)
   }
 
+  private static func makeWitness(
+    _ process: SimulatedProcess, store: LeaseLockStore, client: KubernetesClient, volume: String
+  ) -> Witness {
+    let settings = Witness.Settings(
+      replica: process.name, node: process.machine.name, host: process.name, port: 9444,
+      directory: volume, maximumToleranceSeconds: LockTerms.toleranceRange.upperBound)
+    do {
+      return try Witness(settings, store: store, client: client, logger: process.logger)
+    } catch {
+      preconditionFailure("\(error)")
+    }
+  }
+
   private static func makeClaims(
     _ process: SimulatedProcess, _ scenario: Scenario, _ stores: Stores
   ) -> (any ClaimProvider, HookStore) {
@@ -77,7 +99,8 @@ struct WebhookReplica: Sendable {
     let usesLeases = scenario.kind.store == .leases
     if scenario.kind.hook == .lock {
       let claims = LockClaimProvider(
-        store: locks, claimTTL: scenario.claimTTL, usesLeases: usesLeases, time: process)
+        store: locks, claimTTL: scenario.claimTTL, usesLeases: usesLeases,
+        maximumTolerance: Int(scenario.tolerance.components.seconds), time: process)
       return (claims, .locks(locks))
     }
     let permits = stores.makePermitStore(for: process)

@@ -1,4 +1,5 @@
 import Core
+import FoundationEssentials
 import HTTPClient
 @testable import HookWebhook
 import JSON
@@ -17,16 +18,21 @@ final class Webhooks: HTTPService, @unchecked Sendable {
   let hosts: [Host]
   private let api: APIServer
   private let world: World
+  private let directory: URL
   private var replicasByName: [String: WebhookReplica] = [:]
 
-  init(_ scenario: Scenario, stores: Stores, api: APIServer, in world: World) {
+  /// - Parameter directory: For the replicas' real files.
+  init(_ scenario: Scenario, stores: Stores, api: APIServer, directory: URL, in world: World) {
+    self.directory = directory
     self.api = api
     self.world = world
     hosts = (0..<2).map { Host("webhook-\($0)", .webhook, in: world) }
     for host in hosts {
       host.program = { [unowned self] process in
+        let volume = volume(of: process.name)
+        try? FileManager.default.createDirectory(at: volume, withIntermediateDirectories: true)
         replicasByName[process.name] = WebhookReplica(
-          running: process, scenario, stores: stores, api: api)
+          running: process, scenario, stores: stores, api: api, volume: volume.path())
       }
       host.program(host.process)
     }
@@ -36,12 +42,18 @@ final class Webhooks: HTTPService, @unchecked Sendable {
   static func tokenSettings(_ scenario: Scenario) -> SidecarTokens.Settings {
     .init(
       identity: scenario.identity, namespace: namespace, service: scenario.identity.serviceName,
-      lifetime: max(.seconds(600), scenario.lifetime * 4))
+      lifetime: max(.seconds(600), scenario.lifetime * 4, scenario.tolerance * 2))
   }
 
+  private func volume(of name: String) -> URL { directory.appending(path: name) }
+
+  /// Makes the next process of a host that of a new Pod, which has inherited the address.
+  func eraseVolume(of host: Host) { try? FileManager.default.removeItem(at: volume(of: host.name)) }
+
   /// A replica whose machine has lost power stays an endpoint.
-  func chooseHost() -> Host {
-    hosts.filter {
+  func chooseHost(at address: String? = nil) -> Host {
+    if let host = hosts.first(where: { $0.name == address }) { return host }
+    return hosts.filter {
       !$0.machine.hasPower || $0.process.isAlive && replicasByName[$0.name]?.isReady == true
     }.randomElement() ?? hosts[0]
   }
@@ -95,7 +107,8 @@ final class Webhooks: HTTPService, @unchecked Sendable {
       else { preconditionFailure("\(request.target) is not served") }
       let start = process.now
       do {
-        let pod = try await handler.authenticate(request.bearerToken, from: address) { _ in }
+        let pod = try await handler.authenticate(
+          request.bearerToken, for: operation, from: address, beforeReview: { _ in })
         switch try await handler.respond(to: operation, request.bodyBytes, from: pod, start: start)
         {
         case .body(let response): responder.send(.init(body: try response.encoded()))

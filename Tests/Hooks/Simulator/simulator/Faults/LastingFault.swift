@@ -15,7 +15,7 @@ struct LastingFault {
     guard let holder = cluster.invariants.running.randomElement(), let node = holder.node else {
       return
     }
-    switch Int.random(in: 0..<8) {
+    switch Int.random(in: 0..<(cluster.witness == nil ? 8 : 10)) {
     case 0: try await stopKubeletAndApplication(of: holder, on: node)
     case 1: try await stopKubeletAndDeletePods(on: node)
     case 2: try await stopKubeletsOfWaiters(behind: holder)
@@ -23,7 +23,8 @@ struct LastingFault {
     case 4: try await breakImage(of: holder)
     case 5: try await pullImagesSlowly()
     case 6: try await forceDeleteUnseenPods(on: node)
-    default: try await deletePodsWithoutWebhooks()
+    case 7: try await deletePodsWithoutWebhooks()
+    default: try await loseHolderAndWitness(on: node)
     }
   }
 
@@ -64,7 +65,7 @@ struct LastingFault {
   private func forceDeleteUnseenPods(on node: Machine) async throws {
     let outage = Duration.seconds(60)
     nemesis.stopKubelet(of: node, for: Self.forever)
-    for host in cluster.webhooks.hosts { nemesis.crash(host, for: outage, losesPower: false) }
+    crashWebhooks(for: outage, losesPower: false)
     nemesis.record("the Pods of \(node.name) are deleted by force")
     for pod in cluster.activePods where pod.node === node {
       cluster.api.delete(pod: pod.name, isForced: true)
@@ -97,6 +98,24 @@ struct LastingFault {
       within: scenario.lifetime * 1.01 + Self.turn, after: "the loss of a node")
   }
 
+  /// The failover takes the outage tolerance, unless an operator confirms that the node is off.
+  private func loseHolderAndWitness(on node: Machine) async throws {
+    guard let witness = cluster.witness else { return }
+    nemesis.record("\(node.name) has no power")
+    addPods(inPlaceOf: node)
+    cluster.setPower(of: node, false)
+    nemesis.replace(witness, after: .seconds(10))
+    try await sleep(.seconds(15))
+    var limit = scenario.tolerance
+    if .random() {
+      nemesis.record("\(node.name) is marked as out of service")
+      cluster.markAsOutOfService(node)
+      limit = max(scenario.lifetime, .seconds(30))
+    }
+    try await cluster.expectHolders(
+      within: limit * 1.01 + Self.turn, after: "the loss of a node and a witness")
+  }
+
   private func breakImage(of holder: Pod) async throws {
     nemesis.record("\(holder.name)/app can never run again")
     holder.cannotRun = true
@@ -121,12 +140,20 @@ struct LastingFault {
 
   private func deletePodsWithoutWebhooks() async throws {
     let outage = Duration.seconds(180)
-    let losesPower = Bool.random()
-    for host in cluster.webhooks.hosts { nemesis.crash(host, for: outage, losesPower: losesPower) }
+    crashWebhooks(for: outage, losesPower: .random())
     nemesis.record("all Pods are deleted")
     deleteAllPods()
     try await sleep(outage)
     try await cluster.expectHolders(within: .seconds(15), after: "the return of the webhooks")
+  }
+
+  /// Sometimes new Pods take their place, which are not the witnesses that the old ones were.
+  private func crashWebhooks(for outage: Duration, losesPower: Bool) {
+    let areReplaced = Bool.random()
+    for host in cluster.webhooks.hosts {
+      nemesis.crash(host, for: outage, losesPower: losesPower)
+      if areReplaced { cluster.webhooks.eraseVolume(of: host) }
+    }
   }
 
   private func deleteAllPods() {

@@ -49,6 +49,8 @@ final class MessageFaults: @unchecked Sendable {
   private var lastSprung: (trap: Trap, client: SimulatedProcess, at: Duration, arrival: Arrival)?
   private var triggers: [(event: Network.MessageKind, host: Host?, hold: Network.Hold)] = []
   private var slowClient: (machine: Machine?, delay: Duration, end: Duration)?
+  private var ambush: (operation: String, client: Machine, end: Duration)?
+  private var droppedWrites: (client: Machine, end: Duration)?
   private var unreliable: [(host: Host, probability: Double, end: Duration)] = []
 
   /// - Parameter lifetime: How long a lock or permit lasts. Delays of about that length matter
@@ -92,6 +94,13 @@ final class MessageFaults: @unchecked Sendable {
     slowClient = (machine, delay, world.now + duration)
   }
 
+  /// Delays the next request of one kind from one machine until `end`.
+  func holdNext(_ operation: String, from client: Machine, until end: Duration) {
+    ambush = (operation, client, end)
+  }
+
+  func dropWrites(of client: Machine, until end: Duration) { droppedWrites = (client, end) }
+
   func removeTraps() { traps = [] }
 
   // MARK: Messages
@@ -100,6 +109,17 @@ final class MessageFaults: @unchecked Sendable {
   func fate(of kind: Network.MessageKind, on connection: Connection) -> Network.Fate {
     if seen.insert(kind).inserted { kinds.append(kind) }
     didHappen(kind, at: connection.host)
+    if let (client, end) = droppedWrites, world.now < end, connection.client.machine === client,
+      !kind.isReply, ["/v1/locks/extend", "/v1/locks/bind"].contains(kind.operation)
+    {
+      return .lost
+    }
+    if let (operation, client, end) = ambush, world.now < end, kind.operation == operation,
+      !kind.isReply, connection.client.machine === client
+    {
+      ambush = nil
+      return apply(.late, to: kind, on: connection, Arrival(event: nil, deadline: end))
+    }
     if let (machine, delay, end) = slowClient, world.now < end, kind.isReply,
       machine == nil || connection.client.machine === machine
     {

@@ -9,7 +9,7 @@ import JSON
 final class Nemesis: @unchecked Sendable {
   private enum Fault: CaseIterable {
     case unreliableServer, partition, staleWatch, overloadAPIServer, slowWrites
-    case pauseServer, crashServer, terminateServer, powerOffServer
+    case pauseServer, crashServer, terminateServer, powerOffServer, replaceServer
     case pauseSidecar, crashSidecar, restartSidecar, crashApplication, restartContainers
     case deletePod, forceDeletePod, collectPod, rejectPod, refusePod, breakApplication, fillVolume
     case replacePods, powerOffNode, stopKubelet, moveClock, moveEtcdLeader, deleteLeases
@@ -43,6 +43,11 @@ final class Nemesis: @unchecked Sendable {
       let end = world.now + scope.limit(.seconds(Int.random(in: 20...80)))
       if scope.spared.isEmpty, .random(probability: grantShare) {
         try await stallGrants(until: end, scope)
+      } else if scope.spared.isEmpty, .random(probability: 0.4), cluster.witness != nil,
+        let holder = cluster.invariants.running.first
+      {
+        messages.removeTraps()
+        try await WitnessChain(holder: holder, nemesis: self, cluster: cluster, scope: scope).run()
       } else if scope.spared.isEmpty, .random(probability: 0.3),
         let holder = cluster.invariants.running.randomElement()
       {
@@ -86,7 +91,8 @@ final class Nemesis: @unchecked Sendable {
     let duration = scope.limit(.random(seconds: 0.05...oneOf(5, 30, 150)))
     switch fault {
     case .partition: partition(for: duration, scope)
-    case .unreliableServer, .pauseServer, .crashServer, .terminateServer, .powerOffServer:
+    case .unreliableServer, .pauseServer, .crashServer, .terminateServer, .powerOffServer,
+      .replaceServer:
       if let host = scope.hosts.randomElement() { inject(fault, into: host, for: duration) }
     case .staleWatch:
       guard let webhook = cluster.webhooks.hosts.randomElement()?.process, scope.includes(webhook),
@@ -138,6 +144,19 @@ final class Nemesis: @unchecked Sendable {
     if process.role == .server { world.after(duration) { host.restart() } }
   }
 
+  func terminate(_ webhook: Host) {
+    guard webhook.process.isAlive else { return }
+    record("\(webhook.name) gets SIGTERM")
+    webhook.process.terminate()
+  }
+
+  /// Kills a webhook. The Pod that follows has its address, but not its files.
+  func replace(_ webhook: Host, after duration: Duration) {
+    crash(webhook, for: duration, losesPower: .random())
+    cluster.world.timeline.record(webhook.name, "has lost its files")
+    cluster.webhooks.eraseVolume(of: webhook)
+  }
+
   /// A webhook can also exit by itself, or be killed in the middle of a request.
   private func restartAfterExit(_ host: Host) {
     host.process.onExit { [self] in
@@ -155,9 +174,8 @@ final class Nemesis: @unchecked Sendable {
       record("the network of \(host.name) is unreliable", for: duration)
       messages.makeUnreliable(host, for: duration)
     case .pauseServer: pause(host.process, for: duration)
-    case .terminateServer where host.process.role == .webhook && host.process.isAlive:
-      record("\(host.name) gets SIGTERM")
-      host.process.terminate()
+    case .terminateServer where host.process.role == .webhook: terminate(host)
+    case .replaceServer where host.process.role == .webhook: replace(host, after: duration)
     default: crash(host, for: duration, losesPower: fault == .powerOffServer)
     }
   }
@@ -184,6 +202,18 @@ final class Nemesis: @unchecked Sendable {
     record(
       "the replies to \(client?.name ?? "all clients") take \(delay.inSeconds) s", for: duration)
     messages.delayReplies(to: client, by: delay, for: duration)
+  }
+
+  /// A sidecar's renewals and binds are lost, but its requests for promises are not.
+  func dropWrites(of node: Machine, for duration: Duration) {
+    record("the writes of \(node.name) are lost", for: duration)
+    messages.dropWrites(of: node, until: world.now + duration)
+  }
+
+  /// Holds back the next request of this kind until `duration` has passed from now.
+  func holdNext(_ operation: String, from client: Machine, for duration: Duration) {
+    record("the next \(operation) of \(client.name) is late", for: duration)
+    messages.holdNext(operation, from: client, until: world.now + duration)
   }
 
   func delayWrites(by delay: Duration, inCommit: Bool, for duration: Duration) {

@@ -4,6 +4,7 @@ import HTTPClient
 import JSON
 @testable import Kubernetes
 import NIOHTTP1
+import PodContract
 
 /// A model of the Kubernetes API server: Leases, Pods, Nodes and ReplicaSets, service account
 /// tokens, and the chart's admission policy for sidecars. Its data survives a restart.
@@ -35,6 +36,8 @@ final class APIServer: HTTPService, @unchecked Sendable {
   var onPodChange: (String) -> Void = { _ in }
   /// Called with a Pod's name just before the reaper's request deletes it.
   var onEviction: (String) -> Void = { _ in }
+  /// Called with a lock's token just before a write takes it from its Lease.
+  var onLockEnd: (Token) -> Void = { _ in }
   /// Until then, it refuses some requests, and reports a timeout for some that it has applied.
   var overloadedUntil = Duration.zero
   /// How long another vendor's admission webhook holds up each write.
@@ -73,7 +76,7 @@ final class APIServer: HTTPService, @unchecked Sendable {
 
   // MARK: Requests
 
-  func chooseHost() -> Host { host }
+  func chooseHost(at address: String?) -> Host { host }
 
   func operation(of request: HTTPUpstreamRequest) -> String {
     let target = Target(request.target)
@@ -178,6 +181,11 @@ final class APIServer: HTTPService, @unchecked Sendable {
       return Self.conflict
     }
     recordOwner(from: stored, to: lease, by: client)
+    if let token = owner(in: stored)?["token"]?.string,
+      token != owner(in: lease)?["token"]?.string
+    {
+      onLockEnd(Token(token))
+    }
     var lease = lease
     lease[path: "metadata", "managedFields"] = nil
     for field in ["uid", "resourceVersion", "deletionTimestamp"] {
@@ -188,6 +196,21 @@ final class APIServer: HTTPService, @unchecked Sendable {
       return Self.ok(lease)
     }
     return Response(body: leases.put(lease, as: name).encoded)
+  }
+
+  /// The replica that a Lease names as the witness of its lock.
+  var witness: String? {
+    leases.names.lazy.compactMap { self.leases[$0]?.object }
+      .compactMap { self.owner(in: $0)?[path: "witness", "replica"]?.string }.first
+  }
+
+  /// The owner of a Pod's lock, as it is stored.
+  private func owner(in lease: JSONValue) -> JSONValue? {
+    let annotations = lease[path: "metadata", "annotations"]
+    guard annotations?["hippocampus.kaidotio.github.io/key"]?.string?.hasPrefix("_") == false,
+      let state = annotations?["hippocampus.kaidotio.github.io/state"]?.string
+    else { return nil }
+    return (try? JSONValue(parsing: state))?["owner"]
   }
 
   private func recordOwner(from old: JSONValue, to new: JSONValue, by client: SimulatedProcess) {

@@ -71,7 +71,7 @@ final class SimulatedHTTPTransport: HTTPTransport, @unchecked Sendable {
     if Task.isCancelled { throw error(.cancelled) }
     let host =
       host.flatMap { $0.process.isAlive && .random(probability: 0.9) ? $0 : nil }
-      ?? service.chooseHost()
+      ?? service.chooseHost(at: configuration.address)
     self.host = host
     let call = Call<Part>(service.operation(of: request), from: client, to: host, on: network) {
       [service] in service.serve(request, $0)
@@ -108,8 +108,8 @@ final class SimulatedHTTPTransport: HTTPTransport, @unchecked Sendable {
 
 /// The servers behind one HTTP address.
 protocol HTTPService: Sendable {
-  /// The server that a new connection reaches.
-  func chooseHost() -> Host
+  /// The server that a new connection reaches. The address can name one.
+  func chooseHost(at address: String?) -> Host
   /// What kind of request this is, without the names of objects.
   func operation(of request: HTTPUpstreamRequest) -> String
   func serve(_ request: HTTPUpstreamRequest, _ responder: SimulatedHTTPTransport.Responder)

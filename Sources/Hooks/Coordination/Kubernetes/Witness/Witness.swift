@@ -1,0 +1,304 @@
+import Core
+import CoreMetrics
+package import Kubernetes
+package import Logging
+import Metrics
+package import PodContract
+package import ServiceKit
+import ServiceLifecycle
+import Synchronization
+
+/// Lets the holders of locks in Leases outlast an outage of the API server. Each webhook replica runs
+/// one.
+///
+/// A holder *binds* one replica to its lock. For everyone else, the Lease then lasts for the outage
+/// tolerance. The holder renews by asking the witness for a *promise*, which only restarts a timer in
+/// memory. When neither a promise nor a write has come for the lock's TTL, the witness frees the lock.
+///
+/// docs/concepts/witness.md numbers the rules that make this safe. `WitnessClient` is the holder's side.
+package final class Witness: Service {
+  /// Where a replica runs, and what it grants.
+  package struct Settings: Sendable {
+    let replica: String
+    let node: String
+    let host: String
+    let port: UInt16
+    let directory: String
+    let maximumToleranceSeconds: Int
+
+    /// - Parameters:
+    ///   - replica: The name of the webhook Pod.
+    ///   - node: The name of its node.
+    ///   - host: Its IP address.
+    ///   - port: The port of its store API.
+    ///   - directory: Keeps the key for as long as the Pod exists.
+    ///   - maximumToleranceSeconds: The longest outage tolerance that a holder gets.
+    package init(
+      replica: String, node: String, host: String, port: UInt16, directory: String,
+      maximumToleranceSeconds: Int
+    ) {
+      self.replica = replica
+      self.node = node
+      self.host = host
+      self.port = port
+      self.directory = directory
+      self.maximumToleranceSeconds = maximumToleranceSeconds
+    }
+  }
+
+  /// The response to a request for a promise.
+  package enum Promise: String, Sendable, Codable {
+    /// The witness will not free the lock for its TTL.
+    case given
+    /// The same, but the witness lacks the API server or is too close to the holder. The holder
+    /// should bind another if it can.
+    case givenButUnfit
+    /// The lock is lost or revoked, or has another witness.
+    case declined
+  }
+
+  private static let heartbeatInterval = Duration.seconds(5)
+  /// After this long without a heartbeat, a witness counts as cut off from the API server. It covers
+  /// the slowest writes that holders survive.
+  private static let heartbeatTTL = Duration.seconds(30)
+  /// No lock has a longer TTL, so older promises can be forgotten.
+  private static let promiseRetention = Duration.seconds(
+    2 * LeaseStoreConfiguration.maximumExpiration)
+  private static let handBackTimeout = Duration.seconds(10)
+  private static let concurrentWrites = 16
+  /// Less than the releaser's queue, which would drop jobs.
+  private static let maximumBacklog = 4096
+
+  private let settings: Settings
+  private let storage: LeaseStorage<LockState>
+  private let client: KubernetesClient
+  private let time: any TimeSource
+  private let logger: Logger
+  private let id: String
+  /// Nil once it has been erased.
+  private let key: Mutex<WitnessKey?>
+  /// When each lock was last promised. A restart forgets this, but also when it first saw each Lease
+  /// (rule 2).
+  private let promises = Mutex<[NamespacedKey: Duration]>([:])
+  private let releaser = BackgroundReleaser(concurrency: concurrentWrites)
+  /// The locks for which the releaser has a job.
+  private let beingFreed = Mutex<Set<NamespacedKey>>([])
+  private let placement = Mutex(WitnessPlacement())
+  private let lastHeartbeat = Mutex<Duration?>(nil)
+  private let delayedLocks = Gauge(label: "locks_with_delayed_failover")
+
+  /// Reads the replica's key, or creates one.
+  ///
+  /// - Parameters:
+  ///   - settings: Where this replica runs.
+  ///   - store: Must run while the witness does.
+  ///   - client: Must be allowed to list and watch Nodes.
+  ///   - logger: Receives each lock that is freed, and the result of the hand-back.
+  /// - Throws: If the key cannot be saved.
+  package init(
+    _ settings: Settings, store: LeaseLockStore, client: KubernetesClient, logger: Logger
+  ) throws(FatalError) {
+    let key = try WitnessKey(directory: settings.directory)
+    id = key.id
+    self.key = Mutex(key)
+    self.settings = settings
+    self.client = client
+    self.logger = logger
+    storage = store.storage
+    time = store.time
+  }
+
+  /// Frees the locks of silent holders. On graceful shutdown, hands the other locks back.
+  package func run() async throws {
+    await cancelWhenGracefulShutdown { [self] in
+      await releaser.run(clients: [
+        // They end only on cancellation.
+        { try? await self.watchNodes() }, { try? await self.sendHeartbeats() },
+        { try? await self.freeLocksWhenDue() },
+      ])
+    }
+    if !Task.isCancelled { await handBack() }
+  }
+
+  // MARK: Serving holders
+
+  /// Becomes the witness of a Pod's lock. If this replica may not, the lock is left without one,
+  /// because its holder has forgotten the previous one.
+  ///
+  /// - Parameters:
+  ///   - lock: The lock.
+  ///   - podUID: Its holder.
+  ///   - renewalID: Nothing changes unless this is the lock's last renewal (rule 7).
+  ///   - toleranceSeconds: What the holder asks for. It may get less.
+  ///   - deadline: When the call fails at the latest.
+  /// - Returns: The binding, or the renewal after which the holder can try another replica. Both are
+  ///   nil if the lock has changed.
+  /// - Throws: ``StoreError`` if the outcome is unknown.
+  package func bind(
+    _ lock: NamespacedKey, podUID: String, after renewalID: String, toleranceSeconds: Int,
+    deadline: Duration
+  ) async throws(StoreError) -> (binding: WitnessBinding?, renewalID: String?) {
+    let record = record(toleranceSeconds: min(toleranceSeconds, settings.maximumToleranceSeconds))
+    let key = key.withLock { $0 }
+    let owner = try await storage.update(lock, deadline: deadline) { [self] state, context in
+      let mayWitness = key != nil && isFarEnough(from: state.owner)
+      return state.bind(mayWitness ? record : nil, podUID: podUID, after: renewalID, context)
+    }
+    guard let key, let owner, owner.witness != nil else { return (nil, owner?.renewal.at.id) }
+    let ticket = WitnessTicket(key: lock, podUID: podUID, tokenID: owner.token.publicID)
+    let binding = WitnessBinding(
+      host: settings.host, port: settings.port, ticket: key.sign(ticket),
+      toleranceSeconds: UInt16(clamping: record.toleranceSeconds))
+    return (binding, nil)
+  }
+
+  /// Returns nil unless this very witness has issued the ticket (rule 3).
+  package func verify(ticket text: String) -> WitnessTicket? {
+    key.withLock { $0 }?.verify(text)
+  }
+
+  /// Restarts the timer of a lock. This sends no request.
+  ///
+  /// After a restart during an outage, the witness knows no Lease, and agrees.
+  package func promise(_ ticket: WitnessTicket) -> Promise {
+    let isListed = storage.cache.isListed
+    let owner = storage.cache[ticket.key]?.state.owner
+    if isListed || owner != nil {
+      guard let owner, owner.witness?.id == id, owner.token.publicID == ticket.tokenID,
+        owner.isRevoked != true
+      else { return .declined }
+    }
+    promises.withLock { $0[ticket.key] = time.now }
+    return isConnected && isFarEnough(from: owner) ? .given : .givenButUnfit
+  }
+
+  private func record(toleranceSeconds: Int = 0) -> WitnessRecord {
+    WitnessRecord(id: id, replica: settings.replica, toleranceSeconds: toleranceSeconds)
+  }
+
+  private func isFarEnough(from owner: LockState.Owner?) -> Bool {
+    placement.withLock { $0.allows(witnessOn: settings.node, holderOn: owner?.holder.node) }
+  }
+
+  private func watchNodes() async throws {
+    try await Reflector<KubernetesNode>(client, time: time, logger: logger) {}.run { change in
+      placement.withLock { $0.apply(change) }
+    }
+  }
+
+  // MARK: Heartbeats
+
+  private var isConnected: Bool { isRecent(lastHeartbeat.withLock { $0 }) }
+
+  private func isRecent(_ instant: Duration?) -> Bool {
+    instant.map { time.now - $0 < Self.heartbeatTTL } ?? false
+  }
+
+  /// Safety never depends on heartbeats. They only show who can reach the API server.
+  private func sendHeartbeats() async throws {
+    while true {
+      let sent: Void? = try? await HedgedRequest(time: time).run(sendHeartbeat)
+      try await time.sleep(for: sent == nil ? .seconds(1) : Self.heartbeatInterval)
+    }
+  }
+
+  func sendHeartbeat(until deadline: Duration) async throws {
+    let holder = Holder(pod: settings.replica, podUID: id, since: time.unixSeconds)
+    try await storage.update(record().heartbeatKey, deadline: deadline) { [id] state, context in
+      state.owner = .init(
+        token: Token(id), holder: holder, renewal: Renewal(ttl: Self.heartbeatTTL, context))
+    }
+    lastHeartbeat.withLock { $0 = time.now }
+  }
+
+  // MARK: Freeing locks
+
+  private func freeLocksWhenDue() async throws {
+    while true {
+      let now = time.now
+      let owners = storage.cache.all.compactMapValues(\.state.owner).filter { $1.witness != nil }
+      let ends = owners.compactMap { lock, owner in end(of: lock, owner).map { (lock, $0) } }
+      let delayed = owners.filter { isFailoverDelayed($1, now: now) }
+      delayedLocks.record(delayed.count)
+      let confirmed = delayed.filter { _, owner in isOutOfService(owner) }
+      for lock in ends.filter({ $1 <= now }).map(\.0) + confirmed.keys {
+        guard beingFreed.withLock({ $0.count < Self.maximumBacklog && $0.insert(lock).inserted })
+        else { continue }
+        releaser.submit { [self] in
+          await free(lock)
+          beingFreed.withLock { _ = $0.remove(lock) }
+        }
+      }
+      promises.withLock { $0 = $0.filter { now - $1 < Self.promiseRetention } }
+      let next = ends.map(\.1).filter { $0 > now }.min()
+      try await time.sleep(until: min(next ?? now + .seconds(1), now + .seconds(1)))
+    }
+  }
+
+  /// When this witness frees a lock unless it hears from its holder. Nil if the lock has another
+  /// witness, because only that one knows its promises (rule 1).
+  private func end(of lock: NamespacedKey, _ owner: LockState.Owner) -> Duration? {
+    guard owner.witness?.id == id else { return nil }
+    let promisedAt = promises.withLock { $0[lock] }
+    return max(owner.renewal.at.observedAt, promisedAt ?? .zero) + owner.renewal.ttl
+  }
+
+  /// Whether a lock's holder and its witness are both silent, while this replica could hear them.
+  private func isFailoverDelayed(_ owner: LockState.Owner, now: Duration) -> Bool {
+    guard let witness = owner.witness, owner.renewal.expiresAt <= now, now < owner.expiresAt,
+      isConnected, isRecent(storage.cache.lastEventAt)
+    else { return false }
+    return storage.cache[witness.heartbeatKey]?.state.ownership(now: now) == nil
+  }
+
+  private func isOutOfService(_ owner: LockState.Owner) -> Bool {
+    placement.withLock { $0.isOutOfService(owner.holder.node) }
+  }
+
+  /// Decides again on the Lease that it replaces. A promise that comes after that is too late for the
+  /// holder, whose grant has ended (rule 5).
+  func free(_ lock: NamespacedKey) async {
+    let holder = try? await HedgedRequest(time: time).run { [self] deadline in
+      try await storage.update(lock, deadline: deadline) { [self] state, context -> Holder? in
+        guard let owner = state.owner else { return nil }
+        let isDue = end(of: lock, owner).map { $0 <= context.now } ?? false
+        guard isDue || isFailoverDelayed(owner, now: context.now) && isOutOfService(owner) else {
+          return nil
+        }
+        state.owner = nil
+        return owner.holder
+      }
+    }
+    guard let holder else { return }
+    logger.notice(
+      "freed the lock of a silent holder", metadata: ["key": "\(lock)", "pod": "\(holder.pod)"])
+  }
+
+  // MARK: Handing back
+
+  /// Removes this witness from its Leases, so that they expire without it. If the API server is down,
+  /// the key stays, and the next container goes on with it.
+  func handBack() async {
+    let locks = storage.cache.all.filter { $1.state.owner?.witness?.id == id }.keys
+    if locks.isEmpty { return }
+    let deadline = time.now + Self.handBackTimeout
+    // No process may promise again once a Lease has lost its witness (rule 9).
+    guard (try? await sendHeartbeat(until: time.now + Self.handBackTimeout / 2)) != nil,
+      key.withLock({ $0.take() })?.erase() == true
+    else {
+      return logger.warning("locks could not be handed back", metadata: ["locks": "\(locks.count)"])
+    }
+    await withTaskGroup(of: Void.self) { group in
+      for (index, lock) in locks.enumerated() {
+        if index >= Self.concurrentWrites { await group.next() }
+        group.addTask { [storage, id] in
+          // After a failure, a live holder binds another witness.
+          try? await storage.update(lock, deadline: deadline) { state, context in
+            if state.owner?.witness?.id == id { state.owner?.setWitness(nil, context) }
+          }
+        }
+      }
+    }
+    logger.notice("handed locks back", metadata: ["locks": "\(locks.count)"])
+  }
+}
