@@ -197,6 +197,15 @@ import Testing
     #expect(timeLeft.current == .seconds(expected))
   }
 
+  @Test func aPodsTokenIsNoTicket() async throws {
+    try await withServer { client, _ async throws in
+      let error = await #expect(throws: StoreError.self) {
+        try await client.call(.promise, .init(key: Self.key), deadline: deadline)
+      }
+      #expect(error?.description.contains("401: a ticket of this replica is needed") == true)
+    }
+  }
+
   @Test func limitsTheRequestRateOfOnePod() {
     let limit = PodRateLimit(time: time)
     func accepted(of pod: String) -> Int {

@@ -46,7 +46,9 @@ import Testing
 
   @Test(arguments: StoreOperation.allCases)
   func aPodUsesOnlyItsKeyAndUID(operation: StoreOperation) async throws {
-    #expect(try await refusal(operation, Self.request.encoded()) == nil)
+    // This replica is no witness.
+    let isServed = operation != .bind && operation != .promise
+    #expect(try await refusal(operation, Self.request.encoded()) == (isServed ? nil : .invalid))
     let forgeries: [[String: JSONValue?]] = [
       ["key": "other/k/é"], ["key": "demo/other"], ["key": "_reaper/k"], ["key": "demo2/k"],
       ["podUID": "uid-1"],

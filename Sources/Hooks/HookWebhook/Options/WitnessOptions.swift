@@ -8,8 +8,9 @@ package struct WitnessOptions: ParsableArguments, Sendable {
   @Option(
     "outage-tolerance-seconds", .integer(in: LockTerms.toleranceRange),
     help: """
-      With Leases, holders outlast an outage of the API server of five sixths of this. If a holder \
-      and its witness fail together, the failover takes up to this long. A Pod can ask for less.
+      With Leases, holders outlast an outage of the API server of about five sixths of this. If a \
+      holder and its witness fail together, the failover takes up to this long. A Pod can ask \
+      for less.
       """)
   private var toleranceSeconds = 900
 

@@ -158,7 +158,7 @@ extension LeaseTests {
 extension LeaseReplica {
   fileprivate func witness(in directory: String, name: String = "hook-1") throws -> Witness {
     let settings = Witness.Settings(
-      replica: name, node: "node-1", host: "10.0.0.1", port: 9444, directory: directory,
+      replica: name, node: "another-node", host: "10.0.0.1", port: 9444, directory: directory,
       maximumToleranceSeconds: 900)
     return try Witness(settings, store: locks, client: client, logger: .silent)
   }

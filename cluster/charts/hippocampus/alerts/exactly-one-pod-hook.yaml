@@ -35,8 +35,8 @@ groups:
         annotations:
           summary: The webhooks in {{ $labels.namespace }} cannot reach a majority of the lock store
           description: >-
-            No guarded Pod can start, and running applications are stopped as their locks expire. Restore the
-            servers with their data. With Leases, check the API server and the webhook's permissions.
+            No guarded Pod can start, and running applications are stopped as their locks expire, with Leases after
+            about twelve minutes. Restore the servers with their data. With Leases, check the API server and the webhook's permissions.
           runbook: docs/troubleshooting.md#the-store-is-unavailable
 
       - alert: ExactlyOneStoreMemberAway
@@ -172,3 +172,31 @@ groups:
             If that node fails, no guarded Pod is replaced until the webhooks have moved. To spread them, run:
             kubectl -n {{ $labels.namespace }} rollout restart deployment/exactly-one-pod-hook
           runbook: docs/troubleshooting.md#the-webhooks-replicas-share-a-node
+
+      - alert: ExactlyOneFailoverDelayed
+        # After an outage of the API server, a replica can miss the heartbeats of another for a moment.
+        expr: |
+          max by (namespace) (locks_with_delayed_failover and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: Holders have gone silent together with their witnesses, so their locks do not pass on ({{ $value }} affected)
+          description: >-
+            No other Pod runs for these keys until the outage tolerance is over. If a holder's node is off, give it
+            the taint node.kubernetes.io/out-of-service:NoExecute. To see the keys and nodes, run:
+            kubectl -n {{ $labels.namespace }} exec deployment/exactly-one-pod-hook -- /exactly-one-pod-hook status
+          runbook: docs/troubleshooting.md#failover-is-delayed
+
+      - alert: ExactlyOneLocksWithoutWitness
+        expr: |
+          count by (namespace) (lock_witnessed == 0 and on (instance) lock_held == 1)
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: Holders in {{ $labels.namespace }} have no witness ({{ $value }} affected)
+          description: >-
+            An outage of the API server would stop their applications. They need a webhook replica on another node
+            and in another zone, and must reach its Pod address.
+          runbook: docs/troubleshooting.md#a-lock-has-no-witness
