@@ -29,6 +29,16 @@ final class MessageFaults: @unchecked Sendable {
     var isSet = false
   }
 
+  /// Drops one kind of a machine's messages until an instant.
+  struct Filter {
+    let operation: String
+    let isReply: Bool
+    let client: Machine
+    let end: Duration
+    /// Whether it only delays the next such message until then.
+    let delaysOne: Bool
+  }
+
   /// When a late message goes on: after an event, or at the latest at an instant.
   private struct Arrival {
     let event: Network.MessageKind?
@@ -49,8 +59,7 @@ final class MessageFaults: @unchecked Sendable {
   private var lastSprung: (trap: Trap, client: SimulatedProcess, at: Duration, arrival: Arrival)?
   private var triggers: [(event: Network.MessageKind, host: Host?, hold: Network.Hold)] = []
   private var slowClient: (machine: Machine?, delay: Duration, end: Duration)?
-  private var ambush: (operation: String, client: Machine, end: Duration)?
-  private var droppedWrites: (client: Machine, end: Duration)?
+  private var filters: [Filter] = []
   private var unreliable: [(host: Host, probability: Double, end: Duration)] = []
 
   /// - Parameter lifetime: How long a lock or permit lasts. Delays of about that length matter
@@ -94,12 +103,7 @@ final class MessageFaults: @unchecked Sendable {
     slowClient = (machine, delay, world.now + duration)
   }
 
-  /// Delays the next request of one kind from one machine until `end`.
-  func holdNext(_ operation: String, from client: Machine, until end: Duration) {
-    ambush = (operation, client, end)
-  }
-
-  func dropWrites(of client: Machine, until end: Duration) { droppedWrites = (client, end) }
+  func add(_ filter: Filter) { filters = filters.filter { world.now < $0.end } + [filter] }
 
   func removeTraps() { traps = [] }
 
@@ -109,16 +113,13 @@ final class MessageFaults: @unchecked Sendable {
   func fate(of kind: Network.MessageKind, on connection: Connection) -> Network.Fate {
     if seen.insert(kind).inserted { kinds.append(kind) }
     didHappen(kind, at: connection.host)
-    if let (client, end) = droppedWrites, world.now < end, connection.client.machine === client,
-      !kind.isReply, ["/v1/locks/extend", "/v1/locks/bind"].contains(kind.operation)
-    {
-      return .lost
-    }
-    if let (operation, client, end) = ambush, world.now < end, kind.operation == operation,
-      !kind.isReply, connection.client.machine === client
-    {
-      ambush = nil
-      return apply(.late, to: kind, on: connection, Arrival(event: nil, deadline: end))
+    if let index = filters.firstIndex(where: {
+      world.now < $0.end && $0.client === connection.client.machine
+        && $0.operation == kind.operation && $0.isReply == kind.isReply
+    }) {
+      guard filters[index].delaysOne else { return .lost }
+      let arrival = Arrival(event: nil, deadline: filters.remove(at: index).end)
+      return apply(.late, to: kind, on: connection, arrival)
     }
     if let (machine, delay, end) = slowClient, world.now < end, kind.isReply,
       machine == nil || connection.client.machine === machine

@@ -1,5 +1,6 @@
 import Core
 import JSON
+@testable import StoreAPI
 
 /// Injects faults into a cluster.
 ///
@@ -95,10 +96,9 @@ final class Nemesis: @unchecked Sendable {
       .replaceServer:
       if let host = scope.hosts.randomElement() { inject(fault, into: host, for: duration) }
     case .staleWatch:
-      guard let webhook = cluster.webhooks.hosts.randomElement()?.process, scope.includes(webhook),
-        cluster.api.stallWatches(of: webhook, for: duration)
+      guard let webhook = cluster.webhooks.hosts.randomElement(), scope.includes(webhook.process)
       else { return }
-      record("the watches of \(webhook.name) are stale", for: duration)
+      stallWatches(of: webhook, for: duration)
     case .overloadAPIServer:
       guard scope.includes(cluster.api.host.process), world.now >= cluster.api.overloadedUntil
       else { return }
@@ -204,16 +204,30 @@ final class Nemesis: @unchecked Sendable {
     messages.delayReplies(to: client, by: delay, for: duration)
   }
 
-  /// A sidecar's renewals and binds are lost, but its requests for promises are not.
-  func dropWrites(of node: Machine, for duration: Duration) {
-    record("the writes of \(node.name) are lost", for: duration)
-    messages.dropWrites(of: node, until: world.now + duration)
+  /// Drops a node's requests of one kind to the store API, or their replies.
+  func drop(
+    _ operation: StoreOperation, replies: Bool = false, of node: Machine, for duration: Duration
+  ) {
+    let subject = replies ? "replies to" : "requests for"
+    record("the \(subject) \(operation.path) of \(node.name) are lost", for: duration)
+    messages.add(
+      .init(
+        operation: operation.path, isReply: replies, client: node, end: world.now + duration,
+        delaysOne: false))
   }
 
-  /// Holds back the next request of this kind until `duration` has passed from now.
-  func holdNext(_ operation: String, from client: Machine, for duration: Duration) {
-    record("the next \(operation) of \(client.name) is late", for: duration)
-    messages.holdNext(operation, from: client, until: world.now + duration)
+  /// Holds a node's next request of one kind back, until `duration` has passed from now.
+  func delayNext(_ operation: StoreOperation, of node: Machine, for duration: Duration) {
+    record("the next request for \(operation.path) of \(node.name) is late", for: duration)
+    messages.add(
+      .init(
+        operation: operation.path, isReply: false, client: node, end: world.now + duration,
+        delaysOne: true))
+  }
+
+  func stallWatches(of webhook: Host, for duration: Duration) {
+    guard cluster.api.stallWatches(of: webhook.process, for: duration) else { return }
+    record("the watches of \(webhook.name) are stale", for: duration)
   }
 
   func delayWrites(by delay: Duration, inCommit: Bool, for duration: Duration) {

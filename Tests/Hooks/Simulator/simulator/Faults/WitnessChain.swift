@@ -1,11 +1,14 @@
-/// Lets a holder live on promises alone, changes its witness meanwhile, and then cuts it off.
+@testable import StoreAPI
+
+/// Changes a holder's witness, and lets the holder live on promises alone.
 ///
-/// A promise that counts for too much shows only if no write follows it, and a holder writes
-/// whenever it can.
+/// A promise that counts for too much shows only if no write follows it, and if the witness does not
+/// see the Lease change. Faults at random seldom bring all of that together.
 struct WitnessChain {
   private enum Link: CaseIterable {
     case restartWitness, replaceWitness, terminateWitness, pauseWitness, loseWitness
-    case witnessLosesAPIServer, crashSidecar, slowPromises, lateBind, lateExpiry
+    case witnessLosesAPIServer, witnessMissesWrite, crashSidecar, slowPromises
+    case lateBind, unconfirmedBind, lateExpiry, handBackBeforeOutage
   }
 
   let holder: Pod
@@ -16,27 +19,31 @@ struct WitnessChain {
   private var scenario: Scenario { cluster.scenario }
   private var api: Machine { cluster.api.host.machine }
   private var interval: Duration { min(scenario.lifetime / 3, .seconds(10)) }
+  /// Outlasts the rest of a chain, as far as it matters.
+  private var long: Duration { scope.limit(scenario.lifetime * 2 + interval * 6) }
 
   func run() async throws {
     guard let node = holder.node, let first = cluster.witness else { return }
-    for _ in 0..<oneOf(0, 1, 1, 2) { try await injectLink(on: node, cluster.witness ?? first) }
-    // The holder may still believe in a witness that the Lease no longer names.
-    let witness = oneOf(cluster.witness ?? first, cluster.witness ?? first, first)
-    let end = cluster.world.now + oneOf(scenario.lifetime * 1.5, scenario.tolerance + interval * 2)
-    let duration = scope.limit(end - cluster.world.now)
-    let others = cluster.webhooks.hosts.filter { $0 !== witness }.map(\.machine)
-    for server in others + [api] { nemesis.separate(node, from: server, for: duration) }
-    if .random() {
-      nemesis.separate(witness.machine, from: api, for: duration)
+    for _ in 0..<oneOf(0, 1, 1, 1, 2) { try await injectLink(on: node, cluster.witness ?? first) }
+    let witness = cluster.witness ?? first
+    let duration = scope.limit(
+      oneOf(scenario.lifetime * 1.5, scenario.tolerance) + interval * 3)
+    let end = cluster.world.now + duration
+    if .random(probability: 0.3) {
+      for host in cluster.webhooks.hosts where host !== witness {
+        nemesis.separate(node, from: host.machine, for: duration)
+      }
+      for client in [node, witness.machine] { nemesis.separate(client, from: api, for: duration) }
     } else {
-      nemesis.dropWrites(of: node, for: duration)
+      dropWrites(of: node, for: duration)
+      if .random(probability: 0.7) { nemesis.stallWatches(of: witness, for: duration) }
     }
-    for _ in 0..<oneOf(0, 1, 2) {
+    for _ in 0..<oneOf(0, 0, 1, 2) {
       try await sleep(scenario.lifetime * .random(in: 0...1))
       try await injectLink(on: node, witness)
     }
     try await sleep(end - cluster.world.now)
-    guard .random() else { return }
+    guard .random(probability: 0.3) else { return }
     let last = scope.limit(scenario.lifetime + interval)
     nemesis.isolate(node, for: last)
     try await sleep(last)
@@ -44,6 +51,11 @@ struct WitnessChain {
 
   private func sleep(_ duration: Duration) async throws {
     try await cluster.world.scheduler.sleep(for: scope.limit(duration))
+  }
+
+  private func dropWrites(of node: Machine, for duration: Duration) {
+    nemesis.separate(node, from: api, for: duration)
+    nemesis.drop(.extend, of: node, for: duration)
   }
 
   private func injectLink(on node: Machine, _ witness: Host) async throws {
@@ -54,28 +66,43 @@ struct WitnessChain {
     case .terminateWitness: nemesis.terminate(witness)
     case .pauseWitness: nemesis.pause(witness.process, for: brief)
     case .loseWitness: nemesis.separate(node, from: witness.machine, for: brief)
-    case .witnessLosesAPIServer:
-      nemesis.separate(witness.machine, from: api, for: scope.limit(.seconds(60)))
+    case .witnessLosesAPIServer: nemesis.separate(witness.machine, from: api, for: long)
+    case .witnessMissesWrite:
+      nemesis.stallWatches(of: witness, for: long)
+      try await sleep(scenario.tolerance / 6)
     case .crashSidecar, nil: nemesis.crashSidecar(of: holder)
-    case .slowPromises:
-      nemesis.delayReplies(to: node, by: brief, for: scope.limit(interval * 4))
+    case .slowPromises: nemesis.delayReplies(to: node, by: brief, for: scope.limit(interval * 4))
     case .lateBind:
-      nemesis.holdNext("/v1/locks/bind", from: node, for: scope.limit(interval * oneOf(2, 4, 6)))
-      nemesis.separate(node, from: witness.machine, for: scope.limit(interval * 1.5))
+      nemesis.delayNext(.bind, of: node, for: scope.limit(interval * 5))
+      try await provokeBind(on: node)
+      return try await sleep(interval * 2)
+    case .unconfirmedBind:
+      nemesis.stallWatches(of: witness, for: long)
+      nemesis.drop(.bind, replies: true, of: node, for: long)
+      return try await provokeBind(on: node)
     case .lateExpiry: try await delayExpiry(on: node, witness)
+    case .handBackBeforeOutage:
+      witness.process.onExit { nemesis.separate(witness.machine, from: api, for: long) }
+      nemesis.terminate(witness)
     }
     try await sleep(interval * .random(in: 0.1...2))
   }
 
+  /// Makes one promise fail.
+  private func provokeBind(on node: Machine) async throws {
+    nemesis.drop(.promise, of: node, for: scope.limit(interval))
+    try await sleep(interval * 1.5)
+  }
+
   /// The witness frees the lock with a slow write, and restarts before that arrives.
   private func delayExpiry(on node: Machine, _ witness: Host) async throws {
-    let silence = scope.limit(scenario.lifetime + .seconds(2))
-    nemesis.isolate(node, for: silence)
+    let silence = scope.limit(scenario.lifetime + .seconds(1))
+    nemesis.drop(.promise, of: node, for: silence)
+    dropWrites(of: node, for: scope.limit(silence + interval * 4))
     if cluster.api.writeDelay == .zero {
-      nemesis.delayWrites(by: interval * 2, inCommit: true, for: silence)
+      nemesis.delayWrites(by: interval * 3, inCommit: true, for: silence)
     }
     try await sleep(silence)
     nemesis.crash(witness, for: scope.limit(.milliseconds(100)))
-    if .random() { nemesis.crashSidecar(of: holder) }
   }
 }
