@@ -68,6 +68,7 @@ nav:
       - docs/concepts/fencing.md
       - docs/concepts/failover.md
       - docs/concepts/leases.md
+      - docs/concepts/witness.md
       - docs/concepts/rollouts.md
       - docs/concepts/other-injectors.md
       - docs/concepts/security.md

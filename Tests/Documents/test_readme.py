@@ -24,6 +24,9 @@ class Readme(unittest.TestCase):
             scripts/test/simulate echo 600 --only lock | grep -E '^--seed [0-9]+ --seconds 600 --only lock$'
             if scripts/test/simulate false 600; then exit 1; fi""")
 
+    def test_witness(self):
+        run_pages(self, "docs/concepts/witness.md")
+
     def test_a_page_fails_if_its_make_command_is_wrong(self):
         page = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "page.md")
         for arguments, error in (("http-kv", "No rule to make target"), ("lint cluster", "no target cluster"),

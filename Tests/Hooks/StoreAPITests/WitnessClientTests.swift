@@ -123,6 +123,7 @@ import Testing
       time.advance(by: .seconds(1))
       await sidecar.renew()
       try await waitUntil("the Lease is written") { replicas.count(.extend) == 2 }
+      #expect(replicas.operations.current == [.extend, .bind, .promise, .promise, .extend])
     }
   }
 

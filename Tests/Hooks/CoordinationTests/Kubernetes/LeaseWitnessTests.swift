@@ -36,7 +36,8 @@ extension LeaseTests {
     private func withBoundLock(_ body: (Bound) async throws -> Void) async throws {
       try await LeaseCluster.with { cluster in
         try await withTemporaryDirectory { directory in
-          let (replica, other) = try await (cluster.addReplica(), cluster.addReplica())
+          let replica = try await cluster.addReplica()
+          let other = try await cluster.addReplica()
           let witness = try replica.witness(in: directory)
           let grant = try await replica.locks.take(key, as: holder)
           let binding = try #require(try await witness.bind(after: grant).binding)

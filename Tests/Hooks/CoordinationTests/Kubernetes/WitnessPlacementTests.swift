@@ -40,7 +40,8 @@ import Testing
   }
 
   @Test func aWitnessSharesItsHoldersZoneOnlyIfThereIsNoOther() throws {
-    let (first, second) = (node("a", zone: "east"), node("b", zone: "east"))
+    let first = node("a", zone: "east")
+    let second = node("b", zone: "east")
     #expect(try placement(first, second, node("c")).allows(witnessOn: "b", holderOn: "a"))
     let zones = try placement(first, second, node("c", zone: "west"))
     #expect(!zones.allows(witnessOn: "b", holderOn: "a"))

@@ -27,6 +27,8 @@ CONTENDERS = 3
 FAULTS_PER_POD = 3
 # The longest time without any application of a key: an expiration, a stopped kubelet and a back-off, twice over.
 LONGEST_GAP = 120
+# Faults can hit a holder and its witness together, and the failover then takes this long.
+TOLERANCE = 45
 # After API server restarts, the watches of Kubernetes' controllers, scheduler and kubelets back off. A ReplicaSet has
 # taken 96 s to replace a Pod, and the scheduler another 53 s.
 SCHEDULING_TIMEOUT = 240
@@ -73,9 +75,10 @@ class Chaos:
 
     def add_contender(self, key, node):
         name = f"{key}-{next(self._numbers)}"
+        annotations = lock(key, outage_tolerance=TOLERANCE if self.case.cluster.hooks.store == "leases" else None)
 
         def create():
-            self.case.create(name, application(KEYS[key], key=key), annotations=lock(key), node=node,
+            self.case.create(name, application(KEYS[key], key=key), annotations=annotations, node=node,
                              terminationGracePeriodSeconds=5)
             return True
 

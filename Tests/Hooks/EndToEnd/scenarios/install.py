@@ -9,7 +9,7 @@ from installation import HOOKS, LOCK, STALE_SECONDS
 from workloads import EXPIRATION, LOCK_SIDECAR, application, deployment, lock, permit
 
 INSTALL_LIMIT = 60
-# The shortest expiration that is recommended with Leases.
+# The shortest expiration that is recommended with Leases, if a lock has no witness.
 LEASE_EXPIRATION = 60
 
 

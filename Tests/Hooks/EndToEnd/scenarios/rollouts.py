@@ -156,7 +156,7 @@ def warnings(case):
         require("standby" in found, f"a {workload['kind']} that can never roll got no advice: {found!r}")
     found = warnings_for(deployment(case.template(), replicas=1))
     require("Recreate" in found, f"no warning says that the strategy was changed: {found!r}")
-    # With Leases, a shorter expiration causes a warning of its own.
+    # With Leases, a shorter expiration can cause a warning of its own.
     waiting, ready = lock(expiration=60), lock(policy=None, expiration=60, standby="ready")
     for workload in [deployment(case.template(annotations=waiting), replicas=1, strategy={"type": "Recreate"}),
                      deployment(case.template(annotations=ready), replicas=2)]:

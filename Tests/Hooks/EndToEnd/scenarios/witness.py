@@ -72,7 +72,8 @@ def api_server_down_for_ten_minutes(case):
         case.start_standby(name, application(key=key), annotations=guards[key], node=case.standby_node)
     wait_for_witnesses(case, guards)
     uids = {pod["metadata"]["uid"] for pod in case.list("pods")}
-    crashed, replicas = case.pod("crashed"), case.cluster.hooks.webhooks()
+    crashed = case.pod("crashed")
+    replicas = case.cluster.hooks.webhooks()
     with case.api_server_killed() as killed:
         for pods, name, number in ((replicas, "webhook", signal.SIGKILL), ([crashed], LOCK_SIDECAR, signal.SIGKILL),
                                    (replicas, "webhook", signal.SIGTERM)):
