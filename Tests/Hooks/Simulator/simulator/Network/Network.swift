@@ -50,6 +50,8 @@ final class Network: @unchecked Sendable {
   var injector: MessageFaults?
   /// Whether a server always learns that its client has closed the connection.
   var reportsEveryClose = false
+  /// The probability that an HTTP client's next request reaches the same server as its last one.
+  let affinity = oneOf(0.9, 0.9, 0.2)
   private var cuts: [Cut] = []
   /// In seconds.
   private let maximumLatency = oneOf(0.002, 0.03, 0.03)

@@ -70,7 +70,7 @@ final class SimulatedHTTPTransport: HTTPTransport, @unchecked Sendable {
   ) async throws(HTTPUpstreamError) -> any HTTPTransportResponse {
     if Task.isCancelled { throw error(.cancelled) }
     let host =
-      host.flatMap { $0.process.isAlive && .random(probability: 0.9) ? $0 : nil }
+      host.flatMap { $0.process.isAlive && .random(probability: network.affinity) ? $0 : nil }
       ?? service.chooseHost(at: configuration.address)
     self.host = host
     let call = Call<Part>(service.operation(of: request), from: client, to: host, on: network) {
