@@ -239,8 +239,8 @@ package final class Witness: Service {
   /// witness, because only that one knows its promises (rule 1).
   private func end(of lock: NamespacedKey, _ owner: LockState.Owner) -> Duration? {
     guard owner.witness?.id == id else { return nil }
-    let promisedAt = promises.withLock { $0[lock] }
-    return max(owner.renewal.at.observedAt, promisedAt ?? .zero) + owner.renewal.ttl
+    let writtenAt = owner.renewal.at.observedAt
+    return max(writtenAt, promises.withLock { $0[lock] } ?? writtenAt) + owner.renewal.ttl
   }
 
   /// Whether a lock's holder and its witness are both silent, while this replica could hear them.
