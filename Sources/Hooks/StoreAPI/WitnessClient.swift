@@ -13,7 +13,7 @@ import Synchronization
 ///
 /// ``RemoteLockStore`` tells it about every write, and does the writes that it asks for.
 package final class WitnessClient: Sendable {
-  /// One renewal, in the form of its request.
+  /// Renews the Lease with this request, and ignores a failure.
   typealias Write = @Sendable (StoreRequest, _ deadline: Duration) async -> Void
 
   private struct Saved: StoreMessage {
@@ -32,12 +32,12 @@ package final class WitnessClient: Sendable {
   /// What the last request for a promise showed.
   private enum Health {
     case good
-    /// The witness promises, but asks to be replaced. So it does during every outage.
+    /// The witness promises, but asks to be replaced, as it does during every outage.
     case unfit
-    /// The same, and a write has succeeded since. The witness may not have noticed that yet.
-    case unfitBeforeWrite
+    /// It was unfit, but a write has succeeded since. It gets one more promise to recover.
+    case mayRecover
     /// It has stayed unfit although a write has succeeded.
-    case unfitAfterWrite
+    case stillUnfit
     case failed
   }
 
@@ -154,7 +154,7 @@ package final class WitnessClient: Sendable {
       guard state.witness?.client === witness else { return }
       switch (promise, state.health) {
       case (.given, _): state.health = .good
-      case (_, .unfitBeforeWrite): state.health = .unfitAfterWrite
+      case (_, .mayRecover): state.health = .stillUnfit
       default: state.health = .unfit
       }
       if promise == .given { state.backoff.reset() }
@@ -188,11 +188,11 @@ package final class WitnessClient: Sendable {
       saved.writtenAt = max(saved.writtenAt, start.inMilliseconds)
       state.witness?.saved = saved
       save(saved)
-      let isReplaced = state.health == .failed || state.health == .unfitAfterWrite
-      if state.health == .unfit || state.health == .unfitAfterWrite {
-        state.health = .unfitBeforeWrite
+      let needsReplacement = state.health == .failed || state.health == .stillUnfit
+      if state.health == .unfit || state.health == .stillUnfit {
+        state.health = .mayRecover
       }
-      return isReplaced
+      return needsReplacement
     }
     guard needsWitness, grant.renewalID != nil, time.now >= state.withLock({ $0.nextBindAt }) else {
       return

@@ -66,7 +66,7 @@ package final class Witness: Service {
     2 * LeaseStoreConfiguration.maximumExpiration)
   private static let handBackTimeout = Duration.seconds(10)
   private static let concurrentWrites = 16
-  /// Less than the releaser's queue, which would drop jobs.
+  /// The most locks that wait to be freed. The releaser would drop jobs beyond its own limit.
   private static let maximumBacklog = 4096
 
   private let settings: Settings
@@ -77,8 +77,8 @@ package final class Witness: Service {
   private let id: String
   /// Nil once it has been erased.
   private let key: Mutex<WitnessKey?>
-  /// When each lock was last promised. A restart forgets this, but also when it first saw each Lease
-  /// (rule 2).
+  /// When each lock was last promised. A restart can forget this, because every timer then starts
+  /// over (rule 2).
   private let promises = Mutex<[NamespacedKey: Duration]>([:])
   private let releaser = BackgroundReleaser(concurrency: concurrentWrites)
   /// The locks for which the releaser has a job.
@@ -255,8 +255,8 @@ package final class Witness: Service {
     placement.withLock { $0.isOutOfService(owner.holder.node) }
   }
 
-  /// Decides again on the Lease that it replaces. A promise that comes after that is too late for the
-  /// holder, whose grant has ended (rule 5).
+  /// Frees a lock if it is still due in the version of the Lease that the write replaces. A later
+  /// promise is of no use to the holder, whose grant has ended (rule 5).
   func free(_ lock: NamespacedKey) async {
     let holder = try? await HedgedRequest(time: time).run { [self] deadline in
       try await storage.update(lock, deadline: deadline) { [self] state, context -> Holder? in
