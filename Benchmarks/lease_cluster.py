@@ -6,6 +6,7 @@ import pathlib
 import re
 import subprocess
 import sys
+import tempfile
 import urllib.request
 
 from measured import ROOT, MeasuredProcess, free_port
@@ -17,6 +18,7 @@ from testbed import eventually
 
 HOOK = "exactly-one-pod-hook"
 SERVER_NAME = f"{HOOK}.{HOOK}.svc"
+STATE_ANNOTATION = "hippocampus.kaidotio.github.io/state"
 
 
 class Cluster:
@@ -44,28 +46,47 @@ class Cluster:
         self.processes = {"kube-apiserver": Attached(self.api.api_server.process),
                           "etcd": Attached(self.api.etcd.process)}
         self.store_ports = [free_port(), free_port()]
-        for number, store_port in enumerate(self.store_ports, 1):
-            port, probes, log = free_port(), free_port(), folder / f"{number}.log"
-            (folder / str(number)).mkdir()
-            witness = {"POD_IP": "127.0.0.1", "NODE_NAME": "webhooks", "STATE_DIRECTORY": str(folder / str(number))}
-            self.processes[f"webhook {number}"] = stack.enter_context(MeasuredProcess(
-                pathlib.Path(binaries) / HOOK, "webhook", "--kubeconfig", folder / "kubeconfig",
-                "--certificate-mode", "files", "--certDir", folder, "--host", "127.0.0.1", "--port", port,
-                "--store-port", store_port, "--monitor-address", f"127.0.0.1:{free_port()}",
-                "--probe-address", f"127.0.0.1:{probes}", "--lameduck", "0s", env=environment | witness, log=log))
-            try:
-                eventually(lambda: urllib.request.urlopen(f"http://127.0.0.1:{probes}/readyz", timeout=5).read(),
-                           "the webhook is ready")
-            except AssertionError as error:
-                sys.exit(f"{error}\n{log.read_text()}")
         # Nothing routes the Service here, so the last webhook gets all admissions.
-        self.admission_port = port
+        self.admission_port = free_port()
+        self._stack, self._program = stack, pathlib.Path(binaries) / HOOK
+        self._folder, self._environment = folder, environment
+        self._start_webhook(1)
+        self._start_webhook(2)
         configuration = objects["MutatingWebhookConfiguration"]
         for webhook in configuration["webhooks"]:
-            webhook["clientConfig"] = {"url": f"https://127.0.0.1:{port}/mutate", "caBundle": ca_bundle(self.certificate)}
+            webhook["clientConfig"] = {"url": f"https://127.0.0.1:{self.admission_port}/mutate",
+                                       "caBundle": ca_bundle(self.certificate)}
         self.apply(configuration)
         eventually(lambda: "initContainers" in self.create_pod("a", "?dryRun=All", key="a", expiration="60")["spec"],
                    "the API server calls the webhook")
+
+    def _start_webhook(self, number):
+        state, probes = pathlib.Path(tempfile.mkdtemp(dir=self._folder)), free_port()
+        witness = {"POD_IP": "127.0.0.1", "NODE_NAME": "webhooks", "STATE_DIRECTORY": str(state)}
+        self.processes[f"webhook {number}"] = self._stack.enter_context(MeasuredProcess(
+            self._program, "webhook", "--kubeconfig", self._folder / "kubeconfig", "--certificate-mode", "files",
+            "--certDir", self._folder, "--host", "127.0.0.1", "--port", self.admission_port if number == 2 else free_port(),
+            "--store-port", self.store_ports[number - 1], "--monitor-address", f"127.0.0.1:{free_port()}",
+            "--probe-address", f"127.0.0.1:{probes}", "--lameduck", "0s", env=self._environment | witness, log=state / "log"))
+        try:
+            eventually(lambda: urllib.request.urlopen(f"http://127.0.0.1:{probes}/readyz", timeout=5).read(),
+                       "the webhook is ready")
+        except AssertionError as error:
+            sys.exit(f"{error}\n{(state / 'log').read_text()}")
+
+    def roll_out(self):
+        """Replaces each webhook in turn. No Service hides the gap from the sidecars that use its port."""
+        for number in (1, 2):
+            old = self.processes[f"webhook {number}"].process
+            old.terminate()
+            old.wait(60)
+            self._start_webhook(number)
+
+    def witnesses(self):
+        """Returns the ID of the witness of each Lease that has one."""
+        _, leases = self.api.request("GET", f"/apis/coordination.k8s.io/v1/namespaces/{HOOK}/leases")
+        states = (json.loads(lease["metadata"].get("annotations", {}).get(STATE_ANNOTATION, "{}")) for lease in leases["items"])
+        return [witness["id"] for state in states if (witness := state.get("owner", {}).get("witness"))]
 
     def apply(self, *objects):
         subprocess.run([ROOT / ".build/tools/kubectl", "--kubeconfig", self.api.kubeconfig, "create", "--filename=-"],

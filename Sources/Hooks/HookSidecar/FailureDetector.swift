@@ -33,7 +33,8 @@ struct FailureDetector: Sendable {
   /// The backoff starts over after a turn that lasted this long, like the kubelet's.
   static let backoffResetTime = Duration.seconds(600)
   private static let interval = Duration.seconds(1)
-  private static let pausedInterval = Duration.seconds(5)
+  /// The same for a Pod that pauses, or that has been waiting or running for the failure timeout.
+  private static let slowInterval = Duration.seconds(5)
   /// How often notices are read, and how often by a holder under which nothing runs.
   private static let noticeInterval = Duration.seconds(15)
   private static let idleNoticeInterval = Duration.seconds(3)
@@ -59,18 +60,25 @@ struct FailureDetector: Sendable {
     var heldSince = time.now
     var idleSince = time.now
     var noticesReadAt = time.now
+    var steadySince = time.now
     var isOverdue = false
     while true {
-      try await time.sleep(for: Self.interval)
+      let wasSteady = !isOverdue && time.now - steadySince >= Self.failureTimeout
+      try await time.sleep(for: wasSteady ? Self.slowInterval : Self.interval)
       let now = time.now
       let isHeld = status.grant(at: now) != nil
       if !isHeld { heldSince = now }
       let isRunning = effects.supervisors.hasRunningApplication
       if isRunning { wasStranded.update { $0 = false } }
-      if !isHeld || isRunning { idleSince = now }
+      if isHeld, !isRunning { steadySince = now }
+      // After a long sleep, the application may have stopped only just now.
+      if !isHeld || isRunning || wasSteady { idleSince = now }
       let isIdle = now - idleSince >= Self.failureTimeout
       var isStranded = wasStranded.current
-      if now - noticesReadAt >= (isIdle ? Self.idleNoticeInterval : Self.noticeInterval) {
+      let reportedOverdue = effects.notices?.reportedOverdue
+      if reportedOverdue == true { isOverdue = true }
+      let mustAsk = isIdle || reportedOverdue == nil
+      if mustAsk, now - noticesReadAt >= (isIdle ? Self.idleNoticeInterval : Self.noticeInterval) {
         noticesReadAt = now
         if !isOverdue { isOverdue = await isPosted(.overdue) }
         if isIdle, !isStranded { isStranded = await isPosted(.stranded) }
@@ -91,7 +99,7 @@ struct FailureDetector: Sendable {
   func pause(for duration: Duration) async throws {
     let end = time.now + duration
     while true {
-      let next = time.now + Self.pausedInterval
+      let next = time.now + Self.slowInterval
       try await time.sleep(until: time.now < end ? min(end, next) : next)
       let canStart = effects.supervisors.hasWaitingApplication
       if isLabeledAsFailing, !canStart { continue }

@@ -21,6 +21,7 @@ struct SidecarProcess {
   private let telemetry: Telemetry
 
   var logger: Logger { telemetry.logger }
+  var time: any TimeSource { EventLoopTime(eventLoopGroup.next()) }
 
   /// Protects the process's credentials, and bootstraps its logs and metrics.
   init(_ options: SidecarOptions, identity: HookIdentity) {
@@ -64,13 +65,16 @@ struct SidecarProcess {
       name: "probes", address: probeAddress, option: "probe-address",
       eventLoopGroup: eventLoopGroup, logger: logger, respond: routes.respond)
     // Services stop in reverse order, so the store and probes still work during the release.
-    try await ServiceRunner(
+    let runner = ServiceRunner(
       [
         .init(CriticalService(service: store, name: "store", logger: logger), name: "store"),
         .init(CriticalService(service: probes, name: "probes", logger: logger), name: "probes"),
         .init(sidecar, name: "sidecar", whenFinished: .stop),
-      ], grace: configuration.shutdownLimit, logger: logger
-    ).run()
+      ], grace: configuration.shutdownLimit, logger: logger)
+    // A timer or a response then wakes only one thread.
+    try await withTaskExecutorPreference(EventLoopTaskExecutor(eventLoopGroup.next())) {
+      try await runner.run()
+    }
   }
 
   /// Replaces the container's termination message. Does nothing outside Kubernetes.

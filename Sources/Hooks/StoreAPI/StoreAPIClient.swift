@@ -62,14 +62,17 @@ package final class StoreAPIClient: NoticeReader {
   /// Limits the TLS handshakes with which all sidecars load the webhooks while the API server is
   /// down.
   private static let reconnectInterval = Duration.seconds(2)
-  /// How long a watch may be silent before its replica counts as dead.
-  private static let silenceTimeout = StoreRequest.keepaliveInterval * 2
+  /// How long a watch may be silent before its replica counts as dead. The waiter can then still
+  /// answer a roll call.
+  private static let silenceTimeout = StoreRequest.keepaliveInterval + .seconds(3)
 
   let time: any TimeSource
   let credentials: CredentialCache
   let settings: Settings
   private let makeTransport: HTTPTransport.Factory
   private let state = Mutex(State())
+  /// Shared with the clients of witnesses.
+  private let isOverdue: Observed<Bool?>
   private let errors: Counter
   private let durations: Timer
   private let background = AsyncStream.makeStream(
@@ -84,9 +87,10 @@ package final class StoreAPIClient: NoticeReader {
 
   init(
     _ settings: Settings, time: any TimeSource, credentials: CredentialCache? = nil,
-    makeTransport: @escaping HTTPTransport.Factory
+    isOverdue: Observed<Bool?> = Observed(nil), makeTransport: @escaping HTTPTransport.Factory
   ) {
     self.settings = settings
+    self.isOverdue = isOverdue
     self.makeTransport = makeTransport
     self.time = time
     self.credentials = credentials ?? CredentialCache(path: settings.stateFile, time: time)
@@ -110,7 +114,7 @@ package final class StoreAPIClient: NoticeReader {
     settings.ticket = witness.ticket
     return StoreAPIClient(
       settings, time: time, credentials: CredentialCache(path: nil, time: time),
-      makeTransport: makeTransport)
+      isOverdue: isOverdue, makeTransport: makeTransport)
   }
 
   /// Whether the next request can reuse a connection.
@@ -160,6 +164,8 @@ package final class StoreAPIClient: NoticeReader {
     }
   }
 
+  package var reportedOverdue: Bool? { isOverdue.current }
+
   /// This is left out of the store's metrics, because it succeeds without the API server.
   package func isPosted(_ notice: Notice, deadline: Duration) async throws(StoreError) -> Bool {
     let request = StoreRequest(key: notice.key, notice: notice.kind)
@@ -199,6 +205,9 @@ package final class StoreAPIClient: NoticeReader {
     var request = request
     // Leaves time for the store's own error to arrive.
     request.timeout = (timeout * 0.9).inMilliseconds
+    var reportedOverdue: Bool?
+    // A deletion is never undone, but a replica that is cut off may not know of it.
+    defer { isOverdue.update { [reportedOverdue] in $0 = $0 == true ? true : reportedOverdue } }
     let (status, body) = try await exchange(operation, request, timeout: timeout) {
       ($0.status, try await $0.collect(upTo: StoreResponse.maximumBytes))
     }
@@ -208,6 +217,7 @@ package final class StoreAPIClient: NoticeReader {
       if status >= 500 || status == 429 { leaveReplica() }
       throw failure(request.key, "returned \(status): \(response?.message ?? "no reason")")
     }
+    reportedOverdue = response?.isOverdue
     if let received = response?.credentials { credentials.update(with: received) }
     guard let value = response.flatMap(decode) else {
       throw failure(request.key, "the response to \(operation.path) is malformed")

@@ -53,9 +53,19 @@ struct StoreAPIHandler: Sendable {
     to operation: StoreOperation, _ body: [UInt8], from pod: AdmittedPod, start: Duration
   ) async throws -> StoreEndpoint.Reply {
     try rateLimit.countRequest(of: pod.reference.uid)
+    // Notices come from the cache of the Leases, so this does not wait.
+    let isOverdue = try? await notices.isPosted(
+      Notice(.overdue, key: pod.key, podUID: pod.reference.uid),
+      deadline: time.now + StoreRequest.minimumTimeout)
     // A promise takes no slot of the store, which may all wait for the API server.
     if let ticket = pod.ticket {
-      return .body(StoreResponse(promise: endpoint.witness?.promise(ticket)))
+      let promise = endpoint.witness?.promise(ticket)
+      // A ticket does not show that its Pod still exists.
+      return .body(
+        StoreResponse(promise: promise, isOverdue: promise == .declined ? nil : isOverdue))
+    }
+    if isOverdue == true, operation.isAcquisition {
+      throw StoreAPIError(.forbidden, "this Pod is past its deletion deadline")
     }
     let request = try StoreRequest(validating: body)
     // A slow body must not use up the store's time.
@@ -72,15 +82,13 @@ struct StoreAPIHandler: Sendable {
           credentials = await tokens.credentials(for: pod, deadline: time.now + timeout)
         }
         // This renewal must not restore the direct ones that the reaper has ended.
-        let overdue = Notice(.overdue, key: pod.key, podUID: pod.reference.uid)
-        if operation == .extend, try await notices.isPosted(overdue, deadline: deadline) {
-          credentials.credentialIDs = []
-        }
+        if operation == .extend, isOverdue == true { credentials.credentialIDs = [] }
         let reply = try await endpoint.respond(
           to: operation, request, from: pod, credentialIDs: credentials.credentialIDs,
           notices: notices, deadline: deadline)
         guard case .body(var response) = reply else { return reply }
         response.credentials = credentials
+        response.isOverdue = isOverdue
         return .body(response)
       }
     } catch let error as StoreError {

@@ -32,8 +32,9 @@ enum StoreOperation: String, CaseIterable, Sendable {
 
   var isWatch: Bool { self == .watchLockQueue || self == .watchPermitQueue }
   var isRenewal: Bool { self == .extend || self == .heartbeat }
+  var isAcquisition: Bool { self == .acquire || self == .pop }
   /// Whether its response can bring a new token. A holder's token works at the API server only once the
   /// Lease has its ID, so a request that stores nothing must not replace it.
-  var issuesTokens: Bool { isRenewal || [.acquire, .pop, .joinPermitQueue].contains(self) }
+  var issuesTokens: Bool { isRenewal || isAcquisition || self == .joinPermitQueue }
   var path: String { Self.prefix + rawValue }
 }

@@ -7,9 +7,9 @@ struct StoreRequest: StoreMessage, Equatable {
   static let maximumBytes = 32 << 10
   static let maximumValues = 256
   /// How long the response to a watch lasts.
-  static let watchDuration = Duration.seconds(30)
+  static let watchDuration = Duration.seconds(300)
   /// The longest silence in the response to a watch. A line feed is a wakeup, and a space is not.
-  static let keepaliveInterval = Duration.seconds(3)
+  static let keepaliveInterval = Duration.seconds(5)
 
   /// With less, a client could make a healthy store look unavailable to everyone.
   static let minimumTimeout = Duration.seconds(1)

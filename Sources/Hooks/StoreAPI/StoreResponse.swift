@@ -27,6 +27,8 @@ struct StoreResponse: StoreMessage {
   var permits: [InFlightPermit]?
   var overLength: Int64?
   var credentials: SidecarCredentials?
+  /// Whether the caller is past its deletion deadline. This saves it a request for that notice.
+  var isOverdue: Bool?
 
   func grant(validUntil: Duration) -> LockGrant? {
     guard let token, let fencingToken else { return nil }

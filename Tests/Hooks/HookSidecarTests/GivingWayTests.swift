@@ -104,6 +104,18 @@ import Testing
     }
   }
 
+  /// It is checked only every five seconds by then.
+  @Test func anApplicationThatHasRunForLongStillGetsTheWholeWait() async throws {
+    let fixture = LockSidecarFixture(podInfo: podInfo)
+    fixture.supervisors.hasRunningApplication = true
+    try await fixture.whileRunning { () async throws in
+      try await expectHolding(fixture, for: 29)
+      fixture.supervisors.hasRunningApplication = false
+      try await expectHolding(fixture, for: 1)
+      try await expectReleaseAfter15Seconds(fixture)
+    }
+  }
+
   /// Advances the clock by one second, in which the webhook keeps these notices posted.
   private func tick(_ fixture: LockSidecarFixture, posting kinds: [Notice.Kind]) async throws {
     await fixture.time.settle(2)

@@ -28,6 +28,7 @@ import Testing
   private let share: FairShare
 
   private let tokens = Tokens()
+  private let notices = LockNoticeBoard(MemoryLockStore())
 
   /// Accepts the tokens in `valid`, and issues `next`.
   private struct Tokens: TokenAuthority {
@@ -69,8 +70,7 @@ import Testing
         tls: try ServingCertificates(
           directory: directory, metrics: PrometheusRegistry(), logger: logger
         ).handlerFactory(server: "test"), endpoint: endpoint ?? .locks(locks),
-        notices: LockNoticeBoard(MemoryLockStore()), tokens: tokens,
-        share: share, time: time, logger: logger)
+        notices: notices, tokens: tokens, share: share, time: time, logger: logger)
       let tokenFile = "\(directory)/token"
       try "good\n".write(toFile: tokenFile, atomically: true, encoding: .utf8)
       let port = try #require(socket.address.port)
@@ -127,6 +127,36 @@ import Testing
       #expect(await failure("demo").contains("redis-1:6379: connection refused"))
       try "bad".write(toFile: tokenFile, atomically: true, encoding: .utf8)
       #expect(await failure("demo").contains("401"))
+    }
+  }
+
+  @Test func eachResponseSaysWhetherThePodIsOverdue() async throws {
+    try await withServer { client, tokenFile async throws in
+      func reportAfterARequest() async -> Bool? {
+        _ = try? await RemoteLockStore(client: client).inspect(Self.key, deadline: deadline)
+        return client.reportedOverdue
+      }
+      #expect(client.reportedOverdue == nil)
+      #expect(await reportAfterARequest() == false)
+      try "bad".write(toFile: tokenFile, atomically: true, encoding: .utf8)
+      #expect(await reportAfterARequest() == nil)
+      try "good".write(toFile: tokenFile, atomically: true, encoding: .utf8)
+      try await notices.post(Notice(.overdue, key: Self.key, podUID: "uid-0"), deadline: deadline)
+      #expect(await reportAfterARequest() == true)
+      locks.fail(.inspect)
+      #expect(await reportAfterARequest() == true)
+    }
+  }
+
+  @Test func anOverduePodCannotAcquire() async throws {
+    try await notices.post(Notice(.overdue, key: Self.key, podUID: "uid-0"), deadline: deadline)
+    try await withServer { client, _ async throws in
+      let error = await #expect(throws: StoreError.self) {
+        try await RemoteLockStore(client: client).acquire(
+          Self.key, as: Self.holder, ttl: .seconds(9), deadline: deadline)
+      }
+      #expect(error?.description.contains("403: this Pod is past its deletion deadline") == true)
+      #expect(try await locks.inspect(Self.key, deadline: deadline).owner == nil)
     }
   }
 

@@ -48,7 +48,7 @@ package struct LockSidecarOptions: ParsableArguments, Sendable {
     let locks: any LockHolderStore
     let notices: any NoticeReader
     if store.usesLeases {
-      let client = try sidecar.remote.makeClient(on: process.eventLoopGroup)
+      let client = try sidecar.remote.makeClient(on: process.eventLoopGroup, time: process.time)
       let witness =
         toleranceSeconds == 0
         ? nil
@@ -66,8 +66,8 @@ package struct LockSidecarOptions: ParsableArguments, Sendable {
     }
     try await process.run(store: locks, notices: notices) { effects in
       LockSidecar(
-        configuration: process.configuration, timing: timing, store: locks, effects: effects,
-        logger: process.logger)
+        configuration: process.configuration, timing: timing, store: locks, time: process.time,
+        effects: effects, logger: process.logger)
     }
   }
 }

@@ -38,7 +38,7 @@ package struct PermitSidecarOptions: ParsableArguments, Sendable {
     let store: any PermitHolderStore
     let notices: (any NoticeReader)?
     if queue.locks.usesLeases {
-      let client = try sidecar.remote.makeClient(on: process.eventLoopGroup)
+      let client = try sidecar.remote.makeClient(on: process.eventLoopGroup, time: process.time)
       store = RemoteSemaphoreStore(
         client: client, apiServer: sidecar.remote.makeAPIServerClient(on: process.eventLoopGroup),
         staleAfter: queue.staleAfter)
@@ -51,7 +51,7 @@ package struct PermitSidecarOptions: ParsableArguments, Sendable {
     try await process.run(store: semaphore, notices: notices) { effects in
       PermitSidecar(
         configuration: process.configuration, settings: settings, semaphore: semaphore,
-        effects: effects, logger: process.logger)
+        time: process.time, effects: effects, logger: process.logger)
     }
   }
 }

@@ -47,7 +47,9 @@ struct RemoteStoreOptions: ParsableArguments, Sendable {
   /// Creates a client of the store API.
   ///
   /// - Throws: If an option is missing, or `--store-ca` has no certificates.
-  func makeClient(on eventLoopGroup: any EventLoopGroup) throws(UsageError) -> StoreAPIClient {
+  func makeClient(on eventLoopGroup: any EventLoopGroup, time: any TimeSource) throws(UsageError)
+    -> StoreAPIClient
+  {
     guard case .tcp(let host, let port) = address, let serverName, let authorities, let tokenFile
     else {
       throw UsageError(
@@ -63,6 +65,6 @@ struct RemoteStoreOptions: ParsableArguments, Sendable {
       .init(
         host: host, port: port, serverName: serverName, tls: tls, tokenFile: tokenFile,
         stateFile: stateFile),
-      eventLoopGroup: eventLoopGroup, time: SystemTime())
+      eventLoopGroup: eventLoopGroup, time: time)
   }
 }

@@ -1,5 +1,6 @@
 """A key is never left with nothing running: without a kubelet, after a webhook outage, or behind a broken Job."""
 
+import contextlib
 import datetime
 import time
 
@@ -21,6 +22,7 @@ from workloads import (
 )
 
 from .evictions import EXPIRATION, fault, move_leader_to_holder_node, start
+from .witness import kill_replicas, killed_afterwards, wait_for_witnesses
 
 GUARDS = {"lock": lambda key, policy: lock(key, policy, EXPIRATION), "permit": lambda key, policy: permit(1, key, policy)}
 POLICIES = ("deny", "wait")
@@ -40,6 +42,15 @@ def second_start(case, key, timeout):
 
 @scenario(alone=True, limit=900)
 def dead_kubelet(case):
+    return stop_kubelet(case, kills_witnesses=False)
+
+
+@scenario(alone=True, store="leases", limit=900)
+def dead_kubelet_and_killed_witnesses(case):
+    return stop_kubelet(case, kills_witnesses=True)
+
+
+def stop_kubelet(case, kills_witnesses):
     """Some applications exit and have a standby. The others stay healthy until Kubernetes deletes their Pods."""
     move_leader_to_holder_node(case)
     healthy = {f"{guard}-{policy}": (deployment, annotate(f"{guard}-{policy}", policy))
@@ -56,10 +67,13 @@ def dead_kubelet(case):
         case.start_standby(name, content, annotations=lock("probed", "wait", EXPIRATION), node=node)
         case.sleep(3)
     exiting = [process for guard in GUARDS for process in case.cluster.processes(case.pod(guard), "app")]
+    witnesses = wait_for_witnesses(case, ["lock", "lock-deny", "lock-wait"])[:1] if kills_witnesses else []
     with fault(case, "stop the kubelet", case.cluster.stop_kubelet, case.cluster.start_kubelet) as stopped:
         for process in exiting:
             process.signal()
         case.delete("first")
+        if witnesses:
+            kill_replicas(case, witnesses)
         standbys = {key: second_start(case, key, 180) - stopped for key in (*GUARDS, "probed")}
         unguarded = case.wait("the unguarded replacement", lambda: case.history("unguarded").runs[1:], 420)[0].start
         for name in healthy:
@@ -75,6 +89,15 @@ def dead_kubelet(case):
 
 @scenario(alone=True, limit=600)
 def webhook_outage(case):
+    return remove_webhooks(case, by_force=False)
+
+
+@scenario(alone=True, store="leases", limit=600)
+def webhook_outage_after_a_kill(case):
+    return remove_webhooks(case, by_force=True)
+
+
+def remove_webhooks(case, by_force):
     """The Pods of each kind of workload are deleted at the start of three minutes without webhooks."""
     def scale(replicas):
         for hook in HOOKS:
@@ -88,8 +111,12 @@ def webhook_outage(case):
     workloads = {(name := f"{guard}-{kind}-{policy}"): (build, annotate(name, policy))
                  for guard, annotate in GUARDS.items() for kind, build in builders.items() for policy in POLICIES}
     start(case, workloads)
+    if by_force:
+        wait_for_witnesses(case, [name for name in workloads if name.startswith("lock-")])
+    replicas = [pod for hook in HOOKS for pod in case.cluster.hooks.webhooks(hook)]
     try:
-        scale(0)
+        with killed_afterwards(case, replicas) if by_force else contextlib.nullcontext():
+            scale(0)
         case.wait("the webhooks to end", lambda: not any(map(case.cluster.hooks.webhooks, HOOKS)))
         case.kubectl("delete", "pods", "--all", "--wait=false")
         case.sleep(180)

@@ -110,10 +110,7 @@ def replicas_are_replaced(case):
     case.note("roll the webhook out")
     case.cluster.hooks.restart(LOCK)
     wait_for_witnesses(case, keys)
-    with case.cluster.hooks.on_first_node():
-        for replica in case.cluster.hooks.webhooks():
-            kill_replica(case, replica)
-        case.cluster.hooks.wait_until_ready()
+    kill_replicas(case, case.cluster.hooks.webhooks())
     wait_for_witnesses(case, keys)
     for key in keys:
         case.require_undisturbed(key, key=key)
@@ -121,14 +118,27 @@ def replicas_are_replaced(case):
         return f"0 restarts; then {expect_failovers(case, keys, killed)}"
 
 
-def kill_replica(case, replica):
-    """Removes a webhook Pod, which gets no chance to hand its locks back."""
-    name = replica["metadata"]["name"]
-    case.note(f"kill and delete {name}")
-    process = case.cluster.processes(replica, "webhook")[0]
-    process.signal(signal.SIGSTOP)
-    case.cluster.kubectl("delete", "pod", name, f"--namespace={LOCK}", "--force", "--grace-period=0")
-    process.signal()
+@contextlib.contextmanager
+def killed_afterwards(case, replicas):
+    """Freezes webhook Pods for the block and then removes them, so that they cannot hand their locks back."""
+    processes = [case.cluster.processes(replica, "webhook")[0] for replica in replicas]
+    for process in processes:
+        process.signal(signal.SIGSTOP)
+    yield
+    for replica, process in zip(replicas, processes, strict=True):
+        name, namespace = replica["metadata"]["name"], replica["metadata"]["namespace"]
+        case.note(f"kill and delete {name}")
+        case.cluster.kubectl("delete", "pod", name, f"--namespace={namespace}", "--force", "--grace-period=0",
+                             "--ignore-not-found")
+        process.signal()
+
+
+def kill_replicas(case, replicas):
+    """Replaces webhook Pods by force. The new ones run on the standby's node."""
+    with case.cluster.hooks.on_first_node():
+        with killed_afterwards(case, replicas):
+            pass
+        case.cluster.hooks.wait_until_ready()
 
 
 @scenario(alone=True, store="leases", limit=480)
@@ -138,9 +148,7 @@ def holder_and_witness_die(case):
     keys = start_pairs(case, 1)
     (witness,) = wait_for_witnesses(case, keys)
     with fault(case, "kill the node", case.cluster.kill_node, case.cluster.start_node) as killed:
-        with case.cluster.hooks.on_first_node():
-            kill_replica(case, witness)
-            case.cluster.hooks.wait_until_ready()
+        kill_replicas(case, [witness])
         case.wait("status to report it", lambda: f"Failover is delayed: {case.namespace}/" in status(case), timeout=90)
         reported = time.time() - killed
         case.sleep(max(0, killed + FAILOVER_LIMIT + 10 - time.time()))

@@ -81,7 +81,8 @@ import Testing
     let options = try LockSidecarOptions.read(["demo/k", "token", "--lock-mode", "kubernetes"])
     #expect(options.timing.compensatesForDrift)
     let usage = #expect(throws: UsageError.self) {
-      try options.sidecar.remote.makeClient(on: MultiThreadedEventLoopGroup.singleton)
+      try options.sidecar.remote.makeClient(
+        on: MultiThreadedEventLoopGroup.singleton, time: SystemTime())
     }
     #expect(usage?.errors.map { $0.allowed.contains("--store-ca") } == [true])
   }
