@@ -4,6 +4,7 @@ import collections
 import json
 import pathlib
 import re
+import socket
 import subprocess
 import sys
 import tempfile
@@ -19,6 +20,11 @@ from testbed import eventually
 HOOK = "exactly-one-pod-hook"
 SERVER_NAME = f"{HOOK}.{HOOK}.svc"
 STATE_ANNOTATION = "hippocampus.kaidotio.github.io/state"
+
+
+def is_listening(port):
+    with socket.socket() as probe:
+        return probe.connect_ex(("127.0.0.1", port)) == 0
 
 
 class Cluster:
@@ -75,12 +81,13 @@ class Cluster:
             sys.exit(f"{error}\n{(state / 'log').read_text()}")
 
     def roll_out(self):
-        """Replaces each webhook in turn. No Service hides the gap from the sidecars that use its port."""
+        """Replaces each webhook in turn. In place of a Service, the new one takes over the port as soon as it is free."""
         for number in (1, 2):
             old = self.processes[f"webhook {number}"].process
             old.terminate()
-            old.wait(60)
+            eventually(lambda: not is_listening(self.store_ports[number - 1]), "the webhook stops listening")
             self._start_webhook(number)
+            old.wait(60)
 
     def witnesses(self):
         """Returns the ID of the witness of each Lease that has one."""

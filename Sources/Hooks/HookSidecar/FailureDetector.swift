@@ -64,7 +64,8 @@ struct FailureDetector: Sendable {
     var isOverdue = false
     while true {
       let wasSteady = !isOverdue && time.now - steadySince >= Self.failureTimeout
-      try await time.sleep(for: wasSteady ? Self.slowInterval : Self.interval)
+      let untilRead = max(noticesReadAt + Self.noticeInterval - time.now, Self.interval)
+      try await time.sleep(for: wasSteady ? min(Self.slowInterval, untilRead) : Self.interval)
       let now = time.now
       let isHeld = status.grant(at: now) != nil
       if !isHeld { heldSince = now }
@@ -75,10 +76,12 @@ struct FailureDetector: Sendable {
       if !isHeld || isRunning || wasSteady { idleSince = now }
       let isIdle = now - idleSince >= Self.failureTimeout
       var isStranded = wasStranded.current
-      let reportedOverdue = effects.notices?.reportedOverdue
-      if reportedOverdue == true { isOverdue = true }
-      let mustAsk = isIdle || reportedOverdue == nil
-      if mustAsk, now - noticesReadAt >= (isIdle ? Self.idleNoticeInterval : Self.noticeInterval) {
+      if !isIdle, let report = effects.notices?.overdueReport {
+        if report.isOverdue { isOverdue = true }
+        // A store that reports this also refuses an overdue waiter, which can therefore learn it late.
+        noticesReadAt = isHeld ? max(noticesReadAt, report.time) : now
+      }
+      if now - noticesReadAt >= (isIdle ? Self.idleNoticeInterval : Self.noticeInterval) {
         noticesReadAt = now
         if !isOverdue { isOverdue = await isPosted(.overdue) }
         if isIdle, !isStranded { isStranded = await isPosted(.stranded) }

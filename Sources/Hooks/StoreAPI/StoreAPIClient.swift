@@ -17,7 +17,7 @@ import Synchronization
 /// After a transport failure it drops all its connections, so that a webhook Pod that has vanished
 /// costs one attempt. It also reconnects if the webhook reports failures, because another replica
 /// may still reach the API server. If the address keeps failing, it sometimes tries the Service's
-/// DNS name.
+/// DNS name. If it keeps timing out, the webhooks may be overloaded, so waiters back off.
 package final class StoreAPIClient: NoticeReader {
   /// Where the store API is, and how each side proves who it is.
   package struct Settings: Sendable {
@@ -55,6 +55,10 @@ package final class StoreAPIClient: NoticeReader {
     var failures = 0
     /// When `upstream` was created.
     var connectedAt = Duration.zero
+    /// The failures among those that took long. A refused connection costs the webhook nothing.
+    var slowFailures = 0
+    /// Until when operations that can wait fail without a request.
+    var backOffUntil: Duration?
   }
 
   /// After one in this many consecutive failures, the DNS name replaces the address.
@@ -62,9 +66,13 @@ package final class StoreAPIClient: NoticeReader {
   /// Limits the TLS handshakes with which all sidecars load the webhooks while the API server is
   /// down.
   private static let reconnectInterval = Duration.seconds(2)
+  /// A dead replica causes up to this many slow failures in a row, most of the time.
+  private static let slowFailuresBeforeBackoff = 3
+  /// Its maximum is shorter than a roll call.
+  private static let backoff = Backoff(.seconds(2) ... .seconds(8), jitter: 0.5...1)
   /// How long a watch may be silent before its replica counts as dead. The waiter can then still
   /// answer a roll call.
-  private static let silenceTimeout = StoreRequest.keepaliveInterval + .seconds(3)
+  private static let silenceTimeout = StoreRequest.keepaliveInterval + .seconds(2)
 
   let time: any TimeSource
   let credentials: CredentialCache
@@ -72,7 +80,7 @@ package final class StoreAPIClient: NoticeReader {
   private let makeTransport: HTTPTransport.Factory
   private let state = Mutex(State())
   /// Shared with the clients of witnesses.
-  private let isOverdue: Observed<Bool?>
+  private let lastReport: Observed<OverdueReport?>
   private let errors: Counter
   private let durations: Timer
   private let background = AsyncStream.makeStream(
@@ -87,10 +95,11 @@ package final class StoreAPIClient: NoticeReader {
 
   init(
     _ settings: Settings, time: any TimeSource, credentials: CredentialCache? = nil,
-    isOverdue: Observed<Bool?> = Observed(nil), makeTransport: @escaping HTTPTransport.Factory
+    lastReport: Observed<OverdueReport?> = Observed(nil),
+    makeTransport: @escaping HTTPTransport.Factory
   ) {
     self.settings = settings
-    self.isOverdue = isOverdue
+    self.lastReport = lastReport
     self.makeTransport = makeTransport
     self.time = time
     self.credentials = credentials ?? CredentialCache(path: settings.stateFile, time: time)
@@ -114,7 +123,7 @@ package final class StoreAPIClient: NoticeReader {
     settings.ticket = witness.ticket
     return StoreAPIClient(
       settings, time: time, credentials: CredentialCache(path: nil, time: time),
-      isOverdue: isOverdue, makeTransport: makeTransport)
+      lastReport: lastReport, makeTransport: makeTransport)
   }
 
   /// Whether the next request can reuse a connection.
@@ -164,7 +173,7 @@ package final class StoreAPIClient: NoticeReader {
     }
   }
 
-  package var reportedOverdue: Bool? { isOverdue.current }
+  package var overdueReport: OverdueReport? { lastReport.current }
 
   /// This is left out of the store's metrics, because it succeeds without the API server.
   package func isPosted(_ notice: Notice, deadline: Duration) async throws(StoreError) -> Bool {
@@ -205,9 +214,10 @@ package final class StoreAPIClient: NoticeReader {
     var request = request
     // Leaves time for the store's own error to arrive.
     request.timeout = (timeout * 0.9).inMilliseconds
-    var reportedOverdue: Bool?
+    let start = time.now
+    var report: OverdueReport?
     // A deletion is never undone, but a replica that is cut off may not know of it.
-    defer { isOverdue.update { [reportedOverdue] in $0 = $0 == true ? true : reportedOverdue } }
+    defer { lastReport.update { [report] in if $0?.isOverdue != true { $0 = report } } }
     let (status, body) = try await exchange(operation, request, timeout: timeout) {
       ($0.status, try await $0.collect(upTo: StoreResponse.maximumBytes))
     }
@@ -217,7 +227,7 @@ package final class StoreAPIClient: NoticeReader {
       if status >= 500 || status == 429 { leaveReplica() }
       throw failure(request.key, "returned \(status): \(response?.message ?? "no reason")")
     }
-    reportedOverdue = response?.isOverdue
+    report = response?.isOverdue.map { OverdueReport(isOverdue: $0, time: start) }
     if let received = response?.credentials { credentials.update(with: received) }
     guard let value = response.flatMap(decode) else {
       throw failure(request.key, "the response to \(operation.path) is malformed")
@@ -251,6 +261,10 @@ package final class StoreAPIClient: NoticeReader {
     let headers: HTTPHeaders = [
       "Authorization": "Bearer \(try token(request.key))", "Content-Type": "application/json",
     ]
+    let start = time.now
+    if operation.canWait, let end = state.withLock({ $0.backOffUntil }), start < end {
+      throw failure(request.key, "backing off after repeated timeouts")
+    }
     var used: (any HTTPTransport)?
     do {
       let message = HTTPUpstreamRequest(
@@ -262,11 +276,15 @@ package final class StoreAPIClient: NoticeReader {
       let value = try await time.withDeadline(time.now + timeout) {
         try await read(upstream.response(to: message))
       }
-      state.withLock { $0.failures = 0 }
+      state.withLock { state in
+        state.failures = 0
+        state.slowFailures = 0
+        state.backOffUntil = nil
+      }
       return value
     } catch {
       if Task.isCancelled { throw .cancelled(request.key) }
-      if let used { discard(used) }
+      if let used { discard(used, wasSlow: time.now - start >= .seconds(1)) }
       let isTimeout = error is DeadlineExceededError
       throw failure(request.key, isTimeout ? "no response in \(timeout.inSeconds) s" : "\(error)")
     }
@@ -294,8 +312,7 @@ package final class StoreAPIClient: NoticeReader {
       configuration.address = usesDNS ? nil : settings.host
       configuration.tlsContext = settings.tls
       configuration.maximumConnections = 4
-      // Longer than the time between two renewals or heartbeats, and shorter than the server's.
-      configuration.idleTimeout = .seconds(90)
+      configuration.idleTimeout = StoreRequest.idleTimeout * 0.8
       configuration.bodyIdleTimeout = Self.silenceTimeout
       let upstream = try makeTransport(configuration)
       state.upstream = upstream
@@ -307,7 +324,7 @@ package final class StoreAPIClient: NoticeReader {
   /// Counts a call that is about to be cancelled for its slowness as a transport failure.
   func recordOverdueCall() {
     errors.increment()
-    if let upstream = state.withLock({ $0.upstream }) { discard(upstream) }
+    if let upstream = state.withLock({ $0.upstream }) { discard(upstream, wasSlow: true) }
   }
 
   private func leaveReplica() {
@@ -317,11 +334,15 @@ package final class StoreAPIClient: NoticeReader {
     upstream?.shutDown()
   }
 
-  private func discard(_ upstream: any HTTPTransport) {
+  private func discard(_ upstream: any HTTPTransport, wasSlow: Bool) {
     state.withLock { state in
       guard state.upstream === upstream else { return }
       state.upstream = nil
       state.failures += 1
+      guard wasSlow else { return }
+      state.slowFailures += 1
+      let retry = state.slowFailures - Self.slowFailuresBeforeBackoff
+      if retry >= 0 { state.backOffUntil = time.now + Self.backoff.delay(forRetry: retry) }
     }
     upstream.shutDown()
   }

@@ -64,9 +64,6 @@ struct StoreAPIHandler: Sendable {
       return .body(
         StoreResponse(promise: promise, isOverdue: promise == .declined ? nil : isOverdue))
     }
-    if isOverdue == true, operation.isAcquisition {
-      throw StoreAPIError(.forbidden, "this Pod is past its deletion deadline")
-    }
     let request = try StoreRequest(validating: body)
     // A slow body must not use up the store's time.
     let deadline = max(start + request.timeLimit, time.now + StoreRequest.minimumTimeout)
@@ -75,6 +72,9 @@ struct StoreAPIHandler: Sendable {
         for: pod.key.namespace, isUrgent: operation.isRenewal, deadline: deadline
       ) {
         if pod.isGone { return try await respond(to: operation, request, ofGone: pod, deadline) }
+        if isOverdue == true, operation.isAcquisition {
+          try await refuse(operation, request, ofOverdue: pod, deadline)
+        }
         var credentials = SidecarCredentials()
         if operation.issuesTokens {
           // A new token must not delay the operation for long. The next request can bring it.
@@ -96,6 +96,19 @@ struct StoreAPIHandler: Sendable {
     } catch let error as FairShare.Throttled {
       throw StoreAPIError(.throttled, error.description)
     }
+  }
+
+  /// Also removes the Pod from the wait queue, so that the next one need not wait for a roll call.
+  private func refuse(
+    _ operation: StoreOperation, _ request: StoreRequest, ofOverdue pod: AdmittedPod,
+    _ deadline: Duration
+  ) async throws -> Never {
+    if request.waiter != nil {
+      _ = try await endpoint.respond(
+        to: operation == .acquire ? .leaveLockQueue : .leavePermitQueue, request, from: pod,
+        deadline: deadline)
+    }
+    throw StoreAPIError(.forbidden, "this Pod is past its deletion deadline")
   }
 
   /// A force-deleted Pod may still run, without a kubelet. It can only learn that it must stop, and
@@ -136,6 +149,11 @@ struct StoreAPIHandler: Sendable {
             signal.yield()
             try await time.sleep(until: min(time.now + StoreRequest.keepaliveInterval, end))
           }
+        }
+        // A replica that shuts down must not send all its waiters to the next one at once.
+        if time.now < end {
+          signal.yield()
+          try? await time.sleep(for: StoreRequest.keepaliveInterval * Double.random(in: 0...1))
         }
         signal.finish()
       }

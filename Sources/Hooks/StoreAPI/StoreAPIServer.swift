@@ -51,6 +51,7 @@ package struct StoreAPIServer: Service {
       connectionsPerClient: Self.connectionsPerPod)
     limits.headBytes = 16 << 10
     limits.headTimeout = .seconds(5)
+    limits.idleTimeout = TimeAmount(StoreRequest.idleTimeout)
     limits.bufferedBytes = StoreRequest.maximumBytes
     limits.allowsHalfClosure = false
     logger.notice("Serving the store API", metadata: ["address": "\(socket.address)"])

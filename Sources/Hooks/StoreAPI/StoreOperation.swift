@@ -32,9 +32,12 @@ enum StoreOperation: String, CaseIterable, Sendable {
 
   var isWatch: Bool { self == .watchLockQueue || self == .watchPermitQueue }
   var isRenewal: Bool { self == .extend || self == .heartbeat }
-  var isAcquisition: Bool { self == .acquire || self == .pop }
+  /// Whether it asks for a lock, a permit or a place in their wait queues.
+  var isAcquisition: Bool { [.acquire, .pop, .joinPermitQueue].contains(self) }
+  /// Whether a delay can stop no holder and keeps nothing held.
+  var canWait: Bool { isWatch || isAcquisition || self == .readNotice }
   /// Whether its response can bring a new token. A holder's token works at the API server only once the
   /// Lease has its ID, so a request that stores nothing must not replace it.
-  var issuesTokens: Bool { isRenewal || isAcquisition || self == .joinPermitQueue }
+  var issuesTokens: Bool { isRenewal || isAcquisition }
   var path: String { Self.prefix + rawValue }
 }

@@ -9,7 +9,10 @@ struct StoreRequest: StoreMessage, Equatable {
   /// How long the response to a watch lasts.
   static let watchDuration = Duration.seconds(300)
   /// The longest silence in the response to a watch. A line feed is a wakeup, and a space is not.
-  static let keepaliveInterval = Duration.seconds(5)
+  static let keepaliveInterval = Duration.seconds(4)
+  /// How long the server keeps an unused connection. That covers the time between two writes of a
+  /// holder with a witness, so that its release needs no handshake.
+  static let idleTimeout = Duration.seconds(300)
 
   /// With less, a client could make a healthy store look unavailable to everyone.
   static let minimumTimeout = Duration.seconds(1)

@@ -14,11 +14,10 @@ import Testing
     #expect(time.now >= instant)
   }
 
-  @Test func cancellationEndsASleep() async {
-    await #expect(throws: DeadlineExceededError.self) {
-      try await time.withDeadline(time.now + .milliseconds(20)) { [time] in
-        await #expect(throws: CancellationError.self) { try await time.sleep(for: .seconds(3600)) }
-      }
-    }
+  @Test func cancellationEndsASleep() async throws {
+    let sleep = Task { try await time.sleep(for: .seconds(3600)) }
+    try await time.sleep(for: .milliseconds(20))
+    sleep.cancel()
+    await #expect(throws: CancellationError.self) { try await sleep.value }
   }
 }

@@ -134,9 +134,9 @@ import Testing
     try await withServer { client, tokenFile async throws in
       func reportAfterARequest() async -> Bool? {
         _ = try? await RemoteLockStore(client: client).inspect(Self.key, deadline: deadline)
-        return client.reportedOverdue
+        return client.overdueReport?.isOverdue
       }
-      #expect(client.reportedOverdue == nil)
+      #expect(client.overdueReport?.isOverdue == nil)
       #expect(await reportAfterARequest() == false)
       try "bad".write(toFile: tokenFile, atomically: true, encoding: .utf8)
       #expect(await reportAfterARequest() == nil)
@@ -148,15 +148,21 @@ import Testing
     }
   }
 
-  @Test func anOverduePodCannotAcquire() async throws {
-    try await notices.post(Notice(.overdue, key: Self.key, podUID: "uid-0"), deadline: deadline)
+  @Test func anOverdueWaiterIsRefusedAndLosesItsPlace() async throws {
+    let waiter = Waiter(id: "waiter")
+    let key = Self.key
+    _ = try await locks.acquire(key, as: Self.other, ttl: .seconds(9), deadline: deadline)
     try await withServer { client, _ async throws in
-      let error = await #expect(throws: StoreError.self) {
-        try await RemoteLockStore(client: client).acquire(
-          Self.key, as: Self.holder, ttl: .seconds(9), deadline: deadline)
+      func poll() async throws {
+        _ = try await RemoteLockStore(client: client).acquire(
+          key, as: Self.holder, ttl: .seconds(9), waiter: waiter, deadline: deadline)
       }
+      try await poll()
+      #expect(try await locks.inspect(key, deadline: deadline).waiters == [Self.holder])
+      try await notices.post(Notice(.overdue, key: key, podUID: "uid-0"), deadline: deadline)
+      let error = await #expect(throws: StoreError.self) { try await poll() }
       #expect(error?.description.contains("403: this Pod is past its deletion deadline") == true)
-      #expect(try await locks.inspect(Self.key, deadline: deadline).owner == nil)
+      #expect(try await locks.inspect(key, deadline: deadline).waiters.isEmpty)
     }
   }
 

@@ -16,12 +16,18 @@ package struct KubernetesNode: Sendable {
   package let isReady: Bool
   /// The value of the label `topology.kubernetes.io/zone`.
   package private(set) var zone: String?
-  /// The taints that reserve it for some Pods, as `key=value`. Those of conditions and of a cordon
-  /// pass, and are left out.
+  /// The taints that reserve it for some Pods, as `key=value`. Those that pass are left out.
   package private(set) var lastingTaints: Set<String> = []
   /// Whether it is not ready, and an operator has confirmed with a taint that it is off
   /// (https://kubernetes.io/docs/concepts/cluster-administration/node-shutdown/).
   package private(set) var isOutOfService = false
+
+  /// How the keys begin of the taints of conditions, of a cordon, of a node that starts, and of one that
+  /// an autoscaler removes.
+  private static let passingTaints = [
+    "node.kubernetes.io/", "node.cloudprovider.kubernetes.io/", "ToBeDeletedByClusterAutoscaler",
+    "startup-taint.cluster-autoscaler.kubernetes.io/", "karpenter.sh/",
+  ]
 
   package init(name: String, isUnreachable: Bool) {
     isReady = !isUnreachable
@@ -43,7 +49,8 @@ package struct KubernetesNode: Sendable {
     }
     zone = try? node.field("metadata", "labels")?.field("topology.kubernetes.io/zone")?.string
     for taint in taints where taint["effect"]?.string != "PreferNoSchedule" {
-      guard let key = taint["key"]?.string, !key.hasPrefix("node.kubernetes.io/") else { continue }
+      guard let key = taint["key"]?.string, !Self.passingTaints.contains(where: key.hasPrefix)
+      else { continue }
       lastingTaints.insert("\(key)=\(taint["value"]?.string ?? "")")
     }
     isOutOfService =

@@ -26,6 +26,15 @@ import Testing
     return placement
   }
 
+  @Test(arguments: [
+    "ToBeDeletedByClusterAutoscaler", "karpenter.sh/disrupted",
+    "node.cloudprovider.kubernetes.io/uninitialized",
+  ])
+  func aNodeThatComesOrGoesCountsAsAnother(taint: String) throws {
+    let cluster = try placement(node("a"), node("b", taints: [taint]))
+    #expect(!cluster.allows(witnessOn: "a", holderOn: "a"))
+  }
+
   @Test func aWitnessSharesItsHoldersNodeOnlyIfNoOtherCanRunPods() throws {
     let controlPlane = node("b", taints: ["node-role.kubernetes.io/control-plane"])
     let cordoned = node("b", taints: ["node.kubernetes.io/unschedulable"])

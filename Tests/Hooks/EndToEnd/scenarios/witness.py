@@ -124,13 +124,15 @@ def killed_afterwards(case, replicas):
     processes = [case.cluster.processes(replica, "webhook")[0] for replica in replicas]
     for process in processes:
         process.signal(signal.SIGSTOP)
-    yield
-    for replica, process in zip(replicas, processes, strict=True):
-        name, namespace = replica["metadata"]["name"], replica["metadata"]["namespace"]
-        case.note(f"kill and delete {name}")
-        case.cluster.kubectl("delete", "pod", name, f"--namespace={namespace}", "--force", "--grace-period=0",
-                             "--ignore-not-found")
-        process.signal()
+    try:
+        yield
+        for metadata in (replica["metadata"] for replica in replicas):
+            case.note(f"kill and delete {metadata['name']}")
+            case.cluster.kubectl("delete", "pod", metadata["name"], f"--namespace={metadata['namespace']}", "--force",
+                                 "--grace-period=0", "--ignore-not-found")
+    finally:
+        for process in processes:
+            process.signal()
 
 
 def kill_replicas(case, replicas):

@@ -299,6 +299,7 @@ package final class Witness: Service {
         }
       }
     }
-    logger.notice("handed locks back", metadata: ["locks": "\(locks.count)"])
+    let left = storage.cache.all.values.count { $0.state.owner?.witness?.id == id }
+    logger.notice("handed locks back", metadata: ["locks": "\(locks.count)", "failed": "\(left)"])
   }
 }

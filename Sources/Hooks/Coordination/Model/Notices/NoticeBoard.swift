@@ -1,8 +1,8 @@
 /// Reads the webhook's notices from the store.
 package protocol NoticeReader: Sendable {
-  /// Whether the reader's own Pod is overdue, if the store has said so in its last response to any
-  /// request. Otherwise nil, and ``isPosted(_:deadline:)`` must ask.
-  var reportedOverdue: Bool? { get }
+  /// What the last response to any request said about the reader's own Pod. Nil if that request
+  /// failed, or if this store tells only when it is asked.
+  var overdueReport: OverdueReport? { get }
 
   /// Returns whether a notice has been posted and has not expired. It may be a few seconds late.
   ///
@@ -11,7 +11,7 @@ package protocol NoticeReader: Sendable {
 }
 
 extension NoticeReader {
-  package var reportedOverdue: Bool? { nil }
+  package var overdueReport: OverdueReport? { nil }
 }
 
 /// Keeps the webhook's notices in the store.
