@@ -55,7 +55,8 @@ package final class StoreAPIClient: NoticeReader {
     var failures = 0
     /// When `upstream` was created.
     var connectedAt = Duration.zero
-    /// The failures among those that took long. A refused connection costs the webhook nothing.
+    /// Those among them that came after a second or more. A refused connection costs the webhook
+    /// nothing.
     var slowFailures = 0
     /// Until when operations that can wait fail without a request.
     var backOffUntil: Duration?
@@ -68,7 +69,7 @@ package final class StoreAPIClient: NoticeReader {
   private static let reconnectInterval = Duration.seconds(2)
   /// A dead replica causes up to this many slow failures in a row, most of the time.
   private static let slowFailuresBeforeBackoff = 3
-  /// Its maximum is shorter than a roll call.
+  /// A longer maximum would make most waiters that back off miss a roll call.
   private static let backoff = Backoff(.seconds(2) ... .seconds(8), jitter: 0.5...1)
   /// How long a watch may be silent before its replica counts as dead. The waiter can then still
   /// answer a roll call.

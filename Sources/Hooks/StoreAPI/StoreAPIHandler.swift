@@ -53,16 +53,12 @@ struct StoreAPIHandler: Sendable {
     to operation: StoreOperation, _ body: [UInt8], from pod: AdmittedPod, start: Duration
   ) async throws -> StoreEndpoint.Reply {
     try rateLimit.countRequest(of: pod.reference.uid)
-    // Notices come from the cache of the Leases, so this does not wait.
-    let isOverdue = try? await notices.isPosted(
-      Notice(.overdue, key: pod.key, podUID: pod.reference.uid),
-      deadline: time.now + StoreRequest.minimumTimeout)
     // A promise takes no slot of the store, which may all wait for the API server.
     if let ticket = pod.ticket {
       let promise = endpoint.witness?.promise(ticket)
       // A ticket does not show that its Pod still exists.
-      return .body(
-        StoreResponse(promise: promise, isOverdue: promise == .declined ? nil : isOverdue))
+      let isOverdue = promise == .declined ? nil : await isOverdue(pod)
+      return .body(StoreResponse(promise: promise, isOverdue: isOverdue))
     }
     let request = try StoreRequest(validating: body)
     // A slow body must not use up the store's time.
@@ -72,14 +68,15 @@ struct StoreAPIHandler: Sendable {
         for: pod.key.namespace, isUrgent: operation.isRenewal, deadline: deadline
       ) {
         if pod.isGone { return try await respond(to: operation, request, ofGone: pod, deadline) }
-        if isOverdue == true, operation.isAcquisition {
-          try await refuse(operation, request, ofOverdue: pod, deadline)
-        }
         var credentials = SidecarCredentials()
         if operation.issuesTokens {
           // A new token must not delay the operation for long. The next request can bring it.
           let timeout = min(deadline - time.now, HedgedRequest.hedgeTimeout) / 3
           credentials = await tokens.credentials(for: pod, deadline: time.now + timeout)
+        }
+        let isOverdue = await isOverdue(pod)
+        if isOverdue == true, operation.isAcquisition {
+          try await refuse(operation, request, ofOverdue: pod, deadline)
         }
         // This renewal must not restore the direct ones that the reaper has ended.
         if operation == .extend, isOverdue == true { credentials.credentialIDs = [] }
@@ -96,6 +93,13 @@ struct StoreAPIHandler: Sendable {
     } catch let error as FairShare.Throttled {
       throw StoreAPIError(.throttled, error.description)
     }
+  }
+
+  /// Notices come from the cache of the Leases, so this does not wait.
+  private func isOverdue(_ pod: AdmittedPod) async -> Bool? {
+    try? await notices.isPosted(
+      Notice(.overdue, key: pod.key, podUID: pod.reference.uid),
+      deadline: time.now + StoreRequest.minimumTimeout)
   }
 
   /// Also removes the Pod from the wait queue, so that the next one need not wait for a roll call.

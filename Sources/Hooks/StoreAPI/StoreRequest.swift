@@ -11,7 +11,7 @@ struct StoreRequest: StoreMessage, Equatable {
   /// The longest silence in the response to a watch. A line feed is a wakeup, and a space is not.
   static let keepaliveInterval = Duration.seconds(4)
   /// How long the server keeps an unused connection. That covers the time between two writes of a
-  /// holder with a witness, so that its release needs no handshake.
+  /// holder with the default outage tolerance, so that its release needs no handshake.
   static let idleTimeout = Duration.seconds(300)
 
   /// With less, a client could make a healthy store look unavailable to everyone.

@@ -22,8 +22,8 @@ package struct KubernetesNode: Sendable {
   /// (https://kubernetes.io/docs/concepts/cluster-administration/node-shutdown/).
   package private(set) var isOutOfService = false
 
-  /// How the keys begin of the taints of conditions, of a cordon, of a node that starts, and of one that
-  /// an autoscaler removes.
+  /// The key prefixes of the taints for conditions, for a cordon, for a node that starts, and for one
+  /// that an autoscaler removes.
   private static let passingTaints = [
     "node.kubernetes.io/", "node.cloudprovider.kubernetes.io/", "ToBeDeletedByClusterAutoscaler",
     "startup-taint.cluster-autoscaler.kubernetes.io/", "karpenter.sh/",

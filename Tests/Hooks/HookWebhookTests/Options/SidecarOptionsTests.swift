@@ -1,4 +1,5 @@
 import Coordination
+import Core
 import NIOPosix
 import PodContract
 import ServiceKit
