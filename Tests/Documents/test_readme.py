@@ -27,6 +27,9 @@ class Readme(unittest.TestCase):
     def test_witness(self):
         run_pages(self, "docs/concepts/witness.md")
 
+    def test_load_of_leases(self):
+        run_pages(self, "docs/concepts/leases.md")
+
     def test_a_page_fails_if_its_make_command_is_wrong(self):
         page = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "page.md")
         for arguments, error in (("http-kv", "No rule to make target"), ("lint cluster", "no target cluster"),
