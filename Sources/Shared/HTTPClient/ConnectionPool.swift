@@ -206,10 +206,11 @@ final class ConnectionPool: Sendable {
         connection.evict()
       }
     }
-    if !state.value.waiting.isEmpty {
-      sweepSoon()
-    } else if let next = state.value.connections.values.lazy.compactMap(\.deadline).min() {
-      scheduleSweep(for: next)
-    }
+    // Only an exhausted pool has to look for stalled readers. If every client polled while it
+    // connects, a slow server would raise the load on their machines.
+    if state.value.waiting.count > state.value.openingCount { return sweepSoon() }
+    let deadlines =
+      state.value.waiting.map(\.deadline) + state.value.connections.values.compactMap(\.deadline)
+    if let next = deadlines.min() { scheduleSweep(for: next) }
   }
 }

@@ -2,6 +2,8 @@ import HTTPClient
 import LocalServers
 import NIOCore
 import NIOHTTP1
+import NIOPosix
+import Synchronization
 import TestSupport
 import Testing
 
@@ -88,6 +90,25 @@ struct TLSTests {
     }
   }
 
+  @Test("The event loop sleeps while a handshake hangs")
+  func hangingHandshake() async throws {
+    let ticks = TickCounter()
+    let group = MultiThreadedEventLoopGroup(numberOfThreads: 1, metricsDelegate: ticks)
+    try await ScriptedServer.with { connection in
+      try await connection.waitForEnd()
+    } _: { server in
+      var configuration = HTTPUpstreamConfiguration(
+        origin: HTTPOrigin(usesTLS: true, host: "127.0.0.1", port: server.port))
+      configuration.connectTimeout = .seconds(2)
+      let upstream = try HTTPUpstream(configuration: configuration, eventLoopGroup: group)
+      defer { upstream.shutDown() }
+      #expect(await upstream.failure(HTTPUpstreamRequest(.GET, "/"))?.kind == .notConnected)
+    }
+    try await group.shutdownGracefully()
+    // Checking the deadlines at every opportunity would take 80.
+    #expect(ticks.count.withLock { $0 } < 30)
+  }
+
   @Test("A plaintext peer and invalid CA files are reported")
   func misconfigured() async throws {
     try await ScriptedServer.with { connection in
@@ -102,4 +123,11 @@ struct TLSTests {
       }
     }
   }
+}
+
+/// Counts how often an event loop wakes up.
+private final class TickCounter: NIOEventLoopMetricsDelegate {
+  let count = Mutex(0)
+
+  func processedTick(info: NIOEventLoopTickInfo) { count.withLock { $0 += 1 } }
 }
