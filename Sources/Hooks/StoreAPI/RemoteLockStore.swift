@@ -12,9 +12,6 @@ package import PodContract
 package struct RemoteLockStore: LockHolderStore {
   private typealias Attempt = @Sendable () async throws(StoreError) -> LockExtension
 
-  /// How long a renewal waits for one server before it is also sent to the next.
-  private static let fallbackDelay = Duration.seconds(1)
-
   package let hasReliableWatch = true
   private let client: StoreAPIClient
   private let apiServer: KubernetesClient?
@@ -114,7 +111,7 @@ package struct RemoteLockStore: LockHolderStore {
     _ first: @escaping Attempt, fallback: @escaping Attempt
   ) async throws(StoreError) -> LockExtension {
     let time = client.time
-    let delay = waits ? min(Self.fallbackDelay, (deadline - time.now) / 3) : .zero
+    let delay = waits ? Self.fallbackDelay(timeLeft: deadline - time.now) : .zero
     let firstFailed = WakeupSignal()
     let result = await withTaskGroup(of: (Result<LockExtension, StoreError>, isFirst: Bool).self) {
       group -> Result<LockExtension, StoreError> in
@@ -149,6 +146,12 @@ package struct RemoteLockStore: LockHolderStore {
         StoreError(.noQuorum, key: key, quorum: 1, members: failures.count, failures: failures))
     }
     return try result.get()
+  }
+
+  /// How long a renewal waits for one server before it is also sent to the next. That costs a new
+  /// connection, so a renewal with much time left does not add it to a busy server's load soon.
+  private static func fallbackDelay(timeLeft: Duration) -> Duration {
+    max(min(.seconds(1), timeLeft / 3), timeLeft / 6)
   }
 
   /// A refusal is an error here, because only the webhook can tell that the lock is lost.

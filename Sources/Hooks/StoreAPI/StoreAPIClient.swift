@@ -314,6 +314,7 @@ package final class StoreAPIClient: NoticeReader {
       configuration.tlsContext = settings.tls
       configuration.maximumConnections = 4
       configuration.idleTimeout = StoreRequest.idleTimeout * 0.8
+      configuration.connectTimeout = Self.silenceTimeout
       configuration.bodyIdleTimeout = Self.silenceTimeout
       let upstream = try makeTransport(configuration)
       state.upstream = upstream

@@ -69,6 +69,24 @@ import Testing
     #expect(requests.current.mostRunning == 2)
   }
 
+  @Test func hedgesAreRareWhileMuchTimeIsLeft() async throws {
+    let time = ManualTime()
+    let takeover = time.now
+    let starts = Observed<[Duration]>([])
+    let store = ScriptedStore(time: time) { deadline in
+      guard time.now > takeover else { return true }
+      starts.update { $0.append(time.now) }
+      try? await time.sleep(until: deadline)
+      return false
+    }
+    let fixture = try await fixture(store, time, expiration: 60)
+    try SteppedSidecar.run(fixture) { sidecar in
+      while starts.current.count < 3 { try sidecar.step() }
+    }
+    #expect(starts.current[1] - starts.current[0] == .seconds(10))
+    #expect(starts.current[2] - starts.current[1] > .seconds(9))
+  }
+
   private func fixture(
     _ store: ScriptedStore, _ time: ManualTime, expiration: Int
   ) async throws -> LockSidecarFixture {

@@ -6,13 +6,16 @@ package import Core
 /// overdue, short attempts (*hedges*) follow one another beside it. The first success counts. See
 /// Dean and Barroso, "The Tail at Scale" (2013).
 ///
+/// Hedges add to the load of a store that is slow because it is overloaded. So the more time is left
+/// until the limit, the longer each attempt is given.
+///
 /// ```swift
 /// try await HedgedRequest(time: time).run { try await store.check(deadline: $0) }
 /// ```
 package struct HedgedRequest: Sendable {
   /// The timeout of the first attempt. The API server gives up on a write at about the same time.
   package static let timeout = Duration.seconds(30)
-  /// When an attempt is overdue, and the timeout of a hedge.
+  /// When an attempt is overdue at the earliest, and the least timeout of a hedge.
   package static let hedgeTimeout = Duration.seconds(3)
 
   private let time: any TimeSource
@@ -60,17 +63,23 @@ package struct HedgedRequest: Sendable {
     _ attempt: (_ deadline: Duration) async throws -> Value, after first: Duration,
     until deadline: Duration
   ) async -> Value? {
-    var next = instant(Self.hedgeTimeout, after: first)
+    var next = overdueTime(ofAttemptAt: first)
     while next < deadline, (try? await time.sleep(until: next)) != nil {
       let start = time.now
       guard start < deadline, !Task.isCancelled else { break }
       do {
-        return try await attempt(min(instant(Self.hedgeTimeout, after: start), deadline))
+        return try await attempt(min(overdueTime(ofAttemptAt: start), deadline))
       } catch {
         next = instant(interval, after: start)
       }
     }
     return nil
+  }
+
+  /// An attempt gets a quarter of the time that is left, and at most a third of ``timeout``.
+  private func overdueTime(ofAttemptAt start: Duration) -> Duration {
+    let share = limit.map { min(($0 - start) / 4, Self.timeout / 3) } ?? .zero
+    return instant(max(Self.hedgeTimeout, share), after: start)
   }
 
   /// Neither a hedge nor a pause may pass the last chance.
