@@ -105,18 +105,28 @@ final class ControllerWaker: Service {
 
   // MARK: Searching
 
+  /// The pause after a number of failed searches in a row. It stays short during an outage, because
+  /// the controllers that were refused before it wait for the first search after it.
+  static func searchDelay(after error: KubernetesError, retry: Int) -> Duration {
+    let isLasting = [.configuration, .forbidden, .malformed, .tooLarge].contains(error.kind)
+    return Backoff(.seconds(1) ... .seconds(isLasting ? 300 : 10)).delay(forRetry: retry)
+  }
+
   private func searchOnRequest() async throws {
-    var backoff = Backoff(.seconds(1) ... .seconds(300))
+    var retry = 0
+    var lastKind: KubernetesError.Kind?
     while true {
       do throws(KubernetesError) {
         try await search()
       } catch {
         try Task.checkCancellation()
         logger.warning("controllers could not be listed", metadata: ["reason": "\(error)"])
-        try await time.sleep(for: backoff.next())
+        // An API server that is starting can refuse requests for a moment.
+        retry = exchange(&lastKind, with: error.kind) == error.kind ? retry + 1 : 0
+        try await time.sleep(for: Self.searchDelay(after: error, retry: retry))
         continue
       }
-      backoff.reset()
+      lastKind = nil
       try await time.sleep(for: Self.searchInterval)
       try await searchRequested.wait()
     }
