@@ -70,6 +70,7 @@ nav:
       - docs/concepts/leases.md
       - docs/concepts/witness.md
       - docs/concepts/rollouts.md
+      - docs/concepts/queue.md
       - docs/concepts/other-injectors.md
       - docs/concepts/security.md
       - docs/concepts/simulation.md

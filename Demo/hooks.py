@@ -90,10 +90,12 @@ class Demo:
 
     def jobs(self):
         title('The Jobs import and export share the key "ledger"')
-        shorter = {"sleep 15": "sleep 3"}
+        shorter = {"sleep 15": "sleep 5"}
         self.apply(LOCK, "job", "import", shorter)
         first = self.next_holder("gets the lock and runs")
         self.apply(LOCK, "job", "export", shorter)
+        export = self.cluster.api.request("GET", "/apis/batch/v1/namespaces/default/jobs/export")[1]
+        self.check(export["spec"]["suspend"], "export is suspended, so it has no Pod while it waits")
         second = self.next_holder(f"starts after {first.name} has completed")
         second.wait_until_ended()
         self.check(first.phase == second.phase == "Succeeded", "both Jobs have succeeded")

@@ -16,17 +16,22 @@ package enum HookStore: Sendable {
 
   /// Creates the status page and JSON API of these stores.
   ///
-  /// - Parameter replica: The name of this webhook Pod.
+  /// - Parameters:
+  ///   - replica: The name of this webhook Pod.
+  ///   - queue: Returns the suspended Jobs and gated Pods.
   package func operatorView(
-    identity: HookIdentity, replica: String, time: any TimeSource
+    identity: HookIdentity, replica: String, time: any TimeSource,
+    queue: @escaping @Sendable () -> QueueSnapshot = QueueSnapshot.init
   ) -> any OperatorViewService {
     switch self {
     case .locks(let locks):
       return OperatorView(
-        identity, replica: replica, .locks, .locks(locks), stores: [locks], time: time)
+        identity, replica: replica, .locks, .locks(locks).adding(queue), stores: [locks], time: time
+      )
     case .semaphores(let permits, let locks, let history):
       return OperatorView(
-        identity, replica: replica, .semaphores, .semaphores(permits), stores: [permits, locks],
+        identity, replica: replica, .semaphores, .semaphores(permits).adding(queue),
+        stores: [permits, locks],
         permitLifetime: permits.staleAfter, history: history, time: time)
     }
   }

@@ -57,6 +57,10 @@ package final class HookIdentity: Sendable {
   package let managedLabel: String
   /// Contains the ``Token/publicID`` of the Pod's token.
   package let lockIDLabel: String
+  /// Contains the ``QueueState`` of a Job or a Pod. It is also the name of the scheduling gate.
+  package let queueLabel: String
+  /// When a Job or a Pod was queued, in Unix milliseconds. It orders those of the same second.
+  package let queuedAtAnnotation: String
 
   /// The start of each annotation and label, up to and including the slash.
   private let prefix: String
@@ -90,6 +94,8 @@ package final class HookIdentity: Sendable {
     holderLabel = prefix + "holder"
     managedLabel = prefix + "managed"
     lockIDLabel = prefix + "lock-id"
+    queueLabel = prefix + "queue"
+    queuedAtAnnotation = prefix + "queued-at"
     containerName = variant.map { "\(sidecarName)-\($0)" } ?? sidecarName
     installerName = "\(guardName)-install" + (variant.map { "-\($0)" } ?? "")
     grantDirectory = Self.grantRoot + containerName
@@ -118,7 +124,7 @@ package final class HookIdentity: Sendable {
     let common: Set = [
       guardAnnotation, keyAnnotation, expirationAnnotation, policyAnnotation, standbyAnnotation,
       unguardedContainersAnnotation, imageCommandsAnnotation, resolvedCommandsAnnotation,
-      resolverAnnotation, bypassedProxiesAnnotation,
+      resolverAnnotation, bypassedProxiesAnnotation, queuedAtAnnotation,
     ]
     return common.union(
       isLock
@@ -146,6 +152,11 @@ package final class HookIdentity: Sendable {
   /// Whether an annotation is the one that opts in to either hook, in any variant.
   package static func isGuardAnnotation(_ name: String) -> Bool {
     hooks.contains { name.hasSuffix($0.guardAnnotation) }
+  }
+
+  /// Whether a label or a scheduling gate is that of either hook's queue, in any variant.
+  package static func isQueueLabel(_ name: String) -> Bool {
+    hooks.contains { name.hasSuffix($0.queueLabel) }
   }
 
   /// Whether a container has the name of either hook's sidecar, in any variant.

@@ -4,6 +4,8 @@ package struct PermitTerms: Sendable, Hashable {
   package static let lengthRange = 1...100_000
   /// The values of the `expiration` annotation, in seconds.
   package static let expirationRange = 1...3600
+  /// The `expiration` of a Pod without that annotation, in seconds.
+  package static let defaultExpiration = 10
 
   /// The number of permits according to this Pod's annotation.
   package var length: Int

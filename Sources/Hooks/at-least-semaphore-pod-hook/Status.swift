@@ -15,8 +15,11 @@ struct Status: AsyncParsableCommand {
   @OptionGroup var semaphores: SemaphoreCommandOptions
 
   func run() async throws {
+    let queue = try QueueReader(of: AtLeastSemaphorePodHook.identity, semaphores.kubernetes)
     try await semaphores.withInspection { [status] inspection in
-      try await status.printer.run { try await inspection.status(status.selector) }
+      try await status.printer.run {
+        await queue.complete(try await inspection.status(status.selector))
+      }
     }
   }
 }

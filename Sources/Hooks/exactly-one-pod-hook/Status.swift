@@ -10,8 +10,11 @@ struct Status: AsyncParsableCommand {
   @OptionGroup var locks: LockCommandOptions
 
   func run() async throws {
+    let queue = try QueueReader(of: ExactlyOnePodHook.identity, locks.kubernetes)
     try await locks.withInspection { [status] inspection in
-      try await status.printer.run { try await inspection.status(status.selector) }
+      try await status.printer.run {
+        await queue.complete(try await inspection.status(status.selector))
+      }
     }
   }
 }

@@ -42,7 +42,7 @@ class Workloads(ChartCase):
         waiting = [run_missed(10), f"{name}-manual"]
         self.cluster.kubectl("create", "job", waiting[1], f"--from=cronjob/{name}", "--namespace", self.namespace_a)
         for each in waiting:
-            self.event(each, "lock already taken")
+            self.event(each, "Queued for a lock")
         selector = f"job-name in ({','.join(waiting)})"
         self.assertEqual(self.cluster.items("pods", self.namespace_a, labelSelector=selector), [])
         finish(running)

@@ -39,6 +39,12 @@ final class ScriptedStore: LockStore, Scripted {
     return result
   }
 
+  func joinWaitQueue(
+    _ key: NamespacedKey, _ waiter: Waiter, as holder: Holder, deadline: Duration
+  ) async throws(StoreError) -> (position: QueuePosition, isFree: Bool) {
+    try await memory.joinWaitQueue(key, waiter, as: holder, deadline: deadline)
+  }
+
   func leaveWaitQueue(
     _ key: NamespacedKey, _ waiter: Waiter, deadline: Duration
   ) async throws(StoreError) {

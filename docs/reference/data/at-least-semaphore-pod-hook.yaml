@@ -1,14 +1,14 @@
 include: [hooks, process]
 tables:
   Annotations:
-    note: "Set these on the Pod template, with the prefix `at-least-semaphore-pod-hook.kaidotio.github.io/`. With `--variant v`, put `v.` in front. The first four are required."
+    note: "Set these on the Pod template, with the prefix `at-least-semaphore-pod-hook.kaidotio.github.io/`. With `--variant v`, put `v.` in front. The first three are required."
     columns: [Annotation, Meaning]
     rows:
       at-least-semaphore-pod: "`\"true\"` guards the Pod. Any other value does not."
       key: "The name of the semaphore, at most 4096 bytes. Keys are scoped to the namespace."
       length: "The number of permits, from 1 to 100000, or to 200 with Leases."
-      expiration: "From 1 to 3600; use 10. It does not affect how long a permit lasts. With permits in Redis, it is the seconds until the semaphore's internal lock expires after a webhook crash. The other stores need no such lock."
-      policy: "`deny` (default) refuses the Pod while no permit is free. `wait` admits and queues it."
+      expiration: "From 1 to 3600. The default is 10. It does not affect how long a permit lasts. With permits in Redis, it is the seconds until the semaphore's internal lock expires after a webhook crash. The other stores need no such lock."
+      policy: "`deny` refuses the Pod while no permit is free. `wait` admits and queues it. The default is `wait` for Jobs, and otherwise `deny`."
   Endpoints:
     note: "The sidecar listens on port 65530, or the next lower free port. In a `hostNetwork` Pod it has no TCP port."
     rows:
@@ -17,7 +17,7 @@ tables:
     note: "The webhook records these Events on Pods if it runs with `--enable-reaper`."
     columns: [Reason, Meaning]
     rows:
-      WaitingForPermit: "The Pod is waiting for a permit."
+      WaitingForPermit: "The Pod or Job is waiting for a permit. The Event names the holders."
       StoreUnreachable: "The sidecar runs, but has not reached the store."
       SidecarCAObsolete: "The sidecar trusts none of the webhook's present CAs. Delete the Pod."
       PermitAcquired: "The application can start."

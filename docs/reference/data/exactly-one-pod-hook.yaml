@@ -8,7 +8,7 @@ tables:
       key: "The name of the lock, at most 4096 bytes. Keys are scoped to the namespace."
       expiration: "Seconds from the last renewal until the lock expires, from 1 to 31536000. With Leases, it is reduced to at most 3600. Values below 10, or below 60 with Leases and no witness, cause a warning."
       outage-tolerance: "With Leases, seconds from 0 to the webhook's `--outage-tolerance-seconds`, which is the default. The Pod outlasts an outage of the API server of about five sixths of this. If it fails together with its witness, the failover takes up to this long."
-      policy: "`deny` (default) refuses the Pod while another Pod holds the lock. `wait` admits and queues it."
+      policy: "`deny` refuses the Pod while another Pod holds the lock. `wait` admits and queues it. The default is `wait` for Jobs, and otherwise `deny`."
       force-delete: "`\"true\"` lets the webhook force-delete the Pod when its node is unreachable and its lock has expired. A StatefulSet needs this to fail over. The default is `\"false\"`."
       fencing-token: "Set by the webhook at admission, and never updated. Read `HIPPOCAMPUS_FENCING_TOKEN` or `/lock` instead."
   Endpoints:
@@ -19,7 +19,7 @@ tables:
     note: "The webhook records these Events on Pods if it runs with `--enable-reaper`."
     columns: [Reason, Meaning]
     rows:
-      WaitingForLock: "The Pod is waiting for the lock."
+      WaitingForLock: "The Pod or Job is waiting for the lock. The Event names the holder."
       StoreUnreachable: "The sidecar runs, but has not reached the store."
       SidecarCAObsolete: "The sidecar trusts none of the webhook's present CAs. Delete the Pod."
       LockAcquired: "The application can start."

@@ -10,6 +10,7 @@ tables:
     rows:
       managed: "`\"true\"` on every guarded Pod."
       lock-id: "The `ID` in the sidecar's probe paths."
+      queue: "`waiting` on a Job that the webhook has suspended or a Pod that it has gated, and `admitted` afterwards. The scheduling gate has the same name."
       holder: "`\"true\"` on a holder with `standby: ready`. Use it only in Service selectors."
       condition: "`failing` while the application cannot run, or `unreachable` just before the Pod is evicted from a dead node."
   Endpoints:

@@ -137,6 +137,12 @@ def pods_with_sidecar(hook: str) -> list:
     return [describe(pod) for pod in pods if not has_ended(pod)]
 
 
+def is_queued(item: dict, hooks: list) -> bool:
+    """Returns whether one of the hooks keeps a Job suspended or a Pod gated."""
+    labels = item["metadata"].get("labels", {})
+    return any(labels.get(f"{hook}.kaidotio.github.io/queue") == "waiting" for hook in hooks)
+
+
 def guarded(hooks: list) -> list:
     """Returns the names of the Pods and workloads that rely on any of the hooks.
 
@@ -146,8 +152,8 @@ def guarded(hooks: list) -> list:
     for item in get(",".join(("pods", *WORKLOADS)), "--all-namespaces"):
         spec = item["spec"].get("jobTemplate", item)["spec"]
         metadata = spec.get("template", item).get("metadata", {})
-        # A Deployment's ReplicaSets and a CronJob's Jobs are reported through their owner.
-        if has_ended(item) or item["kind"] != "Pod" and any(
+        # A Deployment's ReplicaSets and a CronJob's Jobs are reported through their owner, unless they are queued.
+        if has_ended(item) or item["kind"] != "Pod" and not is_queued(item, hooks) and any(
                 owner["kind"] in ("Deployment", "CronJob") for owner in item["metadata"].get("ownerReferences", [])):
             continue
         if any(metadata.get("annotations", {}).get(f"{hook}.kaidotio.github.io/{hook.removesuffix('-hook')}") == "true"

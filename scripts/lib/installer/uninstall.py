@@ -41,6 +41,10 @@ def run():
 def check(hooks: list):
     """Raises a Failure if Pods or workloads rely on the hooks, or if that is unknown."""
     if switch("FORCE"):
+        # A forced removal must not depend on this list.
+        with contextlib.suppress(Failure):
+            if queued := [describe(item) for item in get("jobs,pods", "--all-namespaces") if cluster.is_queued(item, hooks)]:
+                print(f"These stay queued, and will not start without the hooks:{bullets(queued, len(queued))}")
         return
     try:
         found = cluster.guarded(hooks)

@@ -166,6 +166,15 @@ package final class EtcdLockStore: LockStore {
 
   // MARK: Wait queue
 
+  package func joinWaitQueue(
+    _ key: NamespacedKey, _ waiter: Waiter, as holder: Holder, deadline: Duration
+  ) async throws(StoreError) -> (position: QueuePosition, isFree: Bool) {
+    try await etcd.withStoreError(for: key) { () throws(EtcdError) in
+      let joined = try await waitQueue.join(keys(of: key), waiter, as: holder, deadline: deadline)
+      return (joined.position, joined.owner == nil)
+    }
+  }
+
   package func leaveWaitQueue(
     _ key: NamespacedKey, _ waiter: Waiter, deadline: Duration
   ) async throws(StoreError) {

@@ -1,4 +1,4 @@
-import Coordination
+package import Coordination
 package import Core
 package import JSON
 package import PodContract
@@ -17,9 +17,14 @@ package struct LockReport: StatusReport {
 
   package let key: NamespacedKey
   let snapshot: LockSnapshot
+  package var waiters: [Holder]
 
-  /// The waiting Pods, in queue order.
-  var waiters: [Holder] { snapshot.waiters }
+  init(key: NamespacedKey, snapshot: LockSnapshot) {
+    self.key = key
+    self.snapshot = snapshot
+    waiters = snapshot.waiters
+  }
+
   /// A number that increases with each acquisition; `nil` if none has been issued.
   var fencingToken: UInt64? { snapshot.fencingToken == 0 ? nil : snapshot.fencingToken }
 

@@ -1,4 +1,4 @@
-import Coordination
+package import Coordination
 package import Core
 package import JSON
 package import PodContract
@@ -21,8 +21,7 @@ package struct SemaphoreReport: StatusReport {
   let counts: SemaphoreCounts
   /// The permits in flight, oldest heartbeat first.
   let permits: [Permit]
-  /// The waiting Pods, in queue order. A long queue is truncated.
-  var waiters: [Holder] = []
+  package var waiters: [Holder] = []
 
   var waitingCount: Int { max(counts.waiting, waiters.count) }
 

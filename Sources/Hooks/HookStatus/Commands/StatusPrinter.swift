@@ -54,6 +54,9 @@ package struct StatusPrinter: Sendable {
 
   private func warnings<Report: StatusReport>(_ result: StatusResult<Report>) -> [String] {
     var warnings = result.errors.map { "warning: " + TextTable.printable("\($0)") }
+    if let failure = result.queueFailure {
+      warnings.append("warning: " + TextTable.printable(failure))
+    }
     let hidden = format == .name ? result.reports.count { !$0.hasPlainKey } : 0
     if hidden > 0 {
       warnings.append("warning: \(hidden) with control characters in the key: see -o json")

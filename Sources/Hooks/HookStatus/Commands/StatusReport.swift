@@ -1,4 +1,4 @@
-import Coordination
+package import Coordination
 package import Core
 package import JSON
 package import PodContract
@@ -10,6 +10,8 @@ package protocol StatusReport: Sendable {
 
   var key: NamespacedKey { get }
   var state: State { get }
+  /// The waiting Pods and Jobs, in queue order. A long queue in the store is truncated.
+  var waiters: [Holder] { get set }
 
   /// The message for an empty table.
   static var emptyMessage: String { get }

@@ -7,6 +7,8 @@ package struct StatusResult<Report: Sendable>: Sendable {
   package var reports: [Report] = []
   /// One error for each key that exists but is unreadable.
   package var errors: [StoreError] = []
+  /// Why the waiters lack the queue's entries, if they do.
+  var queueFailure: String?
 
   package init(_ reports: [Report] = []) { self.reports = reports }
 
@@ -59,5 +61,16 @@ package struct StatusResult<Report: Sendable>: Sendable {
     case .success(let report): reports.append(report)
     case .failure(let error): errors.append(error)
     }
+  }
+}
+
+extension StatusResult where Report: StatusReport {
+  /// Returns the reports with the entries of `queue` among their waiters.
+  func adding(_ queue: QueueSnapshot) -> StatusResult {
+    var result = self
+    for (index, report) in reports.enumerated() {
+      result.reports[index].waiters = queue.waiters(for: report.key, after: report.waiters)
+    }
+    return result
   }
 }

@@ -47,9 +47,17 @@ package struct UninstallOptions: ParsableArguments, Sendable {
     _ identity: HookIdentity, in cluster: UninstallClient, namespace: String
   ) async throws {
     let force = "\(Self.prefix)/force-uninstall=true"
-    if try await cluster.hasDeployment(label: force) { return }
+    func isQueued(_ workload: Workload) -> Bool {
+      workload.label(identity.queueLabel) == QueueState.waiting.rawValue
+    }
+    if try await cluster.hasDeployment(label: force) {
+      // A forced removal must not depend on this list.
+      let queued = (try? await cluster.workloads { !$0.hasEnded && isQueued($0) }) ?? []
+      for name in queued { print("\(name) stays queued, and will not start without the hook.") }
+      return
+    }
     let names = try await cluster.workloads {
-      !$0.hasEnded && !$0.isDependent
+      !$0.hasEnded && (!$0.isDependent || isQueued($0))
         && ($0.podAnnotation(identity.guardAnnotation) == "true"
           || $0.podLabel(identity.managedLabel) != nil)
     }

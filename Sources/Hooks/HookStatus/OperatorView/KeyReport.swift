@@ -3,8 +3,6 @@ import PodContract
 
 /// The data about one lock or semaphore that the webhook's status page shows.
 protocol KeyReport: StatusReport {
-  /// The waiting Pods, in queue order. A long queue is truncated.
-  var waiters: [Holder] { get }
   var waitingCount: Int { get }
   var holderCount: Int { get }
   /// The known holders, each with the time until its lock or permit expires unless it is renewed.

@@ -6,6 +6,15 @@ struct StoreReader<Report: KeyReport>: Sendable {
   let read: @Sendable (_ deadline: Duration) async throws -> (StatusResult<Report>, total: Int)
   /// Returns the number of keys, without reading them.
   let count: @Sendable (_ deadline: Duration) async throws -> Int
+
+  /// Returns a reader that also lists the entries of a queue as waiters.
+  func adding(_ queue: @escaping @Sendable () -> QueueSnapshot) -> Self {
+    Self(
+      read: { deadline in
+        let (result, total) = try await read(deadline)
+        return (result.adding(queue()), total)
+      }, count: count)
+  }
 }
 
 /// The maximum number of keys to read, in name order.

@@ -46,6 +46,15 @@ package protocol ClaimProvider: Sendable {
 
   /// The admission warnings about valid annotations.
   func warnings(for annotations: PodAnnotations) -> [String]
+
+  /// The warnings about annotations that differ from those of the key's present Pods. There are none
+  /// if the store cannot tell.
+  func disagreements(
+    _ key: NamespacedKey, _ annotations: PodAnnotations, deadline: Duration
+  ) async -> [String]
+
+  /// Notes that a Pod waits for `key` without having asked the store.
+  func didQueue(_ key: NamespacedKey)
 }
 
 /// The result of trying to acquire a claim.

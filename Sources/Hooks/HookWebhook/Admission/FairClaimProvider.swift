@@ -56,4 +56,17 @@ struct FairClaimProvider: ClaimProvider {
   }
 
   func warnings(for annotations: PodAnnotations) -> [String] { base.warnings(for: annotations) }
+
+  func disagreements(
+    _ key: NamespacedKey, _ annotations: PodAnnotations, deadline: Duration
+  ) async -> [String] {
+    // Only a length can disagree, so a lock needs no slot.
+    guard annotationRules.length != nil else { return [] }
+    let warnings = try? await share.run(for: key.namespace, deadline: deadline) {
+      await base.disagreements(key, annotations, deadline: deadline)
+    }
+    return warnings ?? []
+  }
+
+  func didQueue(_ key: NamespacedKey) { base.didQueue(key) }
 }

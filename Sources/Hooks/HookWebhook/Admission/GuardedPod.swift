@@ -8,6 +8,7 @@ struct GuardedPod {
   /// Longer than any valid `Kind/name`. The API server validates names only after admission.
   private static let maximumNameBytes = 320
 
+  let object: JSONNode
   let manifest: PodManifest
   let annotations: JSONNode
   let name: String
@@ -16,9 +17,11 @@ struct GuardedPod {
   /// The fencing token that an earlier admission recorded.
   let fencingToken: UInt64?
 
-  init(_ manifest: PodManifest, annotations: JSONNode, of identity: HookIdentity) throws(JSONError)
-  {
-    self.manifest = manifest
+  init(
+    _ object: JSONNode, isTemplate: Bool, annotations: JSONNode, of identity: HookIdentity
+  ) throws(JSONError) {
+    self.object = object
+    manifest = try PodManifest(object, isTemplate: isTemplate)
     self.annotations = annotations
     let (name, isGenerated) = try manifest.name()
     self.name = name.truncated(toBytes: Self.maximumNameBytes)
@@ -29,5 +32,6 @@ struct GuardedPod {
     }
   }
 
+  var isOfJob: Bool { owner?.hasPrefix("Job/") == true }
   var displayName: String { isGeneratedName ? name + "…" : name }
 }

@@ -15,6 +15,8 @@ struct GuardedPodAdmission {
   let pod: GuardedPod
   let annotations: PodAnnotations
   let key: NamespacedKey
+  /// Set if the Pod becomes an entry of the queue. It then gets no claim.
+  let queue: QueueAdmission?
   /// The admission warnings if the Pod is admitted.
   let warnings: [String]
   let isDryRun: Bool
@@ -26,6 +28,22 @@ struct GuardedPodAdmission {
 
   func decide() async throws -> PodAdmission.Verdict {
     if let verdict = try await reinvocation() { return verdict }
+    // A controller's owner got this warning with the workload. The acquisition would hide its cause.
+    let disagreements =
+      pod.owner != nil
+      ? []
+      : await claims.disagreements(
+        key, annotations, deadline: min(time.now + PodAdmission.warningTimeout, deadline))
+    var verdict = try await admitOrRefuse()
+    verdict.response.warnings += disagreements
+    return verdict
+  }
+
+  private func admitOrRefuse() async throws -> PodAdmission.Verdict {
+    if queue != nil {
+      if !isDryRun { claims.didQueue(key) }
+      return try admitAsWaiter()
+    }
     switch try await acquire() {
     case .granted(let token, let fencingToken):
       do throws(JSONError) {
@@ -38,10 +56,15 @@ struct GuardedPodAdmission {
       }
     case .refused(let outcome, let message, _):
       guard annotations.policy == .wait else { return verdict(.denied(message), outcome) }
-      let token = isDryRun ? ClaimResult.placeholder : .random()
-      let patch = try injection.inject(grant(token, hasClaim: false, fencingToken: nil))
-      return verdict(response(patch), isDryRun ? .dryRun : .waiting)
+      return try admitAsWaiter()
     }
+  }
+
+  private func admitAsWaiter() throws -> PodAdmission.Verdict {
+    let token = isDryRun ? ClaimResult.placeholder : .random()
+    var patch = try injection.inject(grant(token, hasClaim: false, fencingToken: nil))
+    try queue?.add(pod, annotations, to: &patch)
+    return verdict(response(patch), isDryRun ? .dryRun : .waiting)
   }
 
   /// Acquires a claim, if necessary in place of one whose Pod was never created.
@@ -105,7 +128,11 @@ struct GuardedPodAdmission {
     guard let settings = injection.existingSettings, settings.key == key else { return nil }
     let token = settings.token
     var hasClaim = true
-    if token == ClaimResult.placeholder {
+    if injection.hasOwnSidecar, try queue?.hasGate(pod.object) == true {
+      hasClaim = false
+    } else if queue != nil, token == ClaimResult.placeholder {
+      return nil
+    } else if token == ClaimResult.placeholder {
       guard isDryRun else { return nil }
       // The sidecar may come from an older dry run, so check the store's current state.
       if case .refused = try await acquire() { hasClaim = false }

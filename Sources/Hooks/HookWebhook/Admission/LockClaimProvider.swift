@@ -108,6 +108,12 @@ package struct LockClaimProvider: ClaimProvider {
     expirationWarnings(for: annotations) + toleranceWarnings(for: annotations)
   }
 
+  package func disagreements(
+    _ key: NamespacedKey, _ annotations: PodAnnotations, deadline: Duration
+  ) async -> [String] { [] }
+
+  package func didQueue(_ key: NamespacedKey) {}
+
   private func toleranceWarnings(for annotations: PodAnnotations) -> [String] {
     let granted = tolerance(for: annotations)
     guard let wanted = annotations.tolerance, wanted != granted else { return [] }

@@ -31,7 +31,8 @@ package struct PermitClaimProvider: ClaimProvider {
 
   package var annotationRules: PodAnnotations.Rules {
     .init(
-      expiration: PermitTerms.expirationRange, length: PermitTerms.lengthRange,
+      expiration: PermitTerms.expirationRange, defaultExpiration: PermitTerms.defaultExpiration,
+      length: PermitTerms.lengthRange,
       maximumLeaseLength: usesLeases ? LeaseStoreConfiguration.maximumPermits : nil)
   }
 
@@ -39,6 +40,13 @@ package struct PermitClaimProvider: ClaimProvider {
     _ key: NamespacedKey, _ annotations: PodAnnotations, for holder: Holder, deadline: Duration
   ) async throws -> ClaimResult {
     gauges.track(key)
+    // Acquiring sets the length, which a Pod that is refused must not do.
+    if annotations.policy == .deny {
+      let counts = try await semaphore.store.counts(key, deadline: deadline)
+      if counts.length != annotations.length, isFull(counts, annotations) {
+        return exhausted(counts, annotations.length)
+      }
+    }
     let result = try await semaphore.acquire(
       key, length: annotations.length, lockTTL: .seconds(annotations.expiration), as: holder,
       lifetime: min(claimTTL, semaphore.store.staleAfter), deadline: deadline)
@@ -52,15 +60,17 @@ package struct PermitClaimProvider: ClaimProvider {
     _ key: NamespacedKey, _ annotations: PodAnnotations, for holder: Holder, deadline: Duration
   ) async throws -> ClaimResult {
     let counts = try await semaphore.store.counts(key, deadline: deadline)
-    if counts.inFlight - counts.stale + counts.waiting >= annotations.length {
-      return exhausted(counts, annotations.length)
-    }
+    if isFull(counts, annotations) { return exhausted(counts, annotations.length) }
     return .granted(ClaimResult.placeholder, fencingToken: nil)
+  }
+
+  private func isFull(_ counts: SemaphoreCounts, _ annotations: PodAnnotations) -> Bool {
+    counts.inFlight - counts.stale + counts.waiting >= annotations.length
   }
 
   private func exhausted(_ counts: SemaphoreCounts, _ length: Int) -> ClaimResult {
     .refused(
-      .exhausted, RefusalMessage.noPermit(counts, length: counts.length ?? length),
+      .exhausted, RefusalMessage.noPermit(counts, length: min(counts.length ?? length, length)),
       mayHaveClaims: counts.inFlight > 1 || counts.oldest?.holder?.podUID == nil)
   }
 
@@ -101,6 +111,20 @@ package struct PermitClaimProvider: ClaimProvider {
   }
 
   package func warnings(for annotations: PodAnnotations) -> [String] { [] }
+
+  package func disagreements(
+    _ key: NamespacedKey, _ annotations: PodAnnotations, deadline: Duration
+  ) async -> [String] {
+    guard let counts = try? await semaphore.store.counts(key, deadline: deadline),
+      counts.inFlight + counts.waiting > 0, let length = counts.length, length != annotations.length
+    else { return [] }
+    return [
+      "length is \(annotations.length), but other Pods use this key with \(length): each new Pod "
+        + "changes the limit for all, so give every workload the same length"
+    ]
+  }
+
+  package func didQueue(_ key: NamespacedKey) { gauges.track(key) }
 }
 
 extension SemaphoreError: ClaimError {

@@ -10,7 +10,7 @@ import PodInjection
 struct PodAdmission: Sendable {
   /// The response for the API server, with details for logs and metrics.
   struct Verdict: Sendable {
-    let response: AdmissionResponse
+    var response: AdmissionResponse
     let outcome: AdmissionOutcome
     /// The requested key; `nil` if the Pod has not opted in or its annotations are invalid.
     var key: NamespacedKey?
@@ -23,6 +23,8 @@ struct PodAdmission: Sendable {
 
   /// The API server may cut longer warnings.
   static let maximumWarningBytes = 256
+  /// How long a warning may wait for the store.
+  static let warningTimeout = Duration.milliseconds(500)
   /// The part of the admission's time that image look-ups leave for the store.
   private static let storeReserve = Duration.milliseconds(1500)
 
@@ -39,6 +41,8 @@ struct PodAdmission: Sendable {
   var canLabelHolders = false
   /// Knows how sidecars reach the store API; `nil` unless the store is Leases.
   var storeRoutes: StoreRouteMonitor?
+  /// Returns how many entries of a namespace wait in the queue; `nil` if the queue does not work.
+  var queuedCount: @Sendable (_ namespace: String) -> Int? = { _ in nil }
   /// Returns the LimitRanges and ResourceQuotas of a namespace.
   var resourcePolicies: @Sendable (_ namespace: String) -> [ResourcePolicy] = { _ in [] }
   /// The clock of the deadlines.
@@ -67,8 +71,10 @@ struct PodAdmission: Sendable {
       }
       pod = guarded.displayName
       owner = guarded.owner
+      let queue = queue(in: request.namespace)
       let annotations = try PodAnnotations(
-        reading: guarded.annotations, of: identity, by: claims.annotationRules)
+        reading: guarded.annotations, of: identity, by: claims.annotationRules,
+        defaultPolicy: queue != nil && guarded.isOfJob ? .wait : .deny)
       guard !request.namespace.isEmpty else {
         throw PodRefusal(.ambiguous, "the request has no namespace")
       }
@@ -84,7 +90,9 @@ struct PodAdmission: Sendable {
         injection: SidecarInjection(
           identity: identity, template: template, pod: guarded.manifest, plan: plan),
         pod: guarded, annotations: annotations, key: requested,
-        warnings: warnings(plan, annotations), isDryRun: request.isDryRun, deadline: deadline,
+        queue: try queue?.accepts(guarded, annotations) == true ? queue : nil,
+        warnings: warnings(plan, annotations), isDryRun: request.isDryRun,
+        deadline: deadline,
         time: time
       ).decide()
     } catch let error as PodRefusal {
@@ -97,6 +105,13 @@ struct PodAdmission: Sendable {
       return Verdict(
         response: .denied("the Pod cannot be read: \(error)"), outcome: .ambiguous, key: key,
         pod: pod)
+    }
+  }
+
+  /// Returns nil if nothing can be queued, as without the reaper.
+  func queue(in namespace: String) -> QueueAdmission? {
+    queuedCount(namespace).map {
+      QueueAdmission(identity: identity, waitingCount: $0, now: time.unixMilliseconds)
     }
   }
 
@@ -115,7 +130,10 @@ struct PodAdmission: Sendable {
         reading: pod.annotations, of: identity, by: claims.annotationRules)
       let plan = try await plan(
         pod.manifest, annotations, namespace: namespace, isDryRun: true, deadline: deadline)
-      return warnings(plan, annotations)
+      let key = NamespacedKey(namespace: namespace, key: annotations.key)
+      let disagreements = await claims.disagreements(
+        key, annotations, deadline: min(time.now + Self.warningTimeout, deadline))
+      return warnings(plan, annotations) + disagreements
     } catch let error as PodRefusal {
       // The API server drops a warning that contains a line break.
       return "\(webhook) \(error.isTemporary ? "may" : "will") refuse the Pods: \(error.message)"
@@ -171,7 +189,6 @@ struct PodAdmission: Sendable {
       // Skip mirror Pods: the kubelet runs a static Pod regardless of admission.
       try annotations.field("kubernetes.io/config.mirror") == nil
     else { return nil }
-    return try GuardedPod(
-      PodManifest(object, isTemplate: isTemplate), annotations: annotations, of: identity)
+    return try GuardedPod(object, isTemplate: isTemplate, annotations: annotations, of: identity)
   }
 }

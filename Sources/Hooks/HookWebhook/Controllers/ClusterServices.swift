@@ -10,7 +10,7 @@ import StoreAccess
 import TLS
 
 /// The reaper's services, which use the Kubernetes API to release locks and permits that Pods left
-/// behind, the waker of refused controllers, and the caches of the namespaces' resource policies.
+/// behind, the waker of refused controllers, and the caches of the queue and of resource policies.
 struct ClusterServices: Sendable {
   /// The most searches for the Pods of claims that run at once. Two watches share their client.
   private static let podSearches = 16
@@ -19,6 +19,7 @@ struct ClusterServices: Sendable {
   let issuer: String?
   let claimCollector: OrphanedClaimCollector
   let waker: ControllerWaker
+  let queue: QueueCache
   let policyCaches: [ResourcePolicyCache]
   /// Everything that must run.
   let services: [any Service]
@@ -37,6 +38,7 @@ struct ClusterServices: Sendable {
   ) {
     // Admissions have their own connections, so that they cannot hold up the reaper.
     guard let client = cluster.makeClient(), let wakerClient = cluster.makeClient(),
+      let queueClient = cluster.makeClient(maximumConnections: QueueCache.watchCount),
       let admissionClient = cluster.makeClient(maximumConnections: Self.podSearches + 2)
     else {
       logger.warning(
@@ -49,9 +51,10 @@ struct ClusterServices: Sendable {
     waker = ControllerWaker(
       client: wakerClient, identity: identity, rules: claims.annotationRules, store: store,
       time: time, logger: logger)
+    queue = QueueCache(client: queueClient, identity: identity, time: time, logger: logger)
     let reaper = PodReaper(
       client: client, identity: identity, store: store, storePorts: storePorts, replica: replica,
-      issuer: issuer, waker: waker,
+      issuer: issuer, waker: waker, queue: queue,
       isTrusted: { bundle in
         certificates.chain.map { CertificateSet.trustBundle(bundle, hasSigned: $0) } ?? true
       }, metrics: metrics,
@@ -79,6 +82,6 @@ struct ClusterServices: Sendable {
     ]
     let placement = ReplicaPlacementMonitor(
       client: client, replica: replica, namespace: cluster.namespace, time: time, logger: logger)
-    services = [reaper, waker, placement] + policyCaches
+    services = [queue, reaper, waker, placement] + policyCaches
   }
 }

@@ -43,6 +43,47 @@ extension HookStore {
     return LockNoticeBoard(lockStore)
   }
 
+  var waitQueue: any WaitQueueStore {
+    switch self {
+    case .locks(let store): store
+    case .semaphores(let store, _, _): store
+    }
+  }
+
+  /// The holders of a key. They may be a few seconds out of date.
+  func holders(_ key: NamespacedKey, deadline: Duration) async throws(StoreError) -> [Holder] {
+    switch self {
+    case .locks(let store): try await store.recentHolder(key, deadline: deadline).map { [$0] } ?? []
+    case .semaphores(let store, _, _): try await store.recentHolders(key, deadline: deadline)
+    }
+  }
+
+  /// Takes or renews a place in the wait queue for an entry.
+  ///
+  /// - Returns: Its position, and how many waiters could acquire now.
+  func joinWaitQueue(
+    _ waiter: Waiter, for entry: QueueEntry, deadline: Duration
+  ) async throws(StoreError) -> (position: QueuePosition, vacancies: Int) {
+    switch self {
+    case .locks(let store):
+      let (position, isFree) = try await store.joinWaitQueue(
+        entry.key, waiter, as: entry.holder, deadline: deadline)
+      return (position, isFree ? 1 : 0)
+    case .semaphores(let store, _, _):
+      let (position, counts) = try await store.joinWaitQueue(
+        entry.key, waiter, as: entry.holder, deadline: deadline)
+      return (position, entry.length - (counts.inFlight - counts.stale))
+    }
+  }
+
+  /// Sets the number of permits to that of a Pod that is about to start, as an admission does.
+  func applyLength(of entry: QueueEntry, deadline: Duration) async throws(StoreError) {
+    guard case .semaphores(let store, _, _) = self, entry.kind == .pod,
+      try await store.counts(entry.key, deadline: deadline).length != entry.length
+    else { return }
+    _ = try await store.reconcile(entry.key, length: entry.length, deadline: deadline)
+  }
+
   /// About how many Pods an admission would let in now.
   ///
   /// - Parameter now: Unix time in seconds.

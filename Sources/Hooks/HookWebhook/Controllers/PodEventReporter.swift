@@ -1,3 +1,5 @@
+import Coordination
+import HookStatus
 import Kubernetes
 import PodContract
 
@@ -8,9 +10,30 @@ struct PodEventReporter: Sendable {
   /// The TCP ports at which sidecars reach the store.
   let storePorts: [Int]
 
-  func report(_ kind: PodTracker.EventKind, _ pod: ManagedPod) {
+  /// The Event for a suspended Job or a gated Pod.
+  static func queued(
+    _ entry: QueueEntry, for resource: ResourceKind, behind holders: [Holder]
+  ) -> PodEvent {
+    PodEvent(
+      entry.reference, kind: entry.kind, reason: "WaitingFor\(name(of: resource))", action: "Wait",
+      note: "Queued for a \(resource.rawValue) for \(entry.key)." + describe(holders))
+  }
+
+  private static func name(of resource: ResourceKind) -> String {
+    resource == .lock ? "Lock" : "Permit"
+  }
+
+  /// A sentence that names a few holders, with a space before it. Empty if there are none.
+  private static func describe(_ holders: [Holder]) -> String {
+    let shown = holders.prefix(3).map { "Pod \($0.displayName)" }
+    let more = holders.count > shown.count ? " and \(holders.count - shown.count) more" : ""
+    return shown.isEmpty ? "" : " The key is held by \(shown.joined(separator: ", "))\(more)."
+  }
+
+  /// - Parameter holders: Those whom a waiting Pod waits for.
+  func report(_ kind: PodTracker.EventKind, _ pod: ManagedPod, holders: [Holder] = []) {
     let noun = resource.rawValue
-    let name = noun.prefix(1).uppercased() + noun.dropFirst()
+    let name = Self.name(of: resource)
     let subject = "\(noun) for \(pod.key)"
     let ports = storePorts.map(String.init).joined(separator: " and ")
     let (reason, action, note) =
@@ -48,6 +71,6 @@ struct PodEventReporter: Sendable {
     recorder.report(
       PodEvent(
         pod.reference, reason: reason, action: action, severity: isNormal ? .normal : .warning,
-        note: note))
+        note: note + Self.describe(holders)))
   }
 }

@@ -23,6 +23,9 @@ final class PodReaper: Service {
   private let store: HookStore
   private let issuer: String?
   private let waker: ControllerWaker
+  private let queue: QueueCache?
+  /// Separate from `events`, so that a long queue delays no warning.
+  private let queueEvents: PodEventRecorder
   private let isTrusted: @Sendable (_ trustBundle: String) -> Bool
   private let election: LeaderElection
   private let events: PodEventReporter
@@ -38,10 +41,11 @@ final class PodReaper: Service {
   ///   - storePorts: The TCP ports at which sidecars reach the store.
   ///   - replica: The name of this webhook Pod.
   ///   - issuer: Marks this installation's Pods in the store, if anything does.
+  ///   - queue: If it is given, the leader also admits its entries.
   ///   - isTrusted: Whether a sidecar with these CAs accepts the webhook's certificate.
   init(
     client: KubernetesClient, identity: HookIdentity, store: HookStore, storePorts: [Int],
-    replica: String, issuer: String?, waker: ControllerWaker,
+    replica: String, issuer: String?, waker: ControllerWaker, queue: QueueCache? = nil,
     isTrusted: @escaping @Sendable (_ trustBundle: String) -> Bool,
     metrics: ReaperMetrics, time: any TimeSource, logger: Logger
   ) {
@@ -60,6 +64,10 @@ final class PodReaper: Service {
     let recorder = PodEventRecorder(
       client, controller: identity.name("webhook"), instance: replica, time: time, logger: logger)
     events = PodEventReporter(recorder: recorder, resource: store.resource, storePorts: storePorts)
+    self.queue = queue
+    queueEvents = PodEventRecorder(
+      client, controller: identity.name("webhook"), instance: replica, interval: .milliseconds(20),
+      time: time, logger: logger)
     tracker = Mutex(PodTracker(identity))
   }
 
@@ -68,6 +76,7 @@ final class PodReaper: Service {
     try? await cancelWhenGracefulShutdown {
       try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask { try await self.events.recorder.run() }
+        group.addTask { try await self.queueEvents.run() }
         group.addTask { try await self.election.run { try await self.lead() } }
         defer { group.cancelAll() }
         try await group.next()
@@ -99,6 +108,7 @@ final class PodReaper: Service {
       group.addTask { try await self.watch(releasingTo: releases) }
       group.addTask { try await releases.run() }
       group.addTask { try await self.labelHolders() }
+      if let queue { group.addTask { try await self.admitEntries(of: queue) } }
       group.addTask { try await self.every(.seconds(1)) { _ in await self.reportWaitingPods() } }
       group.addTask {
         try await self.every(.seconds(1)) { await self.labelConditions(evictor.survivors(of: $0)) }
@@ -161,6 +171,15 @@ final class PodReaper: Service {
     events.report(.released, pod)
   }
 
+  private func admitEntries(of queue: QueueCache) async throws {
+    let effects = QueueController.Effects(
+      admit: { [client, identity] entry throws(KubernetesError) in
+        try await client.merge(
+          entry.admissionPatch(of: identity), into: entry.kind, entry.reference)
+      }, report: { self.queueEvents.report($0) })
+    try await QueueController(store, effects: effects, time: time, logger: logger).run(queue)
+  }
+
   private func labelHolders() async throws {
     let labeler = HolderLabeler(store, metrics: metrics, time: time, logger: logger) {
       pod, isHolder in
@@ -184,7 +203,10 @@ final class PodReaper: Service {
       guard let role = try? await store.role(of: pod, deadline: time.now + Self.storeTimeout),
         let kind = tracker.withLock({ $0.explainWait(of: pod, role: role) })
       else { return }
-      events.report(kind == .cutOff ? await causeOfCutOff(pod) : kind, pod)
+      let holders =
+        kind == .waiting
+        ? try? await store.holders(pod.key, deadline: time.now + Self.storeTimeout) : nil
+      events.report(kind == .cutOff ? await causeOfCutOff(pod) : kind, pod, holders: holders ?? [])
     }
   }
 

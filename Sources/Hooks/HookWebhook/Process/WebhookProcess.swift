@@ -91,6 +91,7 @@ package struct WebhookProcess {
       claimCollector: reaper?.claimCollector, waker: reaper?.waker, images: images,
       canLabelHolders: reaper != nil,
       storeRoutes: api?.monitor,
+      queuedCount: { reaper?.queue.current?.waitingCount(in: $0) },
       resourcePolicies: { namespace in
         reaper?.policyCaches.flatMap { $0.policies(in: namespace) } ?? []
       })
@@ -99,10 +100,15 @@ package struct WebhookProcess {
       api.map { [$0.monitor.healthCheck] } ?? stores.map { storeCheck($0, time).healthCheck }
     let secretPath = try makeSecretPath(configuration: serviceName, time: time)
     let pathChecks = secretPath.map { [$0.healthCheck] } ?? []
-    let readiness = Readiness(checks: [certificates.healthCheck] + storeChecks + pathChecks)
+    let queueChecks = reaper.map { [$0.queue.healthCheck] } ?? []
+    let readiness = Readiness(
+      checks: [certificates.healthCheck] + storeChecks + pathChecks + queueChecks)
     let view =
       options.viewAccess == .off
-      ? nil : store.operatorView(identity: identity, replica: replica, time: time)
+      ? nil
+      : store.operatorView(identity: identity, replica: replica, time: time) {
+        reaper?.queue.current ?? QueueSnapshot()
+      }
     let admissionServer = AdmissionServer(
       socket: try ListenSocket(.tcp(host: options.host, port: options.port), option: "port"),
       tls: try certificates.handlerFactory(server: "admission", clientCAFile: options.clientCAFile),

@@ -1,5 +1,7 @@
+import Core
+
 /// The built-in kinds that are Pods or create them, directly or through another object.
-enum BuiltInKind: String, CaseIterable {
+package enum BuiltInKind: String, CaseIterable, Sendable {
   case deployment = "Deployment"
   case statefulSet = "StatefulSet"
   case daemonSet = "DaemonSet"
@@ -14,13 +16,21 @@ enum BuiltInKind: String, CaseIterable {
     .statefulSet, .daemonSet, .replicationController, .replicaSet, .job,
   ]
 
-  /// The path of the kind's API group.
-  var group: String {
+  var apiVersion: String {
     switch self {
-    case .deployment, .statefulSet, .daemonSet, .replicaSet: "/apis/apps/v1"
-    case .cronJob, .job: "/apis/batch/v1"
-    case .replicationController, .pod: "/api/v1"
+    case .deployment, .statefulSet, .daemonSet, .replicaSet: "apps/v1"
+    case .cronJob, .job: "batch/v1"
+    case .replicationController, .pod: "v1"
     }
+  }
+
+  /// The path of the kind's API group.
+  var group: String { apiVersion == "v1" ? "/api/v1" : "/apis/\(apiVersion)" }
+
+  /// The percent-encoded path of one object.
+  func path(of name: String, in namespace: String) -> String {
+    "\(group)/namespaces/\(PercentEncoding.encode(namespace))/\(resource)/"
+      + PercentEncoding.encode(name)
   }
 
   /// The kind's name in paths, such as `jobs`.

@@ -1,7 +1,7 @@
 import Core
 import FoundationEssentials
 import HTTPClient
-import JSON
+package import JSON
 package import NIOCore
 import NIOHTTP1
 
@@ -120,6 +120,20 @@ package final class KubernetesClient: Sendable {
         timeout: .seconds(5)))
   }
 
+  /// Applies a JSON merge patch (RFC 7396) to an object. Does nothing if that is gone.
+  ///
+  /// - Throws: `.conflict` if the patch names a `resourceVersion` that is no longer current, or
+  ///   another `KubernetesError` if it is refused or takes more than 10 seconds.
+  package func merge(
+    _ patch: JSONValue, into kind: BuiltInKind, _ object: PodReference
+  ) async throws(KubernetesError) {
+    _ = try await performIfFound(
+      Request(
+        method: .PATCH, target: kind.path(of: object.name, in: object.namespace),
+        body: patch.encoded, contentType: "application/merge-patch+json",
+        maximumResponseBytes: 8 << 20, timeout: .seconds(10)))
+  }
+
   /// Sets the condition `DisruptionTarget` of the Pod with this UID, which tells its controller that
   /// it is not to blame for its end (https://kubernetes.io/docs/concepts/workloads/pods/disruptions/).
   /// Does nothing if the Pod is gone, and fails if its name was reused.
@@ -149,7 +163,8 @@ package final class KubernetesClient: Sendable {
   ///
   /// - Parameter receive: Called with the JSON of each object.
   /// - Returns: The list's resource version.
-  func list(
+  /// - Throws: `KubernetesError` if a page cannot be read, or the error of `receive`.
+  package func list(
     _ selector: ObjectSelector, _ receive: (JSONNode) async throws(KubernetesError) -> Void
   ) async throws(KubernetesError) -> String {
     var size = Self.pageSize

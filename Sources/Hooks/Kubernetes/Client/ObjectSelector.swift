@@ -13,6 +13,15 @@ package struct ObjectSelector: Sendable {
     return Self(path: "/api/v1\(scope)/pods", label: label)
   }
 
+  /// Selects Jobs in all namespaces.
+  package static func jobs(label: String) -> Self {
+    Self(path: BuiltInKind.job.all.path, label: label)
+  }
+
+  /// Selects all PriorityClasses.
+  package static let priorityClasses = Self(
+    path: "/apis/scheduling.k8s.io/v1/priorityclasses", label: "")
+
   /// Returns the path and query of a list or watch request.
   func target(_ parameters: (name: String, value: String)...) -> String {
     let all = parameters + [("labelSelector", label)]

@@ -22,6 +22,8 @@ package struct PodAnnotations: Sendable, Hashable {
   package struct Rules: Sendable {
     /// In seconds.
     let expiration: ClosedRange<Int>
+    /// In seconds; `nil` if the annotation is required.
+    let defaultExpiration: Int?
     /// The number of permits; `nil` if the hook has no `length` annotation.
     package let length: ClosedRange<Int>?
     /// The number of permits that one Kubernetes Lease can store; `nil` with any other store.
@@ -29,8 +31,10 @@ package struct PodAnnotations: Sendable, Hashable {
 
     /// Creates rules. `expiration` is in seconds, and both lengths are numbers of permits.
     package init(
-      expiration: ClosedRange<Int>, length: ClosedRange<Int>? = nil, maximumLeaseLength: Int? = nil
+      expiration: ClosedRange<Int>, defaultExpiration: Int? = nil, length: ClosedRange<Int>? = nil,
+      maximumLeaseLength: Int? = nil
     ) {
+      self.defaultExpiration = defaultExpiration
       self.expiration = expiration
       self.length = length
       self.maximumLeaseLength = maximumLeaseLength
@@ -54,9 +58,14 @@ package struct PodAnnotations: Sendable, Hashable {
 
   /// Parses and validates the annotations of the hook `identity`.
   ///
-  /// - Parameter annotations: The Pod's `metadata.annotations`.
+  /// - Parameters:
+  ///   - annotations: The Pod's `metadata.annotations`.
+  ///   - defaultPolicy: Applies unless the annotations imply a policy.
   /// - Throws: `PodRefusal`, or `JSONError` if an annotation appears twice.
-  package init(reading annotations: JSONNode, of identity: HookIdentity, by rules: Rules) throws {
+  package init(
+    reading annotations: JSONNode, of identity: HookIdentity, by rules: Rules,
+    defaultPolicy: Policy = .deny
+  ) throws {
     guard let key = try annotations.field(identity.keyAnnotation)?.string, !key.isEmpty,
       // The key becomes a process argument.
       key.utf8.count <= NamespacedKey.maximumKeyBytes, !key.utf8.contains(0)
@@ -83,7 +92,9 @@ package struct PodAnnotations: Sendable, Hashable {
       }
       length = number
     }
-    let expiration = try annotations.field(identity.expirationAnnotation)?.string
+    let expiration =
+      try annotations.field(identity.expirationAnnotation).map(\.string)
+      ?? rules.defaultExpiration.map { String($0) }
     guard let seconds = Self.number(expiration, in: rules.expiration) else {
       throw PodRefusal(
         .invalidExpiration,
@@ -107,7 +118,7 @@ package struct PodAnnotations: Sendable, Hashable {
       throw PodRefusal(.invalidAnnotation, "force-delete must be \"true\" or \"false\"")
     }
     tolerance = try text(identity.toleranceAnnotation).map(Self.tolerance)
-    policy = try Self.policy(text(identity.policyAnnotation), standby: standby)
+    policy = try Self.policy(text(identity.policyAnnotation), standby: standby) ?? defaultPolicy
     let names = try text(identity.unguardedContainersAnnotation) ?? ""
     unguardedContainers = Set(names.split { $0 == "," || $0.isWhitespace }.map(String.init))
     imageCommands = try text(identity.imageCommandsAnnotation).map(Self.imageCommands) ?? [:]
@@ -123,8 +134,8 @@ package struct PodAnnotations: Sendable, Hashable {
     return seconds
   }
 
-  private static func policy(_ text: String?, standby: Standby) throws -> Policy {
-    guard let text else { return standby == .ready ? .wait : .deny }
+  private static func policy(_ text: String?, standby: Standby) throws -> Policy? {
+    guard let text else { return standby == .ready ? .wait : nil }
     guard let policy = Policy(rawValue: text) else {
       throw PodRefusal(.invalidPolicy, "policy must be \"deny\" or \"wait\"")
     }

@@ -12,7 +12,6 @@ spec:
         at-least-semaphore-pod-hook.kaidotio.github.io/at-least-semaphore-pod: "true"
         at-least-semaphore-pod-hook.kaidotio.github.io/key: solver
         at-least-semaphore-pod-hook.kaidotio.github.io/length: "2"
-        at-least-semaphore-pod-hook.kaidotio.github.io/expiration: "10"
         at-least-semaphore-pod-hook.kaidotio.github.io/policy: wait
     spec:
       restartPolicy: Never

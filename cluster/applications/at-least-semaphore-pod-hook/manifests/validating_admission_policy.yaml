@@ -110,7 +110,7 @@ spec:
         last successful call to at-least-semaphore-pod-hook: retry
       reason: Forbidden
 ---
-# RBAC cannot limit `patch` to two labels. Without this policy, the webhook's service account could
+# RBAC cannot limit `patch` to the webhook's labels and gate. Without this policy, the webhook's service account could
 # change the image of any Pod.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -155,21 +155,34 @@ spec:
       expression: "has(object.metadata.labels) ? object.metadata.labels : {}"
     - name: oldLabels
       expression: "has(oldObject.metadata.labels) ? oldObject.metadata.labels : {}"
+    - name: specs
+      expression: "[dyn(object).spec, dyn(oldObject).spec]"
+    - name: gates
+      expression: variables.specs.map(spec, spec.?schedulingGates.orValue([]).map(gate, gate.name))
+    # The Pod loses the webhook's own scheduling gate, and nothing else in its spec changes.
+    - name: removesGate
+      expression: >-
+        'at-least-semaphore-pod-hook.kaidotio.github.io/queue' in variables.gates[1] &&
+        variables.gates[0] == variables.gates[1].filter(name, name != 'at-least-semaphore-pod-hook.kaidotio.github.io/queue') &&
+        variables.specs.all(fields, fields.all(name, name == 'schedulingGates' ||
+        (name in variables.specs[0] && name in variables.specs[1] &&
+        variables.specs[0][name] == variables.specs[1][name])))
   validations:
     - expression: "'at-least-semaphore-pod-hook.kaidotio.github.io/managed' in variables.oldLabels"
       message: at-least-semaphore-pod-hook may change only Pods that have its sidecar
       reason: Forbidden
     - expression: >-
-        object.spec == oldObject.spec &&
+        (object.spec == oldObject.spec || variables.removesGate) &&
         [variables.metadata, variables.oldMetadata].all(fields, fields.all(name,
         name in ['labels', 'managedFields'] || (name == 'ownerReferences' && variables.leavesReplicaSet) ||
+        (name == 'generation' && variables.removesGate) ||
         (name in variables.metadata && name in variables.oldMetadata &&
         variables.metadata[name] == variables.oldMetadata[name]))) &&
         [variables.labels, variables.oldLabels].all(labels, labels.all(name,
-        name in variables.allowed ||
+        name in variables.allowed || (name == 'at-least-semaphore-pod-hook.kaidotio.github.io/queue' && variables.removesGate) ||
         (name in variables.labels && name in variables.oldLabels &&
         variables.labels[name] == variables.oldLabels[name])))
-      message: at-least-semaphore-pod-hook may change only the labels holder and condition of at-least-semaphore-pod-hook.kaidotio.github.io
+      message: at-least-semaphore-pod-hook may change only the labels holder and condition of at-least-semaphore-pod-hook.kaidotio.github.io, and remove its own scheduling gate
       reason: Forbidden
 ---
 # RBAC cannot limit `patch` to one annotation. Without this policy, the webhook's service account could
@@ -199,20 +212,37 @@ spec:
       expression: "[dyn(object).metadata, dyn(oldObject).metadata]"
     - name: annotations
       expression: "[object.metadata.?annotations.orValue({}), oldObject.metadata.?annotations.orValue({})]"
+    - name: labels
+      expression: "[object.metadata.?labels.orValue({}), oldObject.metadata.?labels.orValue({})]"
+    - name: specs
+      expression: "[dyn(object).spec, dyn(oldObject).spec]"
+    # A Job leaves the webhook's own queue, and only its label and `suspend` change.
+    - name: admitsJob
+      expression: >-
+        request.resource.resource == 'jobs' &&
+        variables.labels.map(labels, labels[?'at-least-semaphore-pod-hook.kaidotio.github.io/queue'].orValue('')) == ['admitted', 'waiting'] &&
+        variables.labels.all(fields, fields.all(name, name == 'at-least-semaphore-pod-hook.kaidotio.github.io/queue' ||
+        (name in variables.labels[0] && name in variables.labels[1] &&
+        variables.labels[0][name] == variables.labels[1][name]))) &&
+        dyn(oldObject).spec.?suspend.orValue(false) &&
+        variables.specs.all(fields, fields.all(name, name == 'suspend' ||
+        (name in variables.specs[0] && name in variables.specs[1] &&
+        variables.specs[0][name] == variables.specs[1][name])))
   validations:
     - expression: >-
         oldObject.spec.template.?metadata.?annotations[?'at-least-semaphore-pod-hook.kaidotio.github.io/at-least-semaphore-pod'].orValue('') == 'true'
       message: at-least-semaphore-pod-hook may wake only the controllers of guarded Pods
       reason: Forbidden
     - expression: >-
-        object.spec == oldObject.spec &&
+        (object.spec == oldObject.spec || variables.admitsJob) &&
         variables.metadata.all(fields, fields.all(name, name in ['annotations', 'managedFields'] ||
+        (name in ['generation', 'labels'] && variables.admitsJob) ||
         (name in variables.metadata[0] && name in variables.metadata[1] &&
         variables.metadata[0][name] == variables.metadata[1][name]))) &&
         variables.annotations.all(fields, fields.all(name, name == 'hippocampus.kaidotio.github.io/woken-at' ||
         (name in variables.annotations[0] && name in variables.annotations[1] &&
         variables.annotations[0][name] == variables.annotations[1][name])))
-      message: at-least-semaphore-pod-hook may change only the annotation hippocampus.kaidotio.github.io/woken-at
+      message: at-least-semaphore-pod-hook may change only the annotation hippocampus.kaidotio.github.io/woken-at, and resume the Jobs that it has queued
       reason: Forbidden
 ---
 # RBAC cannot limit `patch` to one field. Without this policy, the webhook's service account could

@@ -8,8 +8,8 @@ metadata:
     app.kubernetes.io/component: webhook
     app.kubernetes.io/part-of: hippocampus
 rules:
-  # The reaper watches Pods that have the sidecar. A policy limits `patch` to two labels, and to
-  # removing a terminating Pod from its ReplicaSet.
+  # The reaper watches Pods that have the sidecar. A policy limits `patch` to its own labels and
+  # scheduling gate, and to removing a terminating Pod from its ReplicaSet.
   - apiGroups: [""]
     resources: [pods]
     verbs: [get, list, watch, patch]
@@ -27,9 +27,13 @@ rules:
   - apiGroups: [apps]
     resources: [daemonsets, replicasets, statefulsets]
     verbs: [get, list, patch]
+  # That policy also lets the webhook resume the Jobs that it has queued.
   - apiGroups: [batch]
     resources: [jobs]
-    verbs: [get, list, patch]
+    verbs: [get, list, watch, patch]
+  - apiGroups: [scheduling.k8s.io]
+    resources: [priorityclasses]
+    verbs: [list, watch]
   - apiGroups: [""]
     resources: [replicationcontrollers]
     verbs: [get, list, patch]

@@ -100,7 +100,8 @@
       {{- range $item.metadata.ownerReferences }}
         {{- $skipped = or $skipped (and (ne $kind "Pod") (has .kind (list "Deployment" "CronJob"))) }}
       {{- end }}
-      {{- if and $relies (not $skipped) }}
+      {{- $isQueued := and (eq $kind "Job") (eq (dig "metadata" "labels" (print $prefix "queue") "" $item) "waiting") }}
+      {{- if or $isQueued (and $relies (not $skipped)) }}
         {{- $found = append $found (printf "%s %s/%s" $kind $item.metadata.namespace $item.metadata.name) }}
       {{- end }}
     {{- end }}

@@ -108,7 +108,7 @@ spec:
         last successful call to {{ .name }}: retry
       reason: Forbidden
 ---
-# RBAC cannot limit `patch` to two labels. Without this policy, the webhook's service account could
+# RBAC cannot limit `patch` to the webhook's labels and gate. Without this policy, the webhook's service account could
 # change the image of any Pod.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -150,21 +150,34 @@ spec:
       expression: "has(object.metadata.labels) ? object.metadata.labels : {}"
     - name: oldLabels
       expression: "has(oldObject.metadata.labels) ? oldObject.metadata.labels : {}"
+    - name: specs
+      expression: "[dyn(object).spec, dyn(oldObject).spec]"
+    - name: gates
+      expression: variables.specs.map(spec, spec.?schedulingGates.orValue([]).map(gate, gate.name))
+    # The Pod loses the webhook's own scheduling gate, and nothing else in its spec changes.
+    - name: removesGate
+      expression: >-
+        '{{ .name }}.kaidotio.github.io/queue' in variables.gates[1] &&
+        variables.gates[0] == variables.gates[1].filter(name, name != '{{ .name }}.kaidotio.github.io/queue') &&
+        variables.specs.all(fields, fields.all(name, name == 'schedulingGates' ||
+        (name in variables.specs[0] && name in variables.specs[1] &&
+        variables.specs[0][name] == variables.specs[1][name])))
   validations:
     - expression: "'{{ .name }}.kaidotio.github.io/managed' in variables.oldLabels"
       message: {{ .name }} may change only Pods that have its sidecar
       reason: Forbidden
     - expression: >-
-        object.spec == oldObject.spec &&
+        (object.spec == oldObject.spec || variables.removesGate) &&
         [variables.metadata, variables.oldMetadata].all(fields, fields.all(name,
         name in ['labels', 'managedFields'] || (name == 'ownerReferences' && variables.leavesReplicaSet) ||
+        (name == 'generation' && variables.removesGate) ||
         (name in variables.metadata && name in variables.oldMetadata &&
         variables.metadata[name] == variables.oldMetadata[name]))) &&
         [variables.labels, variables.oldLabels].all(labels, labels.all(name,
-        name in variables.allowed ||
+        name in variables.allowed || (name == '{{ .name }}.kaidotio.github.io/queue' && variables.removesGate) ||
         (name in variables.labels && name in variables.oldLabels &&
         variables.labels[name] == variables.oldLabels[name])))
-      message: {{ .name }} may change only the labels holder and condition of {{ .name }}.kaidotio.github.io
+      message: {{ .name }} may change only the labels holder and condition of {{ .name }}.kaidotio.github.io, and remove its own scheduling gate
       reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1

@@ -120,7 +120,7 @@ metadata:
   namespace: {{ .name }}
   {{- include "hippocampus.uninstall.metadata" . | nindent 2 }}
     helm.sh/hook-weight: "1"
-    helm.sh/hook-output-log-policy: hook-failed
+    helm.sh/hook-output-log-policy: hook-failed,hook-succeeded
 spec:
   # A refusal is final, but a failed removal is worth repeating.
   backoffLimit: {{ $checks | ternary 0 3 }}

@@ -30,8 +30,8 @@ webhooks:
     reinvocationPolicy: IfNeeded
     sideEffects: NoneOnDryRun
     timeoutSeconds: 5
-  # Changes a Deployment strategy that can never finish, and warns about workloads that cannot roll
-  # out or whose Pods will be refused. It never rejects a workload.
+  # Queues Jobs, changes a Deployment strategy that can never finish, and warns about workloads that
+  # cannot roll out or whose Pods will be refused. It rejects only a Job for which the queue has no room.
   - name: workloads.{{ .name }}.kaidotio.github.io
     admissionReviewVersions:
       - v1

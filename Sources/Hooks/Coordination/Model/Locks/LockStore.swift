@@ -7,6 +7,14 @@ package protocol LockStore: LockHolderStore, CoordinationStore {
   /// lock expires by itself.
   func releaseInBackground(_ key: NamespacedKey, token: Token, podUID: String?)
 
+  /// Joins the wait queue, or renews the waiter's entry, without acquiring the lock. So a place at the
+  /// front keeps a free lock for whoever acquires it with the same ``Waiter/id``.
+  ///
+  /// - Returns: The waiter's position, and whether the lock was free at that moment.
+  func joinWaitQueue(
+    _ key: NamespacedKey, _ waiter: Waiter, as holder: Holder, deadline: Duration
+  ) async throws(StoreError) -> (position: QueuePosition, isFree: Bool)
+
   /// Returns the lock's holder, for callers that poll. It may be a few seconds out of date.
   ///
   /// - Returns: Nil if the lock is free, or another implementation holds it.

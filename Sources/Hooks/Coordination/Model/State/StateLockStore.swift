@@ -23,6 +23,15 @@ package struct StateLockStore<Storage: StateStorage<LockState>>: LockStore {
     }
   }
 
+  package func joinWaitQueue(
+    _ key: NamespacedKey, _ waiter: Waiter, as holder: Holder, deadline: Duration
+  ) async throws(StoreError) -> (position: QueuePosition, isFree: Bool) {
+    try await storage.update(key, allowsCached: true, deadline: deadline) { state, context in
+      state.removeExpired(now: context.now)
+      return (state.waitQueue.join(waiter, holder, context), state.owner == nil)
+    }
+  }
+
   package func leaveWaitQueue(
     _ key: NamespacedKey, _ waiter: Waiter, deadline: Duration
   ) async throws(StoreError) {

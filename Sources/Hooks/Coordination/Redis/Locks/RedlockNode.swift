@@ -51,6 +51,19 @@ struct RedlockNode: Sendable {
     return .others(ownership(fields[1].string ?? "", fields[2], position: position))
   }
 
+  /// Returns the waiter's position, as that behind a waiter if the lock is free.
+  func joinWaitQueue(
+    _ keys: RedlockKeys, _ waiter: Waiter, as holder: Holder, timeout: Duration
+  ) async throws(RedisError) -> Vote {
+    let reply = try await server.run(
+      RedlockScripts.joinWaitQueue, [keys.lock] + keys.waitQueue.all,
+      [waiter.id, waiter.arrival.map { String($0) } ?? "", holder.text], timeout)
+    guard let fields = reply.array, fields.count == 4 else { return .free }
+    let position = QueuePosition(ahead: fields[2], arrival: fields[3])
+    guard let value = fields[0].string else { return .others(.waiting(nil, position: position)) }
+    return .others(ownership(value, fields[1], position: position))
+  }
+
   func leaveWaitQueue(
     _ keys: RedlockKeys, _ waiter: Waiter, timeout: Duration
   ) async throws(RedisError) {

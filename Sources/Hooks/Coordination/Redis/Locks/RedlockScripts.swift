@@ -8,7 +8,7 @@ import Redis
 enum RedlockScripts {
   /// Every script; ``RedisStoreCheck`` verifies that their commands are allowed.
   static let all: [RedisScript] = [
-    acquire, leaveWaitQueue, extend, raiseCounter, restore, release, inspect,
+    acquire, joinWaitQueue, leaveWaitQueue, extend, raiseCounter, restore, release, inspect,
   ]
 
   /// Defines `owns(value, token, uid)`: whether a lock has this token and is unbound or bound to
@@ -69,6 +69,19 @@ enum RedlockScripts {
           return {1, counter}
           """)
   }
+
+  /// - KEYS: lock, wait queue.
+  /// - ARGV: waiter ID, its arrival time or '', and its Pod as ``Holder/text``.
+  /// - Returns: {value or nil, TTL, ahead, arrival}.
+  static let joinWaitQueue = RedisScript(
+    name: "joinLockQueue",
+    source: "local arrivals, renewals, waitingPods = KEYS[2], KEYS[3], KEYS[4]\n"
+      + RedisWaitQueueScripts.prelude + """
+        local now = microseconds()
+        prune(now)
+        local ahead, arrival = join(ARGV[1], ARGV[2], ARGV[3], now)
+        return {redis.call('GET', KEYS[1]), redis.call('PTTL', KEYS[1]), ahead, arrival}
+        """)
 
   /// KEYS: lock, wait queue. ARGV: waiter ID, prefix of the wakeup lists.
   static let leaveWaitQueue = RedisScript(

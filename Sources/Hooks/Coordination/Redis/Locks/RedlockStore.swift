@@ -182,6 +182,20 @@ package final class RedlockStore: LockStore {
 
   // MARK: Wait queue
 
+  package func joinWaitQueue(
+    _ key: NamespacedKey, _ waiter: Waiter, as holder: Holder, deadline: Duration
+  ) async throws(StoreError) -> (position: QueuePosition, isFree: Bool) {
+    let keys = keys(of: key)
+    let timeout = timeout(until: deadline)
+    let tally = await vote { node throws(RedisError) in
+      try await node.joinWaitQueue(keys, waiter, as: holder, timeout: timeout)
+    }
+    guard tally.others.count >= quorum, let position = tally.position else {
+      throw unavailable(tally, key)
+    }
+    return (position, tally.others.count(where: \.owner.isWaiting) >= quorum)
+  }
+
   package func leaveWaitQueue(
     _ key: NamespacedKey, _ waiter: Waiter, deadline: Duration
   ) async throws(StoreError) {

@@ -6,7 +6,7 @@ import PodInjection
 /// Reviews a Deployment or other workload that has the hook's annotations, so that its owner
 /// learns of problems from `kubectl apply` instead of from a rollout that hangs.
 ///
-/// It never refuses a workload and never uses the store. Its only change is to a Deployment
+/// It queues Jobs, and refuses a workload only if the queue is full. It also changes a Deployment
 /// strategy that cannot work. Every rollout begins with an update of the Deployment, so this
 /// also covers a Deployment that was scaled through its `scale` subresource in the meantime.
 struct WorkloadAdmission: Sendable {
@@ -19,6 +19,11 @@ struct WorkloadAdmission: Sendable {
     _ request: AdmissionRequest, kind: WorkloadKind, deadline: Duration
   ) async -> AdmissionResponse {
     guard let workload = request.object else { return .allowed }
+    if kind == .job, let old = request.oldObject,
+      let response = try? QueueAdmission.reviewUpdate(of: old, to: workload, identity)
+    {
+      return response
+    }
     let mistakes = AnnotationCheck(identity: identity, kind: kind)
       .warnings(for: workload, replacing: request.oldObject)
     let merged = kind == .deployment ? try? Self.mergedStrategy(of: request) : nil
@@ -31,6 +36,9 @@ struct WorkloadAdmission: Sendable {
     var response =
       (try? reviewRollout(kind, spec: spec, annotations: annotations, merged: merged))
       ?? AdmissionResponse(patch: merged.map(Self.patch), warnings: [])
+    if kind == .job, request.oldObject == nil {
+      response = queue(workload, in: request.namespace, annotations: annotations)
+    }
     let replicas = (try? spec.field("replicas"))?.integer ?? 1
     let isUpdate = request.operation == "UPDATE"
     var pods = pods
@@ -49,6 +57,21 @@ struct WorkloadAdmission: Sendable {
           + "rollout stops all \(replicas) Pods at once; set type: RollingUpdate to avoid that")
     }
     return response
+  }
+
+  private func queue(
+    _ job: JSONNode, in namespace: String, annotations: JSONNode
+  ) -> AdmissionResponse {
+    let annotations = try? PodAnnotations(
+      reading: annotations, of: identity, by: pods.claims.annotationRules, defaultPolicy: .wait)
+    guard annotations?.policy == .wait, let queue = pods.queue(in: namespace) else {
+      return .allowed
+    }
+    do {
+      return AdmissionResponse(patch: try queue.suspend(job)?.bytes)
+    } catch {
+      return (error as? PodRefusal).map { .denied($0.message) } ?? .allowed
+    }
   }
 
   /// - Parameter merged: The result of ``mergedStrategy(of:)``.

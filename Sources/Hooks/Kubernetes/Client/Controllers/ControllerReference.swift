@@ -1,5 +1,3 @@
-import Core
-
 /// Names the object that controls a Pod, such as a ReplicaSet.
 package struct ControllerReference: Sendable, Hashable {
   package let kind: String
@@ -17,7 +15,6 @@ package struct ControllerReference: Sendable, Hashable {
     guard let kind = BuiltInKind(rawValue: kind), BuiltInKind.podControllers.contains(kind),
       !name.isEmpty
     else { return nil }
-    return "\(kind.group)/namespaces/\(PercentEncoding.encode(namespace))/\(kind.resource)/"
-      + PercentEncoding.encode(name)
+    return kind.path(of: name, in: namespace)
   }
 }

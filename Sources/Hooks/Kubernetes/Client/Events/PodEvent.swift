@@ -1,4 +1,4 @@
-/// A Kubernetes Event about a Pod, as `kubectl describe` shows it.
+/// A Kubernetes Event about a Pod or its Job, as `kubectl describe` shows it.
 package struct PodEvent: Sendable, Hashable {
   /// The Event's `type`.
   package enum Severity: String, Sendable {
@@ -7,6 +7,8 @@ package struct PodEvent: Sendable, Hashable {
   }
 
   package let pod: PodReference
+  /// The kind of the object that `pod` names.
+  package let kind: BuiltInKind
   /// A machine-readable reason in UpperCamelCase.
   package let reason: String
   /// The action that was taken, in UpperCamelCase.
@@ -17,8 +19,10 @@ package struct PodEvent: Sendable, Hashable {
 
   /// Creates an Event. The recorder truncates `note` to 1,024 bytes.
   package init(
-    _ pod: PodReference, reason: String, action: String, severity: Severity = .normal, note: String
+    _ pod: PodReference, kind: BuiltInKind = .pod, reason: String, action: String,
+    severity: Severity = .normal, note: String
   ) {
+    self.kind = kind
     self.pod = pod
     self.reason = reason
     self.action = action

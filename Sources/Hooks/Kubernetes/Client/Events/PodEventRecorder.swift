@@ -17,17 +17,19 @@ package struct PodEventRecorder: Sendable {
 
   /// The rate limit allows a burst of this size, then one Event per `interval`.
   private static let burst = 50
-  private static let interval = Duration.milliseconds(100)
+  private let interval: Duration
 
   private var eventTime: String { KubernetesLease.microTime(time.unixMilliseconds) }
 
   /// - Parameters:
   ///   - controller: The reporting controller's name, such as `example.com/controller`.
   ///   - instance: The name of this replica.
+  ///   - interval: The time between two Events after a burst.
   package init(
-    _ client: KubernetesClient, controller: String, instance: String, time: any TimeSource,
-    logger: Logger
+    _ client: KubernetesClient, controller: String, instance: String,
+    interval: Duration = .milliseconds(100), time: any TimeSource, logger: Logger
   ) {
+    self.interval = interval
     self.client = client
     self.controller = controller
     self.instance = instance.isEmpty ? "unknown" : String(instance.prefix(128))
@@ -36,8 +38,11 @@ package struct PodEventRecorder: Sendable {
   }
 
   /// Queues an Event without waiting.
-  package func report(_ event: PodEvent) {
-    queue.update { _ = $0.append(event, for: event.pod.namespace) }
+  ///
+  /// - Returns: False if it was dropped.
+  @discardableResult
+  package func report(_ event: PodEvent) -> Bool {
+    queue.update { $0.append(event, for: event.pod.namespace) }
   }
 
   /// Sends queued Events until the task is cancelled. Call it once.
@@ -51,7 +56,7 @@ package struct PodEventRecorder: Sendable {
       let now = time.now
       let action = deduplicator.record(event, now: now, suffix: .random(in: 0 ... .max))
       if action == .suppress { continue }
-      sendTime = max(sendTime + Self.interval, now - Self.interval * Self.burst)
+      sendTime = max(sendTime + interval, now - interval * Self.burst)
       if sendTime > now { try await time.sleep(until: sendTime) }
       await send(event, action)
     }
@@ -96,8 +101,8 @@ package struct PodEventRecorder: Sendable {
       "type": .string(event.severity.rawValue),
       "note": .string(event.note.truncated(toBytes: 1024)),
       "regarding": [
-        "apiVersion": "v1", "kind": "Pod", "namespace": .string(pod.namespace),
-        "name": .string(pod.name), "uid": .string(pod.uid),
+        "apiVersion": .string(event.kind.apiVersion), "kind": .string(event.kind.rawValue),
+        "namespace": .string(pod.namespace), "name": .string(pod.name), "uid": .string(pod.uid),
       ],
     ]
   }

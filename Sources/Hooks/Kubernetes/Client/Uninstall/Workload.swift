@@ -8,6 +8,7 @@ package struct Workload: Sendable {
   package let hasEnded: Bool
   /// Whether it is the ReplicaSet of a Deployment, or the Job of a CronJob.
   package let isDependent: Bool
+  private let labels: JSONValue?
   private let podAnnotations: JSONValue?
   private let podLabels: JSONValue?
 
@@ -31,11 +32,15 @@ package struct Workload: Sendable {
     let owners = references.map { $0["kind"]?.string }
     isDependent = kind != "Pod" && (owners.contains("Deployment") || owners.contains("CronJob"))
 
+    labels = value("metadata", "labels", of: node)
     let parent = (try? node.field("spec", "jobTemplate")) ?? node
     let pod = (try? parent.field("spec", "template")) ?? node
     podAnnotations = value("metadata", "annotations", of: pod)
     podLabels = value("metadata", "labels", of: pod)
   }
+
+  /// Returns a label of the object itself.
+  package func label(_ name: String) -> String? { labels?[name]?.string }
 
   /// Returns an annotation of the Pod, or of the Pod template.
   package func podAnnotation(_ name: String) -> String? { podAnnotations?[name]?.string }

@@ -28,9 +28,19 @@ extension Reflector {
     _ client: KubernetesClient, all kind: String, time: any TimeSource, logger: Logger,
     decode: @escaping @Sendable (JSONNode) throws -> Object
   ) {
+    let selector = ObjectSelector(path: "/api/v1/\(kind.lowercased())", label: "")
+    self.init(client, selector, kind: kind, time: time, logger: logger, decode: decode)
+  }
+
+  /// Creates a watch of the objects that match a selector.
+  ///
+  /// - Parameter kind: The plural of their kind, for messages.
+  package init(
+    _ client: KubernetesClient, _ selector: ObjectSelector, kind: String, time: any TimeSource,
+    logger: Logger, decode: @escaping @Sendable (JSONNode) throws -> Object
+  ) {
     self.init(
-      client: client, selector: ObjectSelector(path: "/api/v1/\(kind.lowercased())", label: ""),
-      resource: kind, time: time, logger: logger,
+      client: client, selector: selector, resource: kind, time: time, logger: logger,
       decode: { node throws(KubernetesError) in
         do {
           return try decode(node)

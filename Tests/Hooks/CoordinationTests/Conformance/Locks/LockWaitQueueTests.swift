@@ -56,6 +56,25 @@ extension StoreContractTests {
     }
 
     /// Copies a queue entry from a quorum to every server, as the waiter's next requests would.
+    @Test(arguments: StoreKind.allCases)
+    func aPlaceKeepsAFreeLockForTheWaiterWithItsID(kind: StoreKind) async throws {
+      let store = try store(kind)
+      let key = NamespacedKey(namespace: "team", key: "reserved")
+      let waiter = Waiter(id: "a1")
+      let first = try await store.joinWaitQueue(key, waiter, as: .pod("job/a"), deadline: later)
+      #expect(first.position.ahead == 0)
+      #expect(first.isFree)
+      let newcomer = try await store.acquire(
+        key, as: .pod("new"), ttl: .seconds(300), deadline: later)
+      #expect(newcomer.grant == nil)
+      let sidecar = try await store.acquire(
+        key, as: .pod("a", uid: "u1"), ttl: .seconds(300), waiter: waiter, deadline: later)
+      #expect(sidecar.grant != nil)
+      let next = try await store.joinWaitQueue(
+        key, Waiter(id: "b1"), as: .pod("job/b"), deadline: later)
+      #expect(!next.isFree)
+    }
+
     private func replicate(_ waiter: Waiter, _ key: NamespacedKey) async throws {
       let store = try store(.threeServers)
       try await waitUntil("every server knows \(waiter.id)") {

@@ -56,6 +56,16 @@ import Testing
     #expect(numbers.inFlight == 20 && numbers.free == 0)
   }
 
+  @Test func aRefusedPodIsWarnedOfItsLengthAndChangesNothing() async throws {
+    let webhookFixture = PermitAdmissionFixture()
+    let first = try await webhookFixture.create(Pods.permitPod(name: "a", length: "3"))
+    #expect(first.response.warnings == [])
+    let refused = try await webhookFixture.create(Pods.permitPod(name: "b", length: "1"))
+    #expect(refused.outcome == .exhausted)
+    #expect(refused.response.warnings.first?.hasPrefix("length is 1, but other Pods use") == true)
+    #expect(try await webhookFixture.queue.numbers().length == 3)
+  }
+
   @Test func raisingTheLengthAdmitsAndLoweringItEvictsNoPod() async throws {
     let webhookFixture = PermitAdmissionFixture()
     let others = try await webhookFixture.queue.occupy(length: 2)

@@ -32,7 +32,8 @@ import Testing
   @Test func onlyReadsTheCounts() async throws {
     let webhookFixture = PermitAdmissionFixture()
     _ = try await webhookFixture.admit(Pods.permitPod(), Self.dry)
-    #expect(webhookFixture.queue.calls == [.counts] && webhookFixture.locks.calls == [])
+    #expect(Set(webhookFixture.queue.calls) == [.counts])
+    #expect(webhookFixture.locks.calls == [])
     let numbers = try await webhookFixture.queue.numbers()
     #expect(numbers.length == nil && numbers.free == 0 && numbers.inFlight == 0)
   }

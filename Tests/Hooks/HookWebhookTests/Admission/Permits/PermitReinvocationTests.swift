@@ -28,7 +28,7 @@ import Testing
     #expect(second.outcome == .reinvoked && second.claim == nil)
     #expect(second.response.denial == nil && second.response.patch == nil)
     #expect(try await webhookFixture.queue.inFlight().map(\.token) == [first.token])
-    #expect(webhookFixture.queue.calls == [.reconcile, .pop, .permit])
+    #expect(webhookFixture.queue.calls == [.counts, .counts, .reconcile, .pop, .permit])
   }
 
   @Test(arguments: ["app-0", "copy"])

@@ -41,7 +41,7 @@ import Testing
     let webhookFixture = PermitAdmissionFixture()
     webhookFixture.locks.fail(.acquire)
     try expectFailure(try await webhookFixture.create(Pods.permitPod()))
-    #expect(webhookFixture.queue.calls == [])
+    #expect(Set(webhookFixture.queue.calls) == [.counts])
     try await expectNothingIsTaken(webhookFixture)
   }
 
@@ -123,7 +123,8 @@ import Testing
     let webhookFixture = PermitAdmissionFixture()
     let verdict = try await webhookFixture.createUnreadable(Pods.permitPod(length: "1"))
     #expect(verdict.outcome == .ambiguous && verdict.response.denial?.code == 403)
-    #expect(webhookFixture.queue.calls == [.reconcile, .pop, .releaseInBackground])
+    #expect(
+      webhookFixture.queue.calls == [.counts, .counts, .reconcile, .pop, .releaseInBackground])
     let numbers = try await webhookFixture.queue.numbers()
     #expect(numbers.inFlight == 0 && numbers.free == 1)
   }

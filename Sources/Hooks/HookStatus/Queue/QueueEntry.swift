@@ -1,0 +1,177 @@
+package import Coordination
+package import JSON
+package import Kubernetes
+package import PodContract
+
+/// A Job or a Pod with a hook's queue label, until it ends.
+///
+/// The queue is stored nowhere but in these objects. docs/concepts/queue.md describes it.
+package struct QueueEntry: Sendable {
+  /// What keeps an entry from running, apart from this hook's queue.
+  package enum Obstacle: Sendable {
+    /// A hook that comes first, or a scheduling gate of another controller.
+    case earlierQueue
+    /// A hook that comes after this one.
+    case laterQueue
+    /// The scheduler has found no node for the Pod.
+    case unschedulable
+  }
+
+  /// A Job or a Pod.
+  package let kind: BuiltInKind
+  package let reference: PodReference
+  package let key: NamespacedKey
+  /// Whether this hook keeps it suspended or gated.
+  package let isWaiting: Bool
+  package let obstacle: Obstacle?
+  /// The number of permits of its key according to its annotation, or 1 for a lock.
+  package let length: Int
+  /// How many permits it takes together. It is 0 for a Job that its owner has paused.
+  package let size: Int
+  /// How many of those it has used: a Job by creating Pods, and a Pod by starting its containers.
+  package let startedCount: Int
+  /// The UID of a Pod's controller.
+  package let ownerUID: String?
+  /// The ID under which a Pod's sidecar joins the store's wait queue.
+  package let waiterID: String?
+  /// Its `resourceVersion`.
+  package let version: String
+  /// A Pod's priority. That of a Job follows from ``priorityClass``.
+  let priority: Int?
+  let priorityClass: String?
+  /// Its `creationTimestamp`. Text order is time order.
+  let createdAt: String
+  /// When the webhook queued it, in Unix milliseconds.
+  package let queuedAt: Int
+  /// The names of a Pod's scheduling gates.
+  private let gates: [String]
+
+  /// Returns nil if the object has ended, is being deleted, or is not guarded by this hook.
+  ///
+  /// - Throws: `JSONError` if a field that it reads appears twice.
+  package init?(_ object: JSONNode, kind: BuiltInKind, of identity: HookIdentity) throws(JSONError)
+  {
+    let pod = kind == .job ? try object.field("spec", "template") : object
+    let annotations = try pod?.field("metadata", "annotations")
+    let status = try object.field("status")
+    guard let metadata = try object.field("metadata"),
+      try metadata.field("deletionTimestamp")?.string == nil, try !Self.hasEnded(status),
+      try annotations?.field(identity.guardAnnotation)?.string == "true",
+      let key = try annotations?.field(identity.keyAnnotation)?.string,
+      (1...NamespacedKey.maximumKeyBytes).contains(key.utf8.count)
+    else { return nil }
+    func text(_ name: String) throws(JSONError) -> String { try metadata.field(name)?.string ?? "" }
+    self.kind = kind
+    reference = PodReference(
+      namespace: try text("namespace"), name: try text("name"), uid: try text("uid"))
+    self.key = NamespacedKey(namespace: reference.namespace, key: key)
+    version = try text("resourceVersion")
+    createdAt = try text("creationTimestamp")
+    let time = try metadata.field("annotations", identity.queuedAtAnnotation)?.string
+    queuedAt = max(time.flatMap { Int($0) } ?? 0, 0)
+    priority = kind == .job ? nil : try pod?.field("spec", "priority")?.integer
+    priorityClass = try pod?.field("spec", "priorityClassName")?.string
+    let permits = try annotations?.field(identity.lengthAnnotation)?.string.flatMap { Int($0) }
+    length = min(max(permits ?? 1, 1), PermitTerms.lengthRange.upperBound)
+    let controller = try metadata.field("ownerReferences")?.elements.first {
+      (try? $0.field("controller"))?.bool == true
+    }
+    ownerUID = try controller?.field("uid")?.string
+
+    let queues: [String]
+    if kind == .job {
+      gates = []
+      queues = try Self.queues(ofJob: object)
+      waiterID = nil
+      let isPaused = try object.field("spec", "suspend")?.bool == true && queues.isEmpty
+      size = isPaused ? 0 : try Self.size(ofJob: object, length: length)
+      startedCount = ["active", "succeeded", "failed"].reduce(0) { sum, name in
+        sum + ((try? status?.field(name))?.integer ?? 0)
+      }
+    } else {
+      gates = (try object.field("spec", "schedulingGates")?.elements ?? []).compactMap {
+        (try? $0.field("name"))?.string
+      }
+      queues = gates
+      waiterID = try metadata.field("labels", identity.lockIDLabel)?.string
+      size = 1
+      startedCount = try status?.field("phase")?.string == "Running" ? 1 : 0
+    }
+    isWaiting = queues.contains(identity.queueLabel)
+    obstacle = try Self.obstacle(queues.filter { $0 != identity.queueLabel }, status, identity)
+  }
+
+  /// The labels of the hooks that keep a Job suspended.
+  ///
+  /// - Throws: `JSONError` if a field that it reads appears twice.
+  package static func queues(ofJob job: JSONNode) throws(JSONError) -> [String] {
+    guard try job.field("spec", "suspend")?.bool == true, try !isManagedByKueue(job)
+    else { return [] }
+    return (try job.field("metadata", "labels")?.members ?? [])
+      .filter {
+        HookIdentity.isQueueLabel($0.key) && $0.value.string == QueueState.waiting.rawValue
+      }
+      .map(\.key)
+  }
+
+  /// Kueue can add its label after this hook has queued a Job, and then decides when that runs.
+  ///
+  /// - Throws: `JSONError` if a field that it reads appears twice.
+  package static func isManagedByKueue(_ job: JSONNode) throws(JSONError) -> Bool {
+    try job.field("metadata", "labels", "kueue.x-k8s.io/queue-name") != nil
+  }
+
+  /// Describes the entry for messages and status pages.
+  package var holder: Holder {
+    Holder(
+      pod: kind == .job ? "job/\(reference.name)" : reference.name, podUID: reference.uid,
+      since: queuedAt / 1000)
+  }
+
+  /// The merge patch that ends its wait in this hook's queue. It fails if the object has changed.
+  package func admissionPatch(of identity: HookIdentity) -> JSONValue {
+    let labels: JSONValue = [identity.queueLabel: .string(QueueState.admitted.rawValue)]
+    var patch: JSONValue = ["metadata": ["resourceVersion": .string(version), "labels": labels]]
+    if kind == .pod {
+      let others = gates.filter { $0 != identity.queueLabel }
+      patch["spec"] = ["schedulingGates": .array(others.map { ["name": .string($0)] })]
+    } else if obstacle == nil {
+      patch["spec"] = ["suspend": false]
+    }
+    return patch
+  }
+
+  private static func hasEnded(_ status: JSONNode?) throws(JSONError) -> Bool {
+    if ["Succeeded", "Failed"].contains(try status?.field("phase")?.string) { return true }
+    for condition in try status?.field("conditions")?.elements ?? []
+    where try condition.field("status")?.string == "True" {
+      if ["Complete", "Failed"].contains(try condition.field("type")?.string) { return true }
+    }
+    return false
+  }
+
+  /// The Pods of an Indexed Job may need each other, so they start together if they can.
+  private static func size(ofJob job: JSONNode, length: Int) throws(JSONError) -> Int {
+    let parallelism = try job.field("spec", "parallelism")?.integer ?? 1
+    if parallelism == 0 { return 0 }
+    guard try job.field("spec", "completionMode")?.string == "Indexed" else { return 1 }
+    let pods = min(parallelism, try job.field("spec", "completions")?.integer ?? 1)
+    return (1...length).contains(pods) ? pods : 1
+  }
+
+  /// All entries pass the hooks in one order, so that no two can each reserve what the other waits
+  /// for. The lock comes first, as it does in a Pod.
+  private static func obstacle(
+    _ otherQueues: [String], _ status: JSONNode?, _ identity: HookIdentity
+  ) throws(JSONError) -> Obstacle? {
+    if otherQueues.contains(where: { $0 > identity.queueLabel || !HookIdentity.isQueueLabel($0) }) {
+      return .earlierQueue
+    }
+    if !otherQueues.isEmpty { return .laterQueue }
+    for condition in try status?.field("conditions")?.elements ?? []
+    where try condition.field("type")?.string == "PodScheduled" {
+      if try condition.field("reason")?.string == "Unschedulable" { return .unschedulable }
+    }
+    return nil
+  }
+}

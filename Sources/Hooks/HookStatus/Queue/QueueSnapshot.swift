@@ -1,0 +1,76 @@
+import Coordination
+package import JSON
+import Kubernetes
+package import PodContract
+
+/// All entries of a hook's queue, and the PriorityClasses that order them.
+package struct QueueSnapshot: Sendable {
+  /// The entries of each key, by UID.
+  package private(set) var entries: [NamespacedKey: [String: QueueEntry]] = [:]
+  /// For each key, a number that changes whenever one of its entries does.
+  package private(set) var revisions: [NamespacedKey: Int] = [:]
+  private var lastRevision = 0
+  private var keysByUID: [String: NamespacedKey] = [:]
+  private var waitingCounts: [String: Int] = [:]
+  private var priorities: [String: Int] = [:]
+  private var defaultClass: String?
+
+  package init() {}
+
+  /// How many entries of a namespace are waiting.
+  package func waitingCount(in namespace: String) -> Int { waitingCounts[namespace] ?? 0 }
+
+  /// Adds or replaces an entry, or removes it if `entry` is nil.
+  package mutating func setEntry(_ uid: String, to entry: QueueEntry?) {
+    lastRevision += 1
+    if let key = keysByUID.removeValue(forKey: uid) {
+      if entries[key]?.removeValue(forKey: uid)?.isWaiting == true { count(-1, in: key.namespace) }
+      if entries[key]?.isEmpty == true { entries[key] = nil }
+      revisions[key] = entries[key] == nil ? nil : lastRevision
+    }
+    guard let entry else { return }
+    keysByUID[uid] = entry.key
+    revisions[entry.key] = lastRevision
+    entries[entry.key, default: [:]][uid] = entry
+    if entry.isWaiting { count(1, in: entry.key.namespace) }
+  }
+
+  /// Adds or replaces a PriorityClass, or removes it if `object` is nil.
+  package mutating func setPriorityClass(_ name: String, to object: JSONNode?) {
+    priorities[name] = (try? object?.field("value"))?.integer
+    if defaultClass == name { defaultClass = nil }
+    if (try? object?.field("globalDefault"))?.bool == true { defaultClass = name }
+  }
+
+  /// Whether `left` is ahead of `right`, which has the same key: by priority, and then by submission.
+  package func isAhead(_ left: QueueEntry, of right: QueueEntry) -> Bool {
+    rank(of: left) < rank(of: right)
+  }
+
+  /// Those who wait in the store for a key, followed by the other entries that wait for it.
+  func waiters(for key: NamespacedKey, after stored: [Holder]) -> [Holder] {
+    let queued = (entries[key] ?? [:]).values.filter(\.isWaiting).sorted(by: isAhead).map(\.holder)
+    guard !queued.isEmpty else { return stored }
+    // The first entry has places in the store too, one for each of its permits.
+    var seen: Set<String> = []
+    return (stored + queued).filter { $0.podUID.map { seen.insert($0).inserted } ?? true }
+  }
+
+  /// A Job's Pods count as submitted with it, so that a Job that has begun can finish. Those of a Job
+  /// that started its Pods together come before all others, because the running ones may wait for them.
+  private func rank(of entry: QueueEntry) -> (Int, Int, String, Int, Int, String) {
+    let job = entry.ownerUID.flatMap { entries[entry.key]?[$0] }
+    let submitted = job ?? entry
+    let priority =
+      entry.priority ?? (entry.priorityClass ?? defaultClass).flatMap { priorities[$0] } ?? 0
+    return (
+      job?.size ?? 0 > 1 ? 0 : 1, -priority, submitted.createdAt, submitted.queuedAt,
+      entry.queuedAt, entry.reference.name
+    )
+  }
+
+  private mutating func count(_ change: Int, in namespace: String) {
+    let count = waitingCount(in: namespace) + change
+    waitingCounts[namespace] = count > 0 ? count : nil
+  }
+}

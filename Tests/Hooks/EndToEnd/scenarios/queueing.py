@@ -1,0 +1,85 @@
+"""Jobs wait suspended, and so take nothing from the cluster."""
+
+import json
+import time
+
+from case import has_condition, require, scenario
+from workloads import SEMAPHORE_DOMAIN, application, job, pod
+
+GPU = "example.com/gpu"
+
+
+def readme_annotations(length):
+    return {f"{SEMAPHORE_DOMAIN}/{name}": value
+            for name, value in {"at-least-semaphore-pod": "true", "key": "key", "length": str(length)}.items()}
+
+
+def named_job(case, name, seconds, annotations, fields=None, **container):
+    template = case.template(application(f"--lifetime {seconds}", **container), annotations=annotations, restartPolicy="Never")
+    found = job(template, backoffLimit=0, **(fields or {}))
+    found["metadata"]["name"] = name
+    return found
+
+
+def wait_for_completion(case, timeout):
+    def is_complete():
+        jobs = case.list("jobs")
+        require(not any(has_condition(each, "Failed") for each in jobs), "a Job failed")
+        return all(has_condition(each, "Complete") for each in jobs)
+    case.wait("all Jobs to complete", is_complete, timeout, interval=5)
+
+
+@scenario(limit=900, alone=True)
+def thirty_jobs(case):
+    # The names are not in the order of submission.
+    names = [f"job-{number * 7 % 30}" for number in range(30)]
+    started = case.note("submit")
+    case.apply(*(named_job(case, name, 8, readme_annotations(3)) for name in names))
+    wait_for_completion(case, timeout=850)
+    history = case.history()
+    history.require_no_overlap(pods=30, limit=3)
+    seconds = max(run.end for run in history.runs) - started
+    # Resource versions are ordered as the writes were, and the Job controller creates each of these Events once.
+    resumed = [event["involvedObject"]["name"] for event in sorted(
+        case.list("events"), key=lambda event: int(event["metadata"]["resourceVersion"])) if event["reason"] == "Resumed"]
+    require(resumed == names, f"after {seconds:.0f} s, the Jobs were resumed in this order: {resumed}")
+    return f"{seconds:.0f} s for 80 s of work, in order, never more than 3"
+
+
+def add_gpus(case, node, count):
+    def set_count(value):
+        case.cluster.kubectl("patch", "node", node, "--subresource=status", "--type=merge", "--patch",
+                             json.dumps({"status": {"capacity": {GPU: value}, "allocatable": {GPU: value}}}))
+    case.cleanup.callback(set_count, None)
+    set_count(str(count))
+
+
+@scenario(limit=300, alone=True)
+def waiting_jobs_survive_a_drain_and_leave_their_gpus_free(case):
+    add_gpus(case, case.holder_node, 1)
+    case.create("holder", annotations=readme_annotations(1), node=case.standby_node)
+    case.wait_for_heartbeat("holder")
+    gpu = {"resources": {"limits": {GPU: 1}}}
+    case.apply(*(named_job(case, f"job-{number}", 2, readme_annotations(1), {"activeDeadlineSeconds": 30}, **gpu)
+                 for number in range(3)))
+    submitted = time.time()
+    require("Pod holder" in case.wait_for_event("job-2", "WaitingForPermit"), "the Event does not name the holder")
+    case.apply(pod("unguarded", case.template(application(key="other", **gpu), annotations={})))
+    case.wait_for_heartbeat("unguarded", key="other")
+    case.cleanup.callback(case.cluster.kubectl, "uncordon", case.holder_node)
+    case.cluster.kubectl("drain", case.holder_node, "--pod-selector=app=scenario", "--force", "--delete-emptydir-data")
+    case.cluster.kubectl("uncordon", case.holder_node)
+    case.sleep(max(submitted + 45 - time.time(), 0))
+    require([each["metadata"]["name"] for each in case.list("pods")] == ["holder"], "a waiting Job has a Pod")
+    case.delete("holder")
+    wait_for_completion(case, timeout=120)
+    case.history().require_no_overlap(pods=4)
+    return "no Pods while they waited for longer than their deadlines; all 3 Complete"
+
+
+@scenario(limit=180)
+def unschedulable_job_lets_the_next_go_first(case):
+    started = case.note("submit")
+    case.apply(named_job(case, "huge", 1, readme_annotations(1), resources={"requests": {"cpu": 6400}}),
+               named_job(case, "ordinary", 1, readme_annotations(1)))
+    return f"the next Job started after {case.wait_for_heartbeat(since=started).start - started:.0f} s"

@@ -1,0 +1,207 @@
+import Coordination
+import Core
+import HookStatus
+import JSON
+import Kubernetes
+import PodContract
+import PodInjection
+import Testing
+
+@testable import HookWebhook
+
+@Suite("Queue: whose turn it is")
+struct QueueControllerTests {
+  /// A queue in which the Pod `holder` has the only permit.
+  private func full() async throws -> QueueFixture {
+    let fixture = QueueFixture(length: 1)
+    try #require(try await fixture.acquire("holder"))
+    return fixture
+  }
+
+  @Test func jobsAreResumedInOrderAsPermitsBecomeFree() async throws {
+    let fixture = QueueFixture(length: 2)
+    for name in ["d", "c", "b", "a"] { try fixture.submitJob(name) }
+    try await fixture.settle()
+    #expect(fixture.admitted == ["d", "c"])
+    try await fixture.start("c")
+    try await fixture.start("d")
+    try await fixture.settle(seconds: 200)
+    #expect(fixture.admitted == ["d", "c", "c0", "d0"])
+    try await fixture.finish("c0")
+    #expect(fixture.admitted.dropFirst(4) == ["b"])
+  }
+
+  @Test func aHigherPriorityGoesFirst() async throws {
+    let fixture = try await full()
+    let urgent = try JSONDocument(parsing: Array(#"{"value": 10}"#.utf8)).root
+    fixture.queue.setPriorityClass("urgent", to: urgent)
+    try fixture.submitJob("early")
+    try await fixture.settle()
+    try fixture.submitJob("late") {
+      $0["spec"]?["template"]?["spec"] = ["priorityClassName": "urgent"]
+    }
+    try await fixture.finish("holder")
+    #expect(fixture.admitted == ["late"])
+  }
+
+  @Test func jobsGatedPodsAndPodsOnNodesTakeTurns() async throws {
+    let fixture = try await full()
+    try await fixture.acquire("before")
+    try fixture.submitJob("job")
+    try fixture.createPod("gated")
+    try await fixture.settle()
+    try await fixture.acquire("after")
+    try await fixture.finish("holder")
+    #expect(fixture.admitted == [])
+    #expect(try await fixture.acquire("before"))
+    try await fixture.finish("before")
+    #expect(try await !fixture.acquire("after"))
+    try await fixture.start("job")
+    try await fixture.finish("job0")
+    #expect(try await fixture.acquire("after"))
+    try await fixture.finish("after")
+    #expect(fixture.admitted == ["job", "job0", "gated"])
+  }
+
+  @Test func anIndexedJobTakesItsPermitsTogether() async throws {
+    let fixture = QueueFixture(length: 2)
+    try await fixture.acquire("holder")
+    try fixture.submitJob("gang") {
+      $0["spec"]?["completionMode"] = "Indexed"
+      $0["spec"]?["parallelism"] = 2
+      $0["spec"]?["completions"] = 2
+    }
+    try fixture.submitJob("small")
+    try await fixture.settle(seconds: 20)
+    #expect(fixture.admitted == [])
+    try await fixture.finish("holder")
+    try await fixture.start("gang")
+    try fixture.createPod("gang1", of: "gang")
+    try await fixture.settle()
+    #expect(fixture.admitted == ["gang", "gang0", "gang1"])
+  }
+
+  @Test func aReplacementInAnIndexedJobGoesBeforeAHigherPriority() async throws {
+    let fixture = QueueFixture(length: 2)
+    let urgent = try JSONDocument(parsing: Array(#"{"value": 10}"#.utf8)).root
+    fixture.queue.setPriorityClass("urgent", to: urgent)
+    func submit(_ name: String) throws {
+      try fixture.submitJob(name) {
+        $0["spec"]?["completionMode"] = "Indexed"
+        $0["spec"]?["parallelism"] = 2
+        $0["spec"]?["completions"] = 2
+        $0["spec"]?["template"]?["spec"] = ["priorityClassName": .string(name)]
+      }
+    }
+    try submit("gang")
+    try await fixture.settle()
+    try await fixture.start("gang")
+    try fixture.createPod("gang1", of: "gang")
+    try await fixture.settle()
+    try await fixture.acquire("gang1")
+    try submit("urgent")
+    try await fixture.finish("gang1")
+    try fixture.createPod("gang2", of: "gang")
+    try await fixture.settle()
+    #expect(fixture.admitted == ["gang", "gang0", "gang1", "gang2"])
+  }
+
+  @Test func furtherPodsOfAJobGoBeforeLaterJobs() async throws {
+    let fixture = QueueFixture(length: 1)
+    for name in ["first", "second"] { try fixture.submitJob(name) }
+    try await fixture.settle()
+    try await fixture.start("first")
+    try fixture.createPod("first1", of: "first")
+    try await fixture.finish("first0")
+    #expect(fixture.admitted == ["first", "first0", "first1"])
+  }
+
+  @Test func eachJobWithoutAPodDelaysTheNextForLonger() async throws {
+    let fixture = QueueFixture(length: 1)
+    for name in ["a", "b", "c"] { try fixture.submitJob(name) }
+    try await fixture.settle(seconds: 9)
+    #expect(fixture.admitted == ["a"])
+    try await fixture.settle(seconds: 20)
+    #expect(fixture.admitted == ["a", "b"])
+    try await fixture.settle(seconds: 1)
+    #expect(fixture.admitted == ["a", "b", "c"])
+  }
+
+  @Test func anUnschedulablePodLetsTheNextGoFirst() async throws {
+    let fixture = QueueFixture(length: 1)
+    for name in ["huge", "small"] { try fixture.createPod(name) }
+    try await fixture.settle(seconds: 30)
+    #expect(fixture.admitted == ["huge"])
+    try fixture.update("huge") {
+      $0["status"] = ["conditions": [["type": "PodScheduled", "reason": "Unschedulable"]]]
+    }
+    try await fixture.settle(seconds: 10)
+    #expect(fixture.admitted == ["huge", "small"])
+  }
+
+  @Test func aDeletedJobLeavesNoPlaceBehind() async throws {
+    let fixture = QueueFixture(length: 1)
+    try fixture.submitJob("job")
+    try await fixture.settle()
+    fixture.delete("job")
+    try await fixture.settle()
+    #expect(try await fixture.acquire("other"))
+  }
+
+  @Test func aJobThatCannotBePatchedIsPassedOverAndTriedAgain() async throws {
+    let fixture = QueueFixture(length: 2)
+    fixture.refused.update { $0 = ["a"] }
+    for name in ["a", "b"] { try fixture.submitJob(name) }
+    try await fixture.settle()
+    try await fixture.start("b")
+    fixture.refused.update { $0 = [] }
+    try await fixture.settle(seconds: 30)
+    #expect(fixture.admitted == ["b", "b0", "a"])
+  }
+
+  @Test func aNewLeaderKeepsThePermitOfAJobThatIsStarting() async throws {
+    let fixture = QueueFixture(length: 1)
+    for name in ["a", "b"] { try fixture.submitJob(name) }
+    try await fixture.settle()
+    fixture.changeLeader()
+    try await fixture.settle(seconds: 3)
+    try await fixture.start("a")
+    fixture.changeLeader()
+    try await fixture.settle(seconds: 3)
+    #expect(fixture.admitted == ["a", "a0"])
+    try await fixture.finish("a0")
+    #expect(fixture.admitted == ["a", "a0", "b"])
+  }
+
+  @Test func anEntryThatWaitsForItsLockReservesNoPermit() async throws {
+    let fixture = QueueFixture(length: 1)
+    let lockLabel = HookIdentity.exactlyOne(variant: nil).queueLabel
+    try fixture.submitJob("both") { $0["metadata"]?["labels"]?[lockLabel] = "waiting" }
+    try fixture.submitJob("other")
+    try await fixture.settle()
+    try await fixture.start("other")
+    try fixture.update("both") { $0["metadata"]?["labels"]?[lockLabel] = "admitted" }
+    try await fixture.finish("other0")
+    #expect(fixture.admitted == ["other", "other0", "both"])
+  }
+
+  @Test func eachWaiterIsToldOnceWhoHoldsTheKey() async throws {
+    let fixture = try await full()
+    for name in ["a", "b"] { try fixture.submitJob(name) }
+    try await fixture.settle(seconds: 5)
+    let events = fixture.events.current
+    #expect(events.map(\.pod.name).sorted() == ["a", "b"])
+    #expect(
+      Set(events.map(\.note))
+        == ["Queued for a permit for team/licence. The key is held by Pod holder."])
+  }
+
+  @Test func aFullQueueRefusesAJob() throws {
+    let job = try JSONDocument(parsing: Array(#"{"metadata": {}, "spec": {}}"#.utf8)).root
+    func admission(waiting: Int) -> QueueAdmission {
+      QueueAdmission(identity: .exactlyOne(variant: nil), waitingCount: waiting, now: 0)
+    }
+    #expect(try admission(waiting: 4095).suspend(job) != nil)
+    #expect(throws: PodRefusal.self) { try admission(waiting: 4096).suspend(job) }
+  }
+}
