@@ -183,7 +183,7 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
     let written = try await client.update(lease)
     // Only a fast write ends an outage. Reads and slow writes can work while heartbeats fail.
     if time.now - start < Self.slowWrite {
-      outages.withLock { $0.recordSuccess(now: time.now) }
+      outages.withLock { $0.recordSuccess(now: time.now, latency: time.now - start) }
       slowUntil.withLock { $0 = nil }
     }
     if lease.isTerminating, lease.finalizers.isEmpty {

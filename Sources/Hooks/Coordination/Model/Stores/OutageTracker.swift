@@ -2,16 +2,27 @@
 struct OutageTracker: Sendable {
   /// A server that is starting can cause a few short outages after a long one.
   private static let maximumOutages = 8
+  /// A store that takes this long for a write can fail the heartbeats that queue behind one another,
+  /// although each write succeeds.
+  private static let contendedLatency = Duration.milliseconds(250)
+  /// How long nothing must have failed for such a write to end an outage.
+  private static let quietTime = Duration.seconds(15)
 
+  private var lastFailure: Duration?
   private var lastSuccess: Duration?
   private var failingSince: Duration?
   private var ended: [(duration: Duration, at: Duration)] = []
 
   mutating func recordFailure(startedAt start: Duration) {
+    lastFailure = max(start, lastFailure ?? start)
     failingSince = failingSince ?? max(start, lastSuccess ?? start)
   }
 
-  mutating func recordSuccess(now: Duration) {
+  /// - Parameter latency: How long the request took.
+  mutating func recordSuccess(now: Duration, latency: Duration = .zero) {
+    if latency >= Self.contendedLatency, let lastFailure, now - lastFailure < Self.quietTime {
+      return
+    }
     if let failingSince, now - failingSince >= .seconds(1) {
       ended = ended.suffix(Self.maximumOutages - 1) + [(now - failingSince, now)]
     }
