@@ -30,10 +30,10 @@ def is_listening(port):
 class Cluster:
     """A control plane with the chart's objects, and two webhook processes in place of its Deployment."""
 
-    def __init__(self, stack, binaries):
-        subprocess.run([ROOT / "scripts/setup/tools", "kube-apiserver", "etcd-3.5", "kubectl"],
+    def __init__(self, stack, binaries, controllers=()):
+        subprocess.run([ROOT / "scripts/setup/tools", "kube-apiserver", "kube-controller-manager", "etcd-3.5", "kubectl"],
                        check=True, stdout=sys.stderr)
-        self.api = stack.enter_context(ControlPlane(arguments=["--enable-priority-and-fairness=true"]))
+        self.api = stack.enter_context(ControlPlane(controllers, arguments=["--enable-priority-and-fairness=true"]))
         items = chart.objects("localhost/hippocampus", ["semaphore.enabled=false"])
         objects = {item["kind"]: item for item in items
                    if item["kind"] in ("Deployment", "MutatingWebhookConfiguration")}
