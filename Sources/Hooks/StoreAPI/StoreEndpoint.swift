@@ -1,7 +1,7 @@
 package import Coordination
 import Core
 import Kubernetes
-import PodContract
+package import PodContract
 
 /// Authorizes store API requests of authenticated Pods and runs them on a hook's store. This is the
 /// API's logic without HTTP.
@@ -10,7 +10,8 @@ import PodContract
 /// lock lasts no longer than the expiration that it was admitted with.
 package enum StoreEndpoint: Sendable {
   case locks(any LockHolderStore, witness: Witness? = nil)
-  case permits(any PermitHolderStore)
+  /// `limit` returns the number of permits that an administrator has set, which no Pod can change.
+  case permits(any PermitHolderStore, limit: @Sendable (NamespacedKey) -> Int? = { _ in nil })
 
   var witness: Witness? {
     if case .locks(_, let witness) = self { witness } else { nil }
@@ -53,7 +54,12 @@ package enum StoreEndpoint: Sendable {
         return try ttl
       }
     }
-    var length: Int { get throws { try Self.require(request.length, "length") } }
+    var length: Int {
+      get throws {
+        if case .permits(_, let limit) = self, let length = limit(key) { return length }
+        return try Self.require(request.length, "length")
+      }
+    }
     var holder: Holder {
       get throws {
         var holder = try Self.require(request.holder, "holder")
@@ -102,35 +108,35 @@ package enum StoreEndpoint: Sendable {
         toleranceSeconds: Self.require(request.toleranceSeconds, "toleranceSeconds"),
         deadline: deadline)
 
-    case (.reconcile, .permits(let store)):
+    case (.reconcile, .permits(let store, _)):
       response.counts = .init(try await store.reconcile(key, length: length, deadline: deadline))
-    case (.pop, .permits(let store)):
+    case (.pop, .permits(let store, _)):
       response.token = try await store.pop(
         key, length: length, ahead: request.ahead, as: holder, lifetime: min(ttl, store.staleAfter),
         deadline: deadline)
-    case (.heartbeat, .permits(let store)):
+    case (.heartbeat, .permits(let store, _)):
       switch try await store.heartbeat(key, token: token, as: holder, deadline: deadline) {
       case .alive: response.done = true
       case .lost(let overLength): response.overLength = overLength.inMilliseconds
       }
-    case (.releasePermit, .permits(let store)):
+    case (.releasePermit, .permits(let store, _)):
       response.done = try await store.release(
         key, token: token, podUID: request.podUID, deadline: deadline)
-    case (.counts, .permits(let store)):
+    case (.counts, .permits(let store, _)):
       response.counts = .init(try await store.counts(key, deadline: deadline))
-    case (.permit, .permits(let store)):
+    case (.permit, .permits(let store, _)):
       let permit = try await store.permit(key, token: token, deadline: deadline)
       response.permits = permit.map { [.init($0)] } ?? []
-    case (.ownPermits, .permits(let store)):
+    case (.ownPermits, .permits(let store, _)):
       let permits = try await store.permits(key, deadline: deadline)
       response.permits = permits.filter { $0.holder?.podUID == pod.uid }.map { .init($0) }
-    case (.joinPermitQueue, .permits(let store)):
+    case (.joinPermitQueue, .permits(let store, _)):
       let joined = try await store.joinWaitQueue(key, waiter, as: holder, deadline: deadline)
       response.position = .init(joined.position)
       response.counts = .init(joined.counts)
-    case (.leavePermitQueue, .permits(let store)):
+    case (.leavePermitQueue, .permits(let store, _)):
       try await store.leaveWaitQueue(key, waiter, deadline: deadline)
-    case (.watchPermitQueue, .permits(let store)):
+    case (.watchPermitQueue, .permits(let store, _)):
       let watcher = try waiter
       return .wakeups { await store.watchWaitQueue(key, watcher, onWakeup: $0) }
 

@@ -13,9 +13,7 @@ struct AtLeastSemaphorePodHook: AsyncParsableCommand {
     commandName: "at-least-semaphore-pod-hook",
     abstract: "Limits each key to N Pods. A network partition can cause an extra Pod.",
     version: CommandLineProgram.version,
-    subcommands: [
-      Webhook.self, Sidecar.self, Status.self, Release.self, Resize.self, Uninstall.self,
-    ])
+    subcommands: [Webhook.self, Sidecar.self, Status.self, Release.self, Uninstall.self])
 
   static let identity = HookIdentity.atLeastSemaphore(variant: nil)
 }

@@ -3,7 +3,7 @@ import HookStatus
 import PodContract
 import StoreAccess
 
-/// The options with which `status`, `release` and `resize` reach the stores.
+/// The options with which `status` and `release` reach the stores.
 struct SemaphoreCommandOptions: ParsableArguments {
   @OptionGroup(title: "Store") var queue: QueueOptions
   @OptionGroup(title: "Cluster") var kubernetes: KubernetesOptions
@@ -12,11 +12,10 @@ struct SemaphoreCommandOptions: ParsableArguments {
   func withInspection<Value: Sendable>(
     _ body: @escaping @Sendable (SemaphoreInspection) async throws -> Value
   ) async throws -> Value {
-    let identity = AtLeastSemaphorePodHook.identity
-    let stores = try StoreFactory.forCommand(of: identity, kubernetes)
+    let stores = try StoreFactory.forCommand(of: AtLeastSemaphorePodHook.identity, kubernetes)
     let permits = try stores.makePermitStore(queue)
-    let semaphore = try stores.makeSemaphore(over: permits, queue, name: identity.hookName)
-    let inspection = SemaphoreInspection(store: permits, semaphore: semaphore)
-    return try await withRunningStores([semaphore]) { try await body(inspection) }
+    return try await withRunningStores([permits]) {
+      try await body(SemaphoreInspection(store: permits))
+    }
   }
 }

@@ -24,14 +24,15 @@ struct Webhook: AsyncParsableCommand {
     let permits = try process.stores.makePermitStore(queue)
     queue.warn(process.logger)
     let gauges = SemaphoreGauges(store: permits, logger: process.logger)
+    let semaphore = Semaphore(
+      store: permits, locks: queue.usesRedis ? locks : nil, name: identity.hookName)
+    let limits = process.makeLimits(for: semaphore)
     let claims = PermitClaimProvider(
-      semaphore: Semaphore(
-        store: permits, locks: queue.usesRedis ? locks : nil, name: identity.hookName),
-      stores: [locks, permits], claimTTL: webhook.claimTTL,
+      semaphore: semaphore, stores: [locks, permits], claimTTL: webhook.claimTTL,
       heartbeatInterval: permit.heartbeatInterval, gauges: gauges,
-      usesLeases: queue.locks.usesLeases)
+      usesLeases: queue.locks.usesLeases, limits: limits)
     try await process.run(
       claims: claims, store: .semaphores(permits, locks: locks, history: gauges.history),
-      storeAccess: queue.sidecarAccess, services: [gauges])
+      storeAccess: queue.sidecarAccess, limits: limits, services: [gauges])
   }
 }

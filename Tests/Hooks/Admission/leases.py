@@ -65,13 +65,9 @@ class Leases(ChartCase):
         name, key = self.hold(hook)
         self.assertRegex(hook.command("release", key, "--force"), rf"(?s){name}.*\nreleased\n")
 
-    def test_an_operator_can_list_permits_and_resize_a_semaphore_up_to_the_limit(self):
-        hook = self.hooks[SEMAPHORE]
-        _, key = self.hold(hook)
+    def test_a_length_that_no_lease_can_store_is_refused(self):
         self.assertIn("length 201 is more than the 200 permits",
                       self.refusal(pod("long", hook_annotations(SEMAPHORE, "long", length="201"))))
-        self.assertIn("at most 200 with Leases", hook.command("resize", key, "201"))
-        self.assertEqual(hook.command("resize", key, "3"), f"{key}: 3 permits, 1 in use, 2 free\n")
 
 
 class Variants(ChartCase):

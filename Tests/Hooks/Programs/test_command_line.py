@@ -39,27 +39,12 @@ INVALID = {
         ("sidecar ns/key token --length 0", {"POD_UID": "uid"}, ["--length", "'0'", "1 to 100000"]),
         ("release ns/key", {}, ["exactly one of --value PERMIT and --pod NAME"]),
         ("release ns/key --value x --pod y", {}, ["exactly one of --value PERMIT and --pod NAME"]),
-        ("release key --pod y", {}, ["KEY", "'key'"]),
-        ("resize ns/key", {}, ["length"]),
-        *((f"resize ns/key {length}", {}, ["LENGTH", f"'{length}'", "1 to 100000"]) for length in (0, 100001, "many"))]}
-
-
-class Case(unittest.TestCase):
-    def expect(self, result, code, *phrases):
-        self.assertEqual(result[0], code, result[1])
-        for phrase in phrases:
-            self.assertIn(phrase, result[1])
-
-    def expect_error(self, result, *phrases):
-        """Expects exit code 1, and one line for people in addition to the JSON logs."""
-        message = "\n".join(line for line in result[1].splitlines() if not line.startswith("{"))
-        self.assertRegex(message, "^error: .*$")
-        self.expect((result[0], message), 1, *phrases)
+        ("release key --pod y", {}, ["KEY", "'key'"])]}
 
 
 class Usage(Case):
     def test_every_command_has_help(self):
-        for name, commands in ((LOCKS, COMMANDS), (PERMITS, [*COMMANDS, "resize"])):
+        for name, commands in ((LOCKS, COMMANDS), (PERMITS, COMMANDS)):
             self.expect(run(name, "--help"), 0, *(f"  {command.split()[0]} " for command in commands))
             for command in commands:
                 with self.subTest(hook=name, command=command):

@@ -21,6 +21,8 @@ semaphore:
   enabled: true
   digest: ""
   env: {}
+  # Numbers of permits that Pods cannot change, such as {namespace: team, key: solver, length: 5}.
+  limits: []
 
 store:
   # kubernetes (Leases), redis or etcd. With redis and etcd, the semaphore's keys start with _semaphore/.

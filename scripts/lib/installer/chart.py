@@ -17,7 +17,7 @@ LABEL = "hippocampus.kaidotio.github.io/installation"
 KINDS = ("MutatingWebhookConfiguration", "ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding",
          "Namespace", "PriorityClass", "PriorityLevelConfiguration", "FlowSchema", "ServiceAccount", "ClusterRole",
          "ClusterRoleBinding", "Role", "RoleBinding", "Issuer", "Certificate", "Service", "PodDisruptionBudget",
-         "NetworkPolicy", "PodMonitor", "PrometheusRule", "Deployment")
+         "NetworkPolicy", "PodMonitor", "PrometheusRule", "ConfigMap", "Deployment")
 
 
 def render(registry: str, overrides: list = ()) -> str:

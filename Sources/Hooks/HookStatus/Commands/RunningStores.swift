@@ -22,7 +22,7 @@ package func withRunningStores<Value: Sendable>(
       }
       throw CancellationError()
     }
-  } catch  where error is StoreError || error is SemaphoreError {
+  } catch let error as StoreError {
     throw FatalError("\(error)")
   }
 }

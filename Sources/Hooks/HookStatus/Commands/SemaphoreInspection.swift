@@ -3,22 +3,16 @@ package import Core
 package import PodContract
 import ServiceKit
 
-/// Implements the `status`, `release` and `resize` commands for semaphores.
+/// Implements the `status` and `release` commands for semaphores.
 package struct SemaphoreInspection: Sendable {
   private let store: any SemaphoreStore
-  private let semaphore: Semaphore
   private let time: any TimeSource
 
   /// The timeout for a whole operation.
   private static let timeout = Duration.seconds(10)
-  /// The TTL of the lock that protects the queue of free permits, in case the command crashes.
-  private static let lockTTL = Duration.seconds(10)
 
-  /// - Parameter semaphore: Resizes the semaphores of `store`.
-  package init(store: any SemaphoreStore, semaphore: Semaphore, time: any TimeSource = SystemTime())
-  {
+  package init(store: any SemaphoreStore, time: any TimeSource = SystemTime()) {
     self.store = store
-    self.semaphore = semaphore
     self.time = time
   }
 
@@ -75,14 +69,5 @@ package struct SemaphoreInspection: Sendable {
       if let released = try await release(key, token: permit.token) { releases.append(released) }
     }
     return releases
-  }
-
-  /// Sets the number of permits. The next admitted Pod overwrites it with its annotation.
-  ///
-  /// - Returns: The counts after the change.
-  /// - Throws: `SemaphoreError`.
-  package func resize(_ key: NamespacedKey, to length: Int) async throws -> SemaphoreCounts {
-    try await semaphore.resize(
-      key, to: length, lockTTL: Self.lockTTL, deadline: time.now + Self.timeout)
   }
 }

@@ -24,11 +24,13 @@ package struct QueueEntry: Sendable {
   /// Whether this hook keeps it suspended or gated.
   package let isWaiting: Bool
   package let obstacle: Obstacle?
-  /// The number of permits of its key according to its annotation, or 1 for a lock.
-  package let length: Int
-  /// How many permits it takes together. It is 0 for a Job that its owner has paused.
-  package let size: Int
-  /// How many of those it has used: a Job by creating Pods, and a Pod by starting its containers.
+  /// The number of permits that an administrator has set for its key.
+  var limit: Int?
+  /// The number of permits according to its annotation, or 1 for a lock.
+  private let requestedLength: Int
+  /// How many Pods it would like to start together. It is 0 for a Job that its owner has paused.
+  private let requestedSize: Int
+  /// How many of its permits it has used: a Job by creating Pods, and a Pod by starting its containers.
   package let startedCount: Int
   /// The UID of a Pod's controller.
   package let ownerUID: String?
@@ -72,7 +74,7 @@ package struct QueueEntry: Sendable {
     priority = kind == .job ? nil : try pod?.field("spec", "priority")?.integer
     priorityClass = try pod?.field("spec", "priorityClassName")?.string
     let permits = try annotations?.field(identity.lengthAnnotation)?.string.flatMap { Int($0) }
-    length = min(max(permits ?? 1, 1), PermitTerms.lengthRange.upperBound)
+    requestedLength = min(max(permits ?? 1, 1), PermitTerms.lengthRange.upperBound)
     let controller = try metadata.field("ownerReferences")?.elements.first {
       (try? $0.field("controller"))?.bool == true
     }
@@ -84,7 +86,7 @@ package struct QueueEntry: Sendable {
       queues = try Self.queues(ofJob: object)
       waiterID = nil
       let isPaused = try object.field("spec", "suspend")?.bool == true && queues.isEmpty
-      size = isPaused ? 0 : try Self.size(ofJob: object, length: length)
+      requestedSize = isPaused ? 0 : try Self.size(ofJob: object)
       startedCount = ["active", "succeeded", "failed"].reduce(0) { sum, name in
         sum + ((try? status?.field(name))?.integer ?? 0)
       }
@@ -94,7 +96,7 @@ package struct QueueEntry: Sendable {
       }
       queues = gates
       waiterID = try metadata.field("labels", identity.lockIDLabel)?.string
-      size = 1
+      requestedSize = 1
       startedCount = try status?.field("phase")?.string == "Running" ? 1 : 0
     }
     isWaiting = queues.contains(identity.queueLabel)
@@ -120,6 +122,11 @@ package struct QueueEntry: Sendable {
   package static func isManagedByKueue(_ job: JSONNode) throws(JSONError) -> Bool {
     try job.field("metadata", "labels", "kueue.x-k8s.io/queue-name") != nil
   }
+
+  /// The number of permits of its key, or 1 for a lock.
+  package var length: Int { limit ?? requestedLength }
+  /// How many permits it takes together.
+  package var size: Int { requestedSize <= length ? requestedSize : 1 }
 
   /// Describes the entry for messages and status pages.
   package var holder: Holder {
@@ -151,12 +158,11 @@ package struct QueueEntry: Sendable {
   }
 
   /// The Pods of an Indexed Job may need each other, so they start together if they can.
-  private static func size(ofJob job: JSONNode, length: Int) throws(JSONError) -> Int {
+  private static func size(ofJob job: JSONNode) throws(JSONError) -> Int {
     let parallelism = try job.field("spec", "parallelism")?.integer ?? 1
     if parallelism == 0 { return 0 }
     guard try job.field("spec", "completionMode")?.string == "Indexed" else { return 1 }
-    let pods = min(parallelism, try job.field("spec", "completions")?.integer ?? 1)
-    return (1...length).contains(pods) ? pods : 1
+    return max(min(parallelism, try job.field("spec", "completions")?.integer ?? 1), 1)
   }
 
   /// All entries pass the hooks in one order, so that no two can each reserve what the other waits

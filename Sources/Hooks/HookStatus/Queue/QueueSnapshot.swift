@@ -14,6 +14,7 @@ package struct QueueSnapshot: Sendable {
   private var waitingCounts: [String: Int] = [:]
   private var priorities: [String: Int] = [:]
   private var defaultClass: String?
+  private var limits: [NamespacedKey: Int] = [:]
 
   package init() {}
 
@@ -28,11 +29,19 @@ package struct QueueSnapshot: Sendable {
       if entries[key]?.isEmpty == true { entries[key] = nil }
       revisions[key] = entries[key] == nil ? nil : lastRevision
     }
-    guard let entry else { return }
+    guard var entry else { return }
+    entry.limit = limits[entry.key]
     keysByUID[uid] = entry.key
     revisions[entry.key] = lastRevision
     entries[entry.key, default: [:]][uid] = entry
     if entry.isWaiting { count(1, in: entry.key.namespace) }
+  }
+
+  /// Replaces the numbers of permits that an administrator has set.
+  package mutating func setLimits(_ new: [NamespacedKey: Int]) {
+    guard new != limits else { return }
+    limits = new
+    for (uid, entry) in entries.values.joined() { setEntry(uid, to: entry) }
   }
 
   /// Adds or replaces a PriorityClass, or removes it if `object` is nil.

@@ -13,14 +13,17 @@ package struct PermitClaimProvider: ClaimProvider {
   private let heartbeatInterval: Duration
   private let gauges: SemaphoreGauges
   private let usesLeases: Bool
+  private let limits: PermitLimits?
 
   /// - Parameters:
   ///   - stores: The lock store and the permit store, which the webhook runs and checks.
   ///   - gauges: Notified of each semaphore for which a permit is requested.
   package init(
     semaphore: Semaphore, stores: [any CoordinationStore], claimTTL: Duration,
-    heartbeatInterval: Duration, gauges: SemaphoreGauges, usesLeases: Bool = false
+    heartbeatInterval: Duration, gauges: SemaphoreGauges, usesLeases: Bool = false,
+    limits: PermitLimits? = nil
   ) {
+    self.limits = limits
     self.semaphore = semaphore
     self.stores = stores
     self.claimTTL = claimTTL
@@ -30,10 +33,12 @@ package struct PermitClaimProvider: ClaimProvider {
   }
 
   package var annotationRules: PodAnnotations.Rules {
-    .init(
+    var rules = PodAnnotations.Rules(
       expiration: PermitTerms.expirationRange, defaultExpiration: PermitTerms.defaultExpiration,
       length: PermitTerms.lengthRange,
       maximumLeaseLength: usesLeases ? LeaseStoreConfiguration.maximumPermits : nil)
+    rules.limits = limits?.current ?? [:]
+    return rules
   }
 
   package func acquire(
@@ -41,7 +46,7 @@ package struct PermitClaimProvider: ClaimProvider {
   ) async throws -> ClaimResult {
     gauges.track(key)
     // Acquiring sets the length, which a Pod that is refused must not do.
-    if annotations.policy == .deny {
+    if annotations.policy == .deny, !annotations.isLengthFixed {
       let counts = try await semaphore.store.counts(key, deadline: deadline)
       if counts.length != annotations.length, isFull(counts, annotations) {
         return exhausted(counts, annotations.length)
@@ -110,12 +115,19 @@ package struct PermitClaimProvider: ClaimProvider {
         staleThresholdSeconds: Int(semaphore.store.staleAfter.components.seconds)))
   }
 
-  package func warnings(for annotations: PodAnnotations) -> [String] { [] }
+  package func warnings(for annotations: PodAnnotations) -> [String] {
+    guard let ignored = annotations.ignoredLength else { return [] }
+    return [
+      "an administrator has set the length of this key to \(annotations.length), so remove the "
+        + "annotation length: \(ignored.debugDescription), which is ignored"
+    ]
+  }
 
   package func disagreements(
     _ key: NamespacedKey, _ annotations: PodAnnotations, deadline: Duration
   ) async -> [String] {
-    guard let counts = try? await semaphore.store.counts(key, deadline: deadline),
+    guard !annotations.isLengthFixed,
+      let counts = try? await semaphore.store.counts(key, deadline: deadline),
       counts.inFlight + counts.waiting > 0, let length = counts.length, length != annotations.length
     else { return [] }
     return [

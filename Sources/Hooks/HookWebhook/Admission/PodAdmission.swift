@@ -73,7 +73,8 @@ struct PodAdmission: Sendable {
       owner = guarded.owner
       let queue = queue(in: request.namespace)
       let annotations = try PodAnnotations(
-        reading: guarded.annotations, of: identity, by: claims.annotationRules,
+        reading: guarded.annotations, in: request.namespace, of: identity,
+        by: claims.annotationRules,
         defaultPolicy: queue != nil && guarded.isOfJob ? .wait : .deny)
       guard !request.namespace.isEmpty else {
         throw PodRefusal(.ambiguous, "the request has no namespace")
@@ -127,7 +128,7 @@ struct PodAdmission: Sendable {
     do {
       guard let pod = try guardedPod(podTemplate, isTemplate: true) else { return [] }
       let annotations = try PodAnnotations(
-        reading: pod.annotations, of: identity, by: claims.annotationRules)
+        reading: pod.annotations, in: namespace, of: identity, by: claims.annotationRules)
       let plan = try await plan(
         pod.manifest, annotations, namespace: namespace, isDryRun: true, deadline: deadline)
       let key = NamespacedKey(namespace: namespace, key: annotations.key)

@@ -51,7 +51,9 @@ struct ClusterServices: Sendable {
     waker = ControllerWaker(
       client: wakerClient, identity: identity, rules: claims.annotationRules, store: store,
       time: time, logger: logger)
-    queue = QueueCache(client: queueClient, identity: identity, time: time, logger: logger)
+    queue = QueueCache(
+      client: queueClient, identity: identity, limits: { claims.annotationRules.limits },
+      time: time, logger: logger)
     let reaper = PodReaper(
       client: client, identity: identity, store: store, storePorts: storePorts, replica: replica,
       issuer: issuer, waker: waker, queue: queue,

@@ -25,7 +25,7 @@ final class ControllerWaker: Service {
 
   private let controllers: ControllerClient
   private let identity: HookIdentity
-  private let rules: PodAnnotations.Rules
+  private let rules: @Sendable () -> PodAnnotations.Rules
   private let store: HookStore
   private let time: any TimeSource
   private let logger: Logger
@@ -34,7 +34,8 @@ final class ControllerWaker: Service {
   private let wakes = Counter(label: "controller_wakes_total")
 
   init(
-    client: KubernetesClient, identity: HookIdentity, rules: PodAnnotations.Rules, store: HookStore,
+    client: KubernetesClient, identity: HookIdentity,
+    rules: @escaping @autoclosure @Sendable () -> PodAnnotations.Rules, store: HookStore,
     time: any TimeSource, logger: Logger
   ) {
     controllers = ControllerClient(client)
@@ -147,7 +148,8 @@ final class ControllerWaker: Service {
   ) -> (key: NamespacedKey, policy: PodAnnotations.Policy)? {
     guard controller.lacksPods, let node = controller.podAnnotations,
       (try? node.field(identity.guardAnnotation))?.string == "true",
-      let annotations = try? PodAnnotations(reading: node, of: identity, by: rules)
+      let annotations = try? PodAnnotations(
+        reading: node, in: controller.reference.namespace, of: identity, by: rules())
     else { return nil }
     let key = NamespacedKey(namespace: controller.reference.namespace, key: annotations.key)
     return (key, annotations.policy)

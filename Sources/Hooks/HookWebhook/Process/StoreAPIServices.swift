@@ -26,7 +26,8 @@ struct StoreAPIServices: Sendable {
   init(
     _ options: WebhookOptions, identity: HookIdentity, service name: String, cluster: ClusterAccess,
     store: HookStore, witness witnessSettings: Witness.Settings?,
-    checking stores: [any CoordinationStore], share: FairShare, certificates: ServingCertificates,
+    checking stores: [any CoordinationStore], limit: @escaping @Sendable (NamespacedKey) -> Int?,
+    share: FairShare, certificates: ServingCertificates,
     time: any TimeSource, logger: Logger
   ) throws {
     if options.certificates.mode == .files, certificates.trustBundle == nil {
@@ -54,7 +55,7 @@ struct StoreAPIServices: Sendable {
     let endpoint: StoreEndpoint =
       switch store {
       case .locks(let locks): .locks(locks, witness: witness)
-      case .semaphores(let permits, _, _): .permits(permits)
+      case .semaphores(let permits, _, _): .permits(permits, limit: limit)
       }
     let tokens = SidecarTokens(
       settings, client: client, leases: leases, time: time, logger: logger)

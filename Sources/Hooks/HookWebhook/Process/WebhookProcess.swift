@@ -1,4 +1,4 @@
-import Coordination
+package import Coordination
 import Core
 package import HookStatus
 package import Logging
@@ -23,6 +23,7 @@ package struct WebhookProcess {
   private let telemetry: TracedTelemetry
 
   package var logger: Logger { telemetry.logger }
+  private var serviceName: String { options.serviceName ?? identity.serviceName }
 
   /// Finds the API server, and bootstraps the process's logs, metrics and traces.
   ///
@@ -39,6 +40,11 @@ package struct WebhookProcess {
       eventLoopGroup: MultiThreadedEventLoopGroup.singleton, logger: telemetry.logger)
   }
 
+  /// Returns the administrator's limits for a semaphore, or nil without access to the API server.
+  package func makeLimits(for semaphore: Coordination.Semaphore) -> PermitLimits? {
+    PermitLimits(service: serviceName, cluster: cluster, semaphore: semaphore, logger: logger)
+  }
+
   /// Loads the certificates, binds the ports, and runs until SIGTERM or until a service fails.
   ///
   /// - Parameters:
@@ -46,12 +52,14 @@ package struct WebhookProcess {
   ///   - store: The stores that `claims` uses.
   ///   - storeAccess: How the sidecars reach the stores.
   ///   - witness: Makes the replica a witness, if the store keeps locks in Leases.
+  ///   - limits: Those that `claims` uses. They run too.
   ///   - services: Additional services that run while the stores do.
   /// - Throws: `FatalError` if a port or the certificates cannot be used, or `UsageError` if an
   ///   option needs the API server and there is none.
   package func run(
     claims: any ClaimProvider, store: HookStore,
-    storeAccess: SidecarStoreAccess, witness: WitnessOptions? = nil, services: [any Service] = []
+    storeAccess: SidecarStoreAccess, witness: WitnessOptions? = nil, limits: PermitLimits? = nil,
+    services: [any Service] = []
   ) async throws {
     let time = SystemTime()
     let share = FairShare(
@@ -59,7 +67,6 @@ package struct WebhookProcess {
     )
     let claims = FairClaimProvider(base: claims, share: share)
     let replica = ProcessEnvironment.current["HOSTNAME"] ?? ""
-    let serviceName = options.serviceName ?? identity.serviceName
     let archive =
       options.registry.isEnabled
       ? ImageArchive.make(service: serviceName, cluster: cluster, time: time, logger: logger) : nil
@@ -77,6 +84,7 @@ package struct WebhookProcess {
       ? try StoreAPIServices(
         options, identity: identity, service: serviceName, cluster: cluster, store: store,
         witness: witness?.settings(replica: replica, port: options.storePort), checking: stores,
+        limit: { limits?.current[$0] },
         share: share, certificates: certificates, time: time, logger: logger) : nil
     if api?.witness != nil { template.storePorts = [options.storePort] }
     let reaper =
@@ -100,9 +108,9 @@ package struct WebhookProcess {
       api.map { [$0.monitor.healthCheck] } ?? stores.map { storeCheck($0, time).healthCheck }
     let secretPath = try makeSecretPath(configuration: serviceName, time: time)
     let pathChecks = secretPath.map { [$0.healthCheck] } ?? []
-    let queueChecks = reaper.map { [$0.queue.healthCheck] } ?? []
+    let cacheChecks = [reaper?.queue.healthCheck, limits?.healthCheck].compactMap(\.self)
     let readiness = Readiness(
-      checks: [certificates.healthCheck] + storeChecks + pathChecks + queueChecks)
+      checks: [certificates.healthCheck] + storeChecks + pathChecks + cacheChecks)
     let view =
       options.viewAccess == .off
       ? nil
@@ -122,6 +130,7 @@ package struct WebhookProcess {
     if let exporter = telemetry.exporter { entries.append(.init(exporter)) }
     for store in stores { entries.append(.init(store, name: "store")) }
     for service in services + (reaper?.services ?? []) { entries.append(.init(service)) }
+    if let limits { entries.append(.init(limits, name: "limits")) }
     if let view { entries.append(.init(view, name: "view")) }
     if let api {
       if let witness = api.witness { entries.append(.init(witness, name: "witness")) }

@@ -17,13 +17,19 @@ final class QueueCache: Service {
   let changes = WakeupSignal()
   private let client: KubernetesClient
   private let identity: HookIdentity
+  private let limits: @Sendable () -> [NamespacedKey: Int]
   private let time: any TimeSource
   private let logger: Logger
   private let queue = Mutex(QueueSnapshot())
   /// The kinds that have been listed.
   private let listedKinds = Mutex<Set<String>>([])
 
-  init(client: KubernetesClient, identity: HookIdentity, time: any TimeSource, logger: Logger) {
+  /// - Parameter limits: Returns the numbers of permits that an administrator has set.
+  init(
+    client: KubernetesClient, identity: HookIdentity,
+    limits: @escaping @Sendable () -> [NamespacedKey: Int], time: any TimeSource, logger: Logger
+  ) {
+    self.limits = limits
     self.client = client
     self.identity = identity
     self.time = time
@@ -32,7 +38,11 @@ final class QueueCache: Service {
 
   /// Nil until everything has been listed, which never happens if the webhook lacks the rights.
   var current: QueueSnapshot? {
-    listedKinds.withLock { $0.count } == Self.watchCount ? queue.withLock { $0 } : nil
+    guard listedKinds.withLock({ $0.count }) == Self.watchCount else { return nil }
+    return queue.withLock { queue in
+      queue.setLimits(limits())
+      return queue
+    }
   }
 
   /// Keeps a new replica from admitting Jobs past the queue. Without the rights to list, it is ready

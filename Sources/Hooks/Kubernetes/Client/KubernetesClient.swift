@@ -194,7 +194,23 @@ package final class KubernetesClient: Sendable {
   private static let pageSize = 100
   private static let pageBytes = 8 << 20
 
-  // MARK: Secrets
+  // MARK: ConfigMaps and Secrets
+
+  /// Returns one value of a ConfigMap, or nil if that or the ConfigMap does not exist.
+  ///
+  /// - Throws: `KubernetesError` if the request is refused or takes more than 5 seconds.
+  package func value(
+    _ key: String, ofConfigMap name: String, in namespace: String
+  ) async throws(KubernetesError) -> String? {
+    let request = Request(
+      target: Self.path("configmaps", name, in: namespace), maximumResponseBytes: 8 << 20,
+      timeout: .seconds(5))
+    guard let body = try await performIfFound(request) else { return nil }
+    guard let root = try? JSONDocument(parsing: body, limits: ObjectPage.limits).root else {
+      throw KubernetesError(.malformed, "the response is not a ConfigMap")
+    }
+    return try? root.field("data", key)?.string
+  }
 
   /// Returns the Docker configuration file in an image pull Secret.
   ///

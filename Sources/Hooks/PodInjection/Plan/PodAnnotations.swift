@@ -28,6 +28,8 @@ package struct PodAnnotations: Sendable, Hashable {
     package let length: ClosedRange<Int>?
     /// The number of permits that one Kubernetes Lease can store; `nil` with any other store.
     let maximumLeaseLength: Int?
+    /// The numbers of permits that an administrator has set. They replace the annotation.
+    package var limits: [NamespacedKey: Int] = [:]
 
     /// Creates rules. `expiration` is in seconds, and both lengths are numbers of permits.
     package init(
@@ -45,6 +47,10 @@ package struct PodAnnotations: Sendable, Hashable {
   package let key: String
   /// The number of permits; 1 if the hook has no `length` annotation.
   package let length: Int
+  /// Whether an administrator has set ``length``.
+  package let isLengthFixed: Bool
+  /// The annotation `length`, if it differs from an administrator's.
+  package let ignoredLength: String?
   /// In seconds.
   package let expiration: Int
   /// A lock's outage tolerance in seconds; `nil` leaves the webhook's.
@@ -60,10 +66,11 @@ package struct PodAnnotations: Sendable, Hashable {
   ///
   /// - Parameters:
   ///   - annotations: The Pod's `metadata.annotations`.
+  ///   - namespace: The Pod's namespace.
   ///   - defaultPolicy: Applies unless the annotations imply a policy.
   /// - Throws: `PodRefusal`, or `JSONError` if an annotation appears twice.
   package init(
-    reading annotations: JSONNode, of identity: HookIdentity, by rules: Rules,
+    reading annotations: JSONNode, in namespace: String, of identity: HookIdentity, by rules: Rules,
     defaultPolicy: Policy = .deny
   ) throws {
     guard let key = try annotations.field(identity.keyAnnotation)?.string, !key.isEmpty,
@@ -75,10 +82,13 @@ package struct PodAnnotations: Sendable, Hashable {
         "valid key is not set: set the annotation \(identity.keyAnnotation) to a name of 1 to "
           + "\(NamespacedKey.maximumKeyBytes) bytes")
     }
-    var length = 1
-    if let range = rules.length {
-      let text = try annotations.field(identity.lengthAnnotation)?.string
-      guard let number = Self.number(text, in: range) else {
+    let limit = rules.limits[NamespacedKey(namespace: namespace, key: key)]
+    let requested = try annotations.field(identity.lengthAnnotation)?.string
+    isLengthFixed = limit != nil
+    ignoredLength = limit.flatMap { requested == String($0) ? nil : requested }
+    var length = limit ?? 1
+    if let range = rules.length, limit == nil {
+      guard let number = Self.number(requested, in: range) else {
         throw PodRefusal(
           .invalidLength,
           "valid length is not set: set the annotation \(identity.lengthAnnotation) to a number "

@@ -10,16 +10,12 @@ import Testing
 @Suite(.timeLimit(.minutes(2))) struct SemaphoreInspectionTests {
   private let time = ManualTime()
   private let queue: ScriptedQueue
-  private let locks: ScriptedStore
   private let inspection: SemaphoreInspection
   private let key = Example.key
 
   init() {
     queue = ScriptedQueue(time: time)
-    locks = ScriptedStore(time: time)
-    inspection = SemaphoreInspection(
-      store: queue, semaphore: Semaphore(store: queue, locks: locks, name: "at-least", time: time),
-      time: time)
+    inspection = SemaphoreInspection(store: queue, time: time)
   }
 
   private func claim(_ pod: String, uid: String? = nil, isGenerated: Bool = false) async throws
@@ -42,7 +38,6 @@ import Testing
     #expect(reports.map(\.key) == [other, key])
     #expect(reports.map(\.counts.inFlight) == [0, 3] && reports.map(\.counts.free) == [2, 0])
     #expect(reports[0].permits == [] && reports[1].permits.count == 3)
-    #expect(locks.calls == [])
   }
 
   @Test func showsAnUnusedSemaphoreIfNamed() async throws {
@@ -117,49 +112,18 @@ import Testing
     #expect(try await inspection.release(key, pod: "app-…").map(\.token) == [token])
   }
 
-  // MARK: - resize
-
-  @Test func raisedLengthAppliesImmediately() async throws {
-    try await queue.occupy(length: 2)
-    let counts = try await inspection.resize(key, to: 5)
-    #expect(counts.length == 5 && counts.inFlight == 2 && counts.free == 3)
-    #expect(try await queue.numbers() == counts)
-    #expect(locks.calls == [.acquire, .release])
-    #expect(try await locks.owner(key) == nil)
-  }
-
-  @Test func loweredLengthEvictsNoPod() async throws {
-    try await queue.occupy(length: 3)
-    let counts = try await inspection.resize(key, to: 1)
-    #expect(counts.length == 1 && counts.inFlight == 3 && counts.free == 0)
-    #expect(try await queue.inFlight().count == 3)
-  }
+  // MARK: - Errors
 
   @Test func unavailableStoreHasAReadableError() async throws {
-    for operation in [ScriptedQueue.Operation.keys, .permits, .reconcile] {
+    for operation in [ScriptedQueue.Operation.keys, .permits] {
       queue.fail(operation)
       let error = await #expect(throws: FatalError.self) {
-        try await withRunningStores([queue, locks]) { [inspection, key] in
-          if operation == .reconcile {
-            _ = try await inspection.resize(key, to: 1)
-          } else {
-            _ = try await inspection.status(operation == .keys ? .all : .one(key))
-          }
+        try await withRunningStores([queue]) { [inspection, key] in
+          _ = try await inspection.status(operation == .keys ? .all : .one(key))
         }
       }
       #expect(error?.message.contains("redis-1:6379: connection refused") == true)
       queue.recover()
     }
-  }
-
-  @Test func lockOfTheOtherHookHasAReadableError() async throws {
-    let holder = Holder(pod: "one-0", podUID: "u", since: 0)
-    _ = try await locks.memory.acquire(key, as: holder, ttl: .seconds(60), deadline: .zero)
-    let error = await #expect(throws: FatalError.self) {
-      try await withRunningStores([queue, locks]) { [inspection, key] in
-        _ = try await inspection.resize(key, to: 1)
-      }
-    }
-    #expect(error?.message.contains("Pod one-0 holds a lock of exactly-one-pod-hook") == true)
   }
 }

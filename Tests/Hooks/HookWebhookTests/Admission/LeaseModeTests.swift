@@ -119,7 +119,8 @@ import Testing
     let annotations = try JSONDocument(parsing: pod.encoded).root.field("metadata", "annotations")
     let warnings = claims.warnings(
       for: try PodAnnotations(
-        reading: #require(annotations), of: webhook.identity, by: claims.annotationRules))
+        reading: #require(annotations), in: "demo", of: webhook.identity, by: claims.annotationRules
+      ))
     #expect(warnings.map { $0.hasPrefix(warning) } == (warning.isEmpty ? [] : [true]))
   }
 
@@ -153,7 +154,8 @@ import Testing
       let annotations = try #require(try root.field("metadata", "annotations"))
       return claims.warnings(
         for: try PodAnnotations(
-          reading: annotations, of: .exactlyOne(variant: nil), by: claims.annotationRules))
+          reading: annotations, in: "demo", of: .exactlyOne(variant: nil),
+          by: claims.annotationRules))
     }
     #expect(try read("59").first?.hasPrefix("expiration 59 is short for Leases") == true)
     #expect(try read("3601").first?.hasPrefix("expiration 3601 is reduced to 3600") == true)

@@ -9,7 +9,7 @@ metadata:
     app.kubernetes.io/component: webhook
     app.kubernetes.io/part-of: hippocampus
 rules:
-  # The commands of images are saved for registry outages.
+  # The commands of images are saved for registry outages. An administrator's limits are only read.
   - apiGroups: [""]
     resources: [configmaps]
     verbs: [get, create, update]

@@ -96,7 +96,7 @@ metadata:
   namespace: {{ .name }}
   labels: {{- include "hippocampus.labels" . | nindent 4 }}
 rules:
-  # The commands of images are saved for registry outages.
+  # The commands of images are saved for registry outages. An administrator's limits are only read.
   - apiGroups: [""]
     resources: [configmaps]
     verbs: [get, create, update]

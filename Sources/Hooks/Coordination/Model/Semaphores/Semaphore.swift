@@ -91,7 +91,7 @@ package final class Semaphore: RunnableStore {
     }
   }
 
-  /// Changes the number of permits without acquiring one. The next Pod's length overrides it.
+  /// Changes the number of permits without acquiring one.
   ///
   /// - Returns: The counts after the change.
   /// - Throws: ``SemaphoreError`` if a store fails or the lock is not free before the deadline.

@@ -34,7 +34,8 @@ struct WorkloadAdmission: Sendable {
     else { return AdmissionResponse(patch: merged.map(Self.patch), warnings: mistakes) }
     // Invalid annotations are reported as a refusal below.
     var response =
-      (try? reviewRollout(kind, spec: spec, annotations: annotations, merged: merged))
+      (try? reviewRollout(
+        kind, in: request.namespace, spec: spec, annotations: annotations, merged: merged))
       ?? AdmissionResponse(patch: merged.map(Self.patch), warnings: [])
     if kind == .job, request.oldObject == nil {
       response = queue(workload, in: request.namespace, annotations: annotations)
@@ -63,7 +64,8 @@ struct WorkloadAdmission: Sendable {
     _ job: JSONNode, in namespace: String, annotations: JSONNode
   ) -> AdmissionResponse {
     let annotations = try? PodAnnotations(
-      reading: annotations, of: identity, by: pods.claims.annotationRules, defaultPolicy: .wait)
+      reading: annotations, in: namespace, of: identity, by: pods.claims.annotationRules,
+      defaultPolicy: .wait)
     guard annotations?.policy == .wait, let queue = pods.queue(in: namespace) else {
       return .allowed
     }
@@ -77,10 +79,11 @@ struct WorkloadAdmission: Sendable {
   /// - Parameter merged: The result of ``mergedStrategy(of:)``.
   /// - Returns: `nil` if the workload can roll out.
   private func reviewRollout(
-    _ kind: WorkloadKind, spec: JSONNode, annotations: JSONNode, merged: JSONValue?
+    _ kind: WorkloadKind, in namespace: String, spec: JSONNode, annotations: JSONNode,
+    merged: JSONValue?
   ) throws -> AdmissionResponse? {
     let annotations = try PodAnnotations(
-      reading: annotations, of: identity, by: pods.claims.annotationRules)
+      reading: annotations, in: namespace, of: identity, by: pods.claims.annotationRules)
     let capacity = annotations.length
     guard annotations.standby != .ready,
       let problem = try RolloutCheck(capacity: capacity)

@@ -1,0 +1,114 @@
+package import Coordination
+package import Core
+import JSON
+import Kubernetes
+package import Logging
+import PodContract
+import ServiceKit
+import ServiceLifecycle
+package import StoreAccess
+
+/// The numbers of permits that an administrator has set, and that Pods cannot change.
+///
+/// The chart writes them into the ConfigMap `SERVICE-limits`. Each replica reads that every few
+/// seconds, and resizes the semaphores that are in use.
+package final class PermitLimits: Service {
+  private static let interval = Duration.seconds(5)
+  /// How often limits are applied although they have not changed. A sidecar can write to Redis.
+  private static let reapplyInterval = Duration.seconds(60)
+
+  private let read: @Sendable () async throws(KubernetesError) -> String?
+  private let semaphore: Semaphore
+  private let time: any TimeSource
+  private let logger: Logger
+  /// Nil until the first response.
+  private let lengths = Observed<[NamespacedKey: Int]?>(nil)
+
+  /// Returns nil without access to the API server.
+  ///
+  /// - Parameter service: The name of the webhook's Service.
+  package init?(
+    service: String, cluster: ClusterAccess, semaphore: Semaphore,
+    time: any TimeSource = SystemTime(), logger: Logger
+  ) {
+    guard let client = cluster.makeClient(maximumConnections: 1) else { return nil }
+    read = { () throws(KubernetesError) in
+      try await client.value("limits", ofConfigMap: "\(service)-limits", in: cluster.namespace)
+    }
+    self.semaphore = semaphore
+    self.time = time
+    self.logger = logger
+  }
+
+  var current: [NamespacedKey: Int] { lengths.current ?? [:] }
+
+  /// A replica that does not know the limits would let Pods set their own.
+  var healthCheck: HealthCheck {
+    HealthCheck("limits") { [lengths] in
+      lengths.current == nil ? .unhealthy("the limits have not been read") : .healthy
+    }
+  }
+
+  /// Follows the ConfigMap until graceful shutdown or cancellation.
+  package func run() async throws {
+    try? await cancelWhenGracefulShutdown { [self] in
+      var applied: (lengths: [NamespacedKey: Int], at: Duration)?
+      var lastProblem: String?
+      while true {
+        let problem = await refresh()
+        if let problem, problem != lastProblem {
+          logger.warning("the limits could not be read", metadata: ["reason": "\(problem)"])
+        }
+        lastProblem = problem
+        let isDue = applied.map {
+          $0.lengths != current || time.now - $0.at >= Self.reapplyInterval
+        }
+        // `StoreMonitor` reports an outage, and the next round tries again.
+        if isDue ?? true, (try? await apply(current)) != nil { applied = (current, time.now) }
+        try await time.sleep(for: lengths.current == nil ? .seconds(1) : Self.interval)
+      }
+    }
+  }
+
+  /// Returns why the previous limits stay, if they do.
+  private func refresh() async -> String? {
+    do throws(KubernetesError) {
+      let parsed = try Self.parse(await read() ?? "[]")
+      lengths.update { $0 = parsed }
+      return nil
+    } catch {
+      // Waiting does not bring a missing right, and must not keep all guarded Pods from starting.
+      let isLasting = [.forbidden, .malformed].contains(error.kind)
+      if isLasting { lengths.update { $0 = $0 ?? [:] } }
+      return "\(error)"
+    }
+  }
+
+  private func apply(_ lengths: [NamespacedKey: Int]) async throws {
+    for (key, length) in lengths {
+      let deadline = time.now + Self.interval
+      guard let stored = try await semaphore.store.counts(key, deadline: deadline).length,
+        stored != length
+      else { continue }
+      _ = try await semaphore.resize(
+        key, to: length, lockTTL: .seconds(PermitTerms.defaultExpiration), deadline: deadline)
+    }
+  }
+
+  /// Parses a JSON array of objects with `namespace`, `key` and `length`.
+  static func parse(_ text: String) throws(KubernetesError) -> [NamespacedKey: Int] {
+    let invalid = KubernetesError(
+      .malformed,
+      "limits must be a JSON array of objects with a namespace, a key and a length from 1 to "
+        + "\(PermitTerms.lengthRange.upperBound), and must name each key once")
+    guard let items = (try? JSONValue(parsing: text))?.array else { throw invalid }
+    var lengths: [NamespacedKey: Int] = [:]
+    for item in items {
+      guard let namespace = item["namespace"]?.string, let key = item["key"]?.string,
+        let length = item["length"]?.integer, PermitTerms.lengthRange.contains(length),
+        lengths.updateValue(length, forKey: NamespacedKey(namespace: namespace, key: key)) == nil
+      else { throw invalid }
+    }
+    return lengths
+  }
+}
