@@ -42,11 +42,24 @@ INVALID = {
         ("release key --pod y", {}, ["KEY", "'key'"])]}
 
 
+class Case(unittest.TestCase):
+    def expect(self, result, code, *phrases):
+        self.assertEqual(result[0], code, result[1])
+        for phrase in phrases:
+            self.assertIn(phrase, result[1])
+
+    def expect_error(self, result, *phrases):
+        """Expects exit code 1, and one line for people in addition to the JSON logs."""
+        message = "\n".join(line for line in result[1].splitlines() if not line.startswith("{"))
+        self.assertRegex(message, "^error: .*$")
+        self.expect((result[0], message), 1, *phrases)
+
+
 class Usage(Case):
     def test_every_command_has_help(self):
-        for name, commands in ((LOCKS, COMMANDS), (PERMITS, COMMANDS)):
-            self.expect(run(name, "--help"), 0, *(f"  {command.split()[0]} " for command in commands))
-            for command in commands:
+        for name in LOCKS, PERMITS:
+            self.expect(run(name, "--help"), 0, *(f"  {command.split()[0]} " for command in COMMANDS))
+            for command in COMMANDS:
                 with self.subTest(hook=name, command=command):
                     self.expect(run(name, *command.split(), "--help"), 0, f"USAGE: {name}-hook {command}")
 

@@ -34,6 +34,9 @@ package struct QueueEntry: Sendable {
   package let startedCount: Int
   /// The UID of a Pod's controller.
   package let ownerUID: String?
+  /// Whether it counts towards the size of its namespace's queue. A Job counts for all its Pods.
+  var isCounted: Bool { isWaiting && !isOfJob }
+  private let isOfJob: Bool
   /// The ID under which a Pod's sidecar joins the store's wait queue.
   package let waiterID: String?
   /// Its `resourceVersion`.
@@ -78,6 +81,7 @@ package struct QueueEntry: Sendable {
     let controller = try metadata.field("ownerReferences")?.elements.first {
       (try? $0.field("controller"))?.bool == true
     }
+    isOfJob = try controller?.field("kind")?.string == "Job"
     ownerUID = try controller?.field("uid")?.string
 
     let queues: [String]

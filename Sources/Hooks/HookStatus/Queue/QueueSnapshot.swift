@@ -18,14 +18,14 @@ package struct QueueSnapshot: Sendable {
 
   package init() {}
 
-  /// How many entries of a namespace are waiting.
+  /// How many entries of a namespace are waiting, apart from the Pods of Jobs.
   package func waitingCount(in namespace: String) -> Int { waitingCounts[namespace] ?? 0 }
 
   /// Adds or replaces an entry, or removes it if `entry` is nil.
   package mutating func setEntry(_ uid: String, to entry: QueueEntry?) {
     lastRevision += 1
     if let key = keysByUID.removeValue(forKey: uid) {
-      if entries[key]?.removeValue(forKey: uid)?.isWaiting == true { count(-1, in: key.namespace) }
+      if entries[key]?.removeValue(forKey: uid)?.isCounted == true { count(-1, in: key.namespace) }
       if entries[key]?.isEmpty == true { entries[key] = nil }
       revisions[key] = entries[key] == nil ? nil : lastRevision
     }
@@ -34,7 +34,7 @@ package struct QueueSnapshot: Sendable {
     keysByUID[uid] = entry.key
     revisions[entry.key] = lastRevision
     entries[entry.key, default: [:]][uid] = entry
-    if entry.isWaiting { count(1, in: entry.key.namespace) }
+    if entry.isCounted { count(1, in: entry.key.namespace) }
   }
 
   /// Replaces the numbers of permits that an administrator has set.

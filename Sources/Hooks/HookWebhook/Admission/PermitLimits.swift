@@ -41,6 +41,7 @@ package final class PermitLimits: Service {
   }
 
   var current: [NamespacedKey: Int] { lengths.current ?? [:] }
+  var isKnown: Bool { lengths.current != nil }
 
   /// A replica that does not know the limits would let Pods set their own.
   var healthCheck: HealthCheck {
@@ -63,8 +64,8 @@ package final class PermitLimits: Service {
         let isDue = applied.map {
           $0.lengths != current || time.now - $0.at >= Self.reapplyInterval
         }
-        // `StoreMonitor` reports an outage, and the next round tries again.
-        if isDue ?? true, (try? await apply(current)) != nil { applied = (current, time.now) }
+        let limits = current
+        if isDue ?? true, await apply(limits) { applied = (limits, time.now) }
         try await time.sleep(for: lengths.current == nil ? .seconds(1) : Self.interval)
       }
     }
@@ -78,21 +79,28 @@ package final class PermitLimits: Service {
       return nil
     } catch {
       // Waiting does not bring a missing right, and must not keep all guarded Pods from starting.
-      let isLasting = [.forbidden, .malformed].contains(error.kind)
-      if isLasting { lengths.update { $0 = $0 ?? [:] } }
+      if error.kind == .forbidden { lengths.update { $0 = $0 ?? [:] } }
       return "\(error)"
     }
   }
 
-  private func apply(_ lengths: [NamespacedKey: Int]) async throws {
-    for (key, length) in lengths {
-      let deadline = time.now + Self.interval
-      guard let stored = try await semaphore.store.counts(key, deadline: deadline).length,
-        stored != length
-      else { continue }
-      _ = try await semaphore.resize(
-        key, to: length, lockTTL: .seconds(PermitTerms.defaultExpiration), deadline: deadline)
+  /// Returns false if a key has to be tried again.
+  private func apply(_ lengths: [NamespacedKey: Int]) async -> Bool {
+    let failures = Observed<[String]>([])
+    await concurrentForEach(Array(lengths)) { [self] key, length in
+      do {
+        let deadline = time.now + Self.interval
+        let stored = try await semaphore.store.counts(key, deadline: deadline).length
+        guard let stored, stored != length else { return }
+        _ = try await semaphore.resize(
+          key, to: length, lockTTL: .seconds(PermitTerms.defaultExpiration), deadline: deadline)
+      } catch {
+        failures.update { $0.append("\(error)") }
+      }
     }
+    guard let reason = failures.current.first else { return true }
+    logger.warning("a limit could not be applied", metadata: ["reason": "\(reason)"])
+    return false
   }
 
   /// Parses a JSON array of objects with `namespace`, `key` and `length`.

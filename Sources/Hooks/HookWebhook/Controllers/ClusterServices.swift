@@ -32,7 +32,7 @@ struct ClusterServices: Sendable {
   ///   - replica: The name of this webhook Pod.
   init?(
     _ cluster: ClusterAccess, identity: HookIdentity,
-    claims: any ClaimProvider, store: HookStore, storePorts: [Int],
+    claims: any ClaimProvider, limits: PermitLimits?, store: HookStore, storePorts: [Int],
     replica: String, certificates: ServingCertificates,
     time: any TimeSource, logger: Logger
   ) {
@@ -52,7 +52,7 @@ struct ClusterServices: Sendable {
       client: wakerClient, identity: identity, rules: claims.annotationRules, store: store,
       time: time, logger: logger)
     queue = QueueCache(
-      client: queueClient, identity: identity, limits: { claims.annotationRules.limits },
+      client: queueClient, identity: identity, limits: limits,
       time: time, logger: logger)
     let reaper = PodReaper(
       client: client, identity: identity, store: store, storePorts: storePorts, replica: replica,

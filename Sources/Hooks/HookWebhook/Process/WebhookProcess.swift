@@ -90,7 +90,7 @@ package struct WebhookProcess {
     let reaper =
       options.isReaperEnabled
       ? ClusterServices(
-        cluster, identity: identity, claims: claims, store: store,
+        cluster, identity: identity, claims: claims, limits: limits, store: store,
         storePorts: api == nil ? template.storePorts : [options.storePort], replica: replica,
         certificates: certificates, time: time, logger: logger) : nil
     if api == nil { template.issuer = reaper?.issuer }

@@ -17,17 +17,16 @@ final class QueueCache: Service {
   let changes = WakeupSignal()
   private let client: KubernetesClient
   private let identity: HookIdentity
-  private let limits: @Sendable () -> [NamespacedKey: Int]
+  private let limits: PermitLimits?
   private let time: any TimeSource
   private let logger: Logger
   private let queue = Mutex(QueueSnapshot())
   /// The kinds that have been listed.
   private let listedKinds = Mutex<Set<String>>([])
 
-  /// - Parameter limits: Returns the numbers of permits that an administrator has set.
   init(
     client: KubernetesClient, identity: HookIdentity,
-    limits: @escaping @Sendable () -> [NamespacedKey: Int], time: any TimeSource, logger: Logger
+    limits: PermitLimits?, time: any TimeSource, logger: Logger
   ) {
     self.limits = limits
     self.client = client
@@ -38,9 +37,11 @@ final class QueueCache: Service {
 
   /// Nil until everything has been listed, which never happens if the webhook lacks the rights.
   var current: QueueSnapshot? {
-    guard listedKinds.withLock({ $0.count }) == Self.watchCount else { return nil }
+    guard listedKinds.withLock({ $0.count }) == Self.watchCount, limits?.isKnown != false else {
+      return nil
+    }
     return queue.withLock { queue in
-      queue.setLimits(limits())
+      queue.setLimits(limits?.current ?? [:])
       return queue
     }
   }
