@@ -19,7 +19,7 @@ WEBHOOK = {"failurePolicy": "Ignore", "matchPolicy": "Equivalent", "reinvocation
            "sideEffects": "NoneOnDryRun", "timeoutSeconds": 5}
 WORKLOAD_WEBHOOK = {**WEBHOOK, "reinvocationPolicy": "Never", "sideEffects": "None"}
 FAIL_CLOSED_WEBHOOK = {**WORKLOAD_WEBHOOK, "failurePolicy": "Fail"}
-REQUIRED_ANNOTATIONS = ("key", "length", "expiration")
+COMMON_ANNOTATIONS = ("key", "expiration")
 NUMERIC_LIMITS = {"length": 100_000, "expiration": 31_536_000}
 STORES = ("REDIS_ADDRESSES", "QUEUE_REDIS_ADDRESS", "ETCD_ADDRESSES")
 
@@ -83,7 +83,7 @@ def problems(hooks: list, groups: dict) -> list:
     found = []
     stores = {}
     for hook in hooks:
-        if not {hook.guard, *REQUIRED_ANNOTATIONS[::2]} <= hook.annotations:
+        if not {hook.guard, *COMMON_ANNOTATIONS} <= hook.annotations:
             found.append(f"docs/reference/data/{hook.name}.yaml: the table Annotations is incomplete")
         installed = groups.get(str(hook.directory / "manifests"), (True, []))[1]
         texts = _installed(hook, installed)
@@ -179,8 +179,9 @@ def _guarded(hooks: list, item: dict) -> list:
         if not hook.guards(annotations):
             found += [f"annotations of {hook.name} without /{hook.guard}: \"true\""] if own else []
             continue
-        found += [f"{hook.name}: /{key} is missing" for key in REQUIRED_ANNOTATIONS
-                  if key in hook.annotations and not own.get(key)]
+        # A semaphore has a length, and a default for its expiration.
+        required = ("key", "length" if "length" in hook.annotations else "expiration")
+        found += [f"{hook.name}: /{key} is missing" for key in required if not own.get(key)]
         found += [f"{hook.name}: /{key} is not a whole number from 1 to {most}"
                   for key, most in NUMERIC_LIMITS.items() if key in own
                   and not (re.fullmatch("[0-9]{1,9}", own[key]) and 1 <= int(own[key]) <= most)]
