@@ -153,11 +153,12 @@ class OtherImplementation(unittest.TestCase):
             return server("EXISTS", "team-a/ours")
 
         # An admission proves that the webhook is connected to the queue. While that is frozen, it keeps the lock.
+        # A Pod that could be refused would wait for the counts instead, before it takes the lock.
         self.assertTrue(self.hook.admit("first", "connected"))
         self.queue.freeze()
         self.addCleanup(self.queue.resume)
         with concurrent.futures.ThreadPoolExecutor() as pool:
-            admission = pool.submit(self.hook.admit, "slow", "ours")
+            admission = pool.submit(self.hook.admit, "slow", "ours", policy="wait")
             eventually(lambda: all(map(is_locked, self.servers[1:])), "the webhook has the lock")
             self.assertEqual(self.lock("ours", self.servers[1:]), 0)
             self.queue.resume()

@@ -52,6 +52,8 @@ class Container:
         self.process, self.starts, self.exits = None, 0, []
         self.is_started = self.is_ready = self.is_done = self.has_failed_pre_stop = False
         self._waiting, self._earlier_output = {"reason": "PodInitializing"}, ""
+        # The exit status and output of the last probe or hook, or its error.
+        self._last_result = None
         self._lock = threading.Lock()
         self.thread = threading.Thread(target=self._run, daemon=True)
 
@@ -98,17 +100,20 @@ class Container:
 
     def passes(self, action):
         """Performs a probe or a lifecycle hook once, and returns whether it succeeded."""
-        with contextlib.suppress(OSError):
+        try:
             if "sleep" in action:
                 return not self.pod.is_dead.wait(action["sleep"]["seconds"])
             if "exec" in action:
-                return self.execute(action["exec"]["command"])[0] == 0
+                result = self._last_result = self.execute(action["exec"]["command"])
+                return result[0] == 0
             if "tcpSocket" in action:
                 socket.create_connection((self.pod.ip, self.pod.port(action["tcpSocket"]["port"])), TIMEOUT).close()
                 return True
             url = f"http://{self.pod.ip}:{self.pod.port(action['httpGet']['port'])}{action['httpGet']['path']}"
             return 200 <= http_client.get(url, {"User-Agent": "kube-probe/1.34"}).status < 400
-        return False
+        except OSError as error:
+            self._last_result = error
+            return False
 
     def _run(self):
         try:
@@ -186,6 +191,8 @@ class Container:
 
     def _probe(self, process):
         if (hook := self.spec.get("lifecycle", {}).get("postStart")) and not self.passes(hook):
+            with self._lock:
+                self._earlier_output += f"the postStart hook failed: {self._last_result}\n"
             process.kill()
         startup, readiness = self.spec.get("startupProbe"), self.spec.get("readinessProbe")
         due = started = time.monotonic()
