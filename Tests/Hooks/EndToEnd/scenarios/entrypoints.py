@@ -100,7 +100,10 @@ def init_system_in_its_own_pid_namespace(case):
 def stopped_by_a_new_image(case):
     """Tekton stops a Task's sidecar in this way. The Pod then ends, and the next one gets the lock."""
     image = case.cluster.images.publish("task-sidecar", entrypoint=["sh", "-c", f"exec {beat_script('app')}"])
-    case.start_pair(container(image=image), restartPolicy="Never")
+    case.create("holder", container(image=image), restartPolicy="Never")
+    case.wait_for_heartbeat("holder")
+    case.create("standby", container(image=image), restartPolicy="Never")
+    case.wait_for_event("standby", "WaitingForLock")
     case.kubectl("set", "image", "pod/holder", f"app={images.PAUSE}")
     case.wait_for_end("holder")
     return case.expect_handover()
