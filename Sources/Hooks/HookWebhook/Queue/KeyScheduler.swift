@@ -54,7 +54,7 @@ struct KeyScheduler: Sendable {
   private(set) var pausedUntil = Duration.zero
   /// The places that may exist in the store, by ID.
   private var places: [String: Waiter] = [:]
-  /// The places of the first waiting entry, which whoever comes first next inherits.
+  /// The places of the first waiting entry. An entry that overtakes it inherits them.
   private var frontIDs: [String] = []
 
   init(_ key: NamespacedKey, resource: ResourceKind) {
@@ -108,8 +108,8 @@ struct KeyScheduler: Sendable {
     starts[entry.reference.uid] = Start(since: now, version: entry.version, initialCount: 0)
   }
 
-  /// - Parameter isRefused: Whether the next entry may fare better. If it does not, the pauses grow, so
-  ///   that only the first few entries are tried.
+  /// - Parameter isRefused: False during an outage. A refused entry is passed over, and each further
+  ///   refusal pauses the key for longer, so that only the first few entries are tried.
   mutating func didFailToAdmit(_ entry: QueueEntry, isRefused: Bool, now: Duration) {
     pausedUntil = now + .seconds(isRefused ? retryTimes.count : 1)
     if isRefused { retryTimes[entry.reference.uid] = now + Self.retryDelay }

@@ -8,7 +8,7 @@ package protocol LockStore: LockHolderStore, CoordinationStore {
   func releaseInBackground(_ key: NamespacedKey, token: Token, podUID: String?)
 
   /// Joins the wait queue, or renews the waiter's entry, without acquiring the lock. So a place at the
-  /// front keeps a free lock for whoever acquires it with the same ``Waiter/id``.
+  /// front keeps a free lock for the sidecar that waits with the same ``Waiter/id``.
   ///
   /// - Returns: The waiter's position, and whether the lock was free at that moment.
   func joinWaitQueue(
