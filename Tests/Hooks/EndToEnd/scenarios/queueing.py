@@ -29,6 +29,12 @@ def wait_for_completion(case, timeout):
     case.wait("all Jobs to complete", is_complete, timeout, interval=5)
 
 
+def resumed_jobs(case):
+    """Returns their names in order. Resource versions are ordered as the writes of the Events were."""
+    events = sorted(case.list("events"), key=lambda event: int(event["metadata"]["resourceVersion"]))
+    return [event["involvedObject"]["name"] for event in events if event["reason"] == "Resumed"]
+
+
 @scenario(limit=900, alone=True)
 def thirty_jobs(case):
     # The names are not in the order of submission.
@@ -39,11 +45,24 @@ def thirty_jobs(case):
     history = case.history()
     history.require_no_overlap(pods=30, limit=3)
     seconds = max(run.end for run in history.runs) - started
-    # Resource versions are ordered as the writes were, and the Job controller creates each of these Events once.
-    resumed = [event["involvedObject"]["name"] for event in sorted(
-        case.list("events"), key=lambda event: int(event["metadata"]["resourceVersion"])) if event["reason"] == "Resumed"]
+    resumed = resumed_jobs(case)
     require(resumed == names, f"after {seconds:.0f} s, the Jobs were resumed in this order: {resumed}")
     return f"{seconds:.0f} s for 80 s of work, in order, never more than 3"
+
+
+@scenario(limit=240, alone=True)
+def order_survives_the_loss_of_all_replicas(case):
+    names = [f"job-{number}" for number in range(8, 0, -1)]
+    case.apply(*(named_job(case, name, 4, readme_annotations(2)) for name in names))
+    case.wait("three Jobs to have run", lambda: len(case.history().pods) >= 3)
+    case.note("delete all webhook Pods")
+    case.cluster.kubectl("delete", "pods", "--namespace=at-least-semaphore-pod-hook", "--force", "--grace-period=0",
+                         "--selector=app.kubernetes.io/component=webhook")
+    wait_for_completion(case, timeout=180)
+    history, resumed = case.history(), resumed_jobs(case)
+    history.require_no_overlap(pods=8, limit=2)
+    require(resumed == names, f"the Jobs were resumed in this order: {resumed}")
+    return f"all 8 Complete in order, longest gap {max(history.gaps(), default=0):.0f} s"
 
 
 def add_gpus(case, node, count):
