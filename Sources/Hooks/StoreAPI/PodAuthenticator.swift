@@ -1,6 +1,7 @@
 import Coordination
 import Core
 import Crypto
+import Kubernetes
 import PodContract
 import Synchronization
 
@@ -166,7 +167,7 @@ final class PodAuthenticator: Sendable {
   /// entries, so that one that presents many tokens loses only its own.
   private func makeRoom(in entries: inout [SHA256.Digest: Entry], now: Duration) {
     let usable = entries.filter { $0.value.pod != nil && now < $0.value.usableUntil }
-    let ranked = Dictionary(grouping: usable, by: { $0.value.pod?.key.namespace }).values
+    let ranked = Dictionary(grouping: usable, by: { $0.value.pod?.reference.namespace }).values
       .flatMap { $0.sorted { $0.value.usableUntil > $1.value.usableUntil }.enumerated() }
     // Freeing a quarter at once keeps the cost per entry low.
     let kept = ranked.sorted { $0.offset < $1.offset }.prefix(limits.entries * 3 / 4)

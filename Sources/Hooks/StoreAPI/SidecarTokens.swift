@@ -133,9 +133,10 @@ package final class SidecarTokens: TokenAuthority {
     }
     let expiration: Int? =
       if case .lock(let terms)? = sidecar?.terms { terms.expirationSeconds } else { nil }
+    // Anybody can write these arguments, so `StoreEndpoint` checks that another namespace is shared.
+    let namespace = sidecar?.key.namespace ?? pod.reference.namespace
     return AdmittedPod(
-      pod.reference, key: .init(namespace: pod.reference.namespace, key: key),
-      expiration: expiration)
+      pod.reference, key: .init(namespace: namespace, key: key), expiration: expiration)
   }
 
   // MARK: Issuing

@@ -65,7 +65,7 @@ struct StoreAPIHandler: Sendable {
     let deadline = max(start + request.timeLimit, time.now + StoreRequest.minimumTimeout)
     do {
       return try await share.run(
-        for: pod.key.namespace, isUrgent: operation.isRenewal, deadline: deadline
+        for: pod.reference.namespace, isUrgent: operation.isRenewal, deadline: deadline
       ) {
         if pod.isGone { return try await respond(to: operation, request, ofGone: pod, deadline) }
         var credentials = SidecarCredentials()
@@ -122,9 +122,9 @@ struct StoreAPIHandler: Sendable {
     _ deadline: Duration
   ) async throws -> StoreEndpoint.Reply {
     if operation == .readNotice { return .body(StoreResponse(done: true)) }
-    guard operation == .releaseLock || operation == .releasePermit, request.podUID != nil,
-      request.key.namespace == pod.key.namespace
-    else { throw StoreAPIError(.forbidden, "this Pod has been deleted") }
+    guard operation == .releaseLock || operation == .releasePermit, request.podUID != nil else {
+      throw StoreAPIError(.forbidden, "this Pod has been deleted")
+    }
     return try await endpoint.respond(
       to: operation, request, from: AdmittedPod(pod.reference, key: request.key), deadline: deadline
     )

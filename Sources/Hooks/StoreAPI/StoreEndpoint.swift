@@ -10,8 +10,8 @@ package import PodContract
 /// lock lasts no longer than the expiration that it was admitted with.
 package enum StoreEndpoint: Sendable {
   case locks(any LockHolderStore, witness: Witness? = nil)
-  /// `limit` returns the number of permits that an administrator has set, which no Pod can change.
-  case permits(any PermitHolderStore, limit: @Sendable (NamespacedKey) -> Int? = { _ in nil })
+  /// `limits` returns what an administrator has set, which no Pod can change.
+  case permits(any PermitHolderStore, limits: @Sendable () -> KeyLimits = { KeyLimits() })
 
   var witness: Witness? {
     if case .locks(_, let witness) = self { witness } else { nil }
@@ -38,6 +38,9 @@ package enum StoreEndpoint: Sendable {
     guard key == caller.key else {
       throw StoreAPIError(.forbidden, "this Pod can use only the key \(caller.key)")
     }
+    guard allows(operation, on: key, from: pod.namespace) else {
+      throw StoreAPIError(.forbidden, "the key \(key) is not shared with \(pod.namespace)")
+    }
     for case let uid? in [request.podUID, request.holder?.podUID] where uid != pod.uid {
       throw StoreAPIError(.forbidden, "this Pod can act only under its own UID, \(pod.uid)")
     }
@@ -56,7 +59,7 @@ package enum StoreEndpoint: Sendable {
     }
     var length: Int {
       get throws {
-        if case .permits(_, let limit) = self, let length = limit(key) { return length }
+        if case .permits(_, let limits) = self, let length = limits().lengths[key] { return length }
         return try Self.require(request.length, "length")
       }
     }
@@ -65,6 +68,7 @@ package enum StoreEndpoint: Sendable {
         var holder = try Self.require(request.holder, "holder")
         _ = try Self.require(holder.podUID, "holder with a UID")
         holder.credentialIDs = credentialIDs
+        holder.setNamespace(pod.namespace, for: key)
         return holder
       }
     }
@@ -147,6 +151,18 @@ package enum StoreEndpoint: Sendable {
     default: throw StoreAPIError(.invalid, "this hook does not serve \(operation.path)")
     }
     return .body(response)
+  }
+
+  /// A namespace that no longer shares a limit keeps the permits that it has, so that they still count.
+  private func allows(_ operation: StoreOperation, on key: NamespacedKey, from namespace: String)
+    -> Bool
+  {
+    if namespace == key.namespace { return true }
+    guard case .permits(_, let read) = self else { return false }
+    let limits = read()
+    return limits.resolve(key.key, in: namespace) == key
+      || limits.lengths[key] != nil
+        && [.heartbeat, .releasePermit, .permit, .ownPermits].contains(operation)
   }
 
   private static func require<Value>(_ value: Value?, _ name: String) throws -> Value {

@@ -56,6 +56,7 @@ class Check(UninstallCase, ChartCase):
                         pod("running", annotations), pod("ended", hook_annotations(LOCK, self.unique("ended")))):
             self.create(content)
         self.cluster.report("ended", self.namespace_a, {"phase": "Succeeded"})
+        self.create(job("queued", {name: value for name, value in annotations.items() if not name.endswith("/policy")}))
         # The Pod still has its sidecar.
         self.cluster.patch("pods", self.namespace_a, "running", {"metadata": {"annotations": dict.fromkeys(annotations)}})
         poll(lambda: self.cluster.items("replicasets", self.namespace_a, labelSelector="app=scaled-down"),
@@ -66,13 +67,15 @@ class Check(UninstallCase, ChartCase):
         self.assertEqual([line.strip() for line in refused.stderr.splitlines() if f" {self.namespace_a}/" in line], [
             f"{kind} {self.namespace_a}/{name}" for kind, name in (
                 ("Deployment", "scaled-down"), ("StatefulSet", "scaled-down"), ("CronJob", "yearly"),
-                ("Job", "suspended"), ("Pod", "running"))])
+                ("Job", "queued"), ("Job", "suspended"), ("Pod", "running"))])
         self.assertIn(f"kubectl label deployment {LOCK} --namespace {LOCK} {PREFIX}/force-uninstall=true",
                       refused.stderr)
         self.assertEqual(self.run_job(SEMAPHORE, "pre-delete").returncode, 0)
 
         self.cluster.patch("deployments", LOCK, LOCK, {"metadata": {"labels": {f"{PREFIX}/force-uninstall": "true"}}})
-        self.assertEqual(self.run_job(LOCK, "pre-delete").returncode, 0)
+        forced = self.run_job(LOCK, "pre-delete")
+        self.assertEqual((forced.returncode, [line for line in forced.stdout.splitlines() if f" {self.namespace_a}/" in line]),
+                         (0, [f"Job {self.namespace_a}/queued stays queued, and will not start without the hook."]))
 
     def test_the_check_fails_if_it_cannot_list_workloads(self):
         command = [word for word in self.commands[f"{LOCK}-post-delete"] if word != "--remove-finalizers"]

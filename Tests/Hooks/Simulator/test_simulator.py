@@ -24,6 +24,7 @@ class Simulator(unittest.TestCase):
         for kind, faults, starts in summaries:
             self.assertGreater(int(faults), 20, kind)
             self.assertGreater(int(starts), 3, kind)
+        self.assertRegex(done.stdout, r"jobResumed [1-9]")
 
     def test_a_seed_has_the_same_trace_alone_and_after_others(self):
         seeds = range(5, 5 + size(5, 50))

@@ -59,6 +59,42 @@ import Testing
     }
   }
 
+  /// A Pod's author can write any key into its sidecar's arguments.
+  @Test(arguments: StoreOperation.allCases)
+  func aKeyOfAnotherNamespaceMustBeShared(operation: StoreOperation) async throws {
+    let key = Self.request.key
+    let guest = AdmittedPod(PodReference(namespace: "lab", name: "app-0", uid: "uid-0"), key: key)
+    func isForbidden(at endpoint: StoreEndpoint) async -> Bool {
+      do {
+        _ = try await endpoint.respond(to: operation, Self.request, from: guest, deadline: .zero)
+        return false
+      } catch {
+        return (error as? StoreAPIError)?.kind == .forbidden
+      }
+    }
+    func sharing(with namespace: String) -> StoreEndpoint {
+      let alias = NamespacedKey(namespace: namespace, key: key.key)
+      return .permits(MemorySemaphoreStore()) { .init(lengths: [key: 1], aliases: [alias: key]) }
+    }
+    #expect(await isForbidden(at: locks))
+    #expect(await isForbidden(at: permits))
+    #expect(await !isForbidden(at: sharing(with: "lab")))
+    let needsToken = [.heartbeat, .releasePermit, .permit, .ownPermits].contains(operation)
+    #expect(await isForbidden(at: sharing(with: "other")) != needsToken)
+  }
+
+  @Test func aPodChoosesNeitherAnAdministratorsLengthNorItsNamespace() async throws {
+    let key = Self.request.key
+    let store = MemorySemaphoreStore()
+    let endpoint = StoreEndpoint.permits(store) { KeyLimits(lengths: [key: 1]) }
+    var request = Self.request
+    request.holder?.setNamespace("lab", for: key)
+    for operation in [StoreOperation.reconcile, .pop, .pop] {
+      _ = try await endpoint.respond(to: operation, request, from: Self.pod, deadline: .zero)
+    }
+    #expect(try await store.recentHolders(key, deadline: .zero) == [Self.holder])
+  }
+
   @Test(
     arguments: [StoreOperation.acquire, .extend],
     [(60, 60_606), (Int.min, 1010), (Int.max, 3_636_363), (nil, 3_636_363)] as [(Int?, Int64)])

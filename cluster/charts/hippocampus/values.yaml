@@ -22,6 +22,7 @@ semaphore:
   digest: ""
   env: {}
   # Numbers of permits that Pods cannot change, such as {namespace: team, key: solver, length: 5}.
+  # With Leases, `sharedWith: [other-team]` lets further namespaces use the same permits.
   limits: []
 
 store:

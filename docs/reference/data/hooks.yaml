@@ -44,7 +44,7 @@ metrics:
   webhook_replicas_share_node: "1 if all replicas are on one node, and another node could run one."
   reaper_leading: "1 on the webhook replica that runs the reaper, which releases the locks and permits of stopped Pods."
   reaper_pods: "Guarded Pods that this replica watches."
-  reaper_released_total{cause}: "Locks or permits that the reaper released. The Pod was `stopped`, `unbound` (deleted before scheduling), `refused` (by its kubelet) or `unclaimed` (never created)."
+  reaper_released_total{cause}: "Locks or permits that the reaper released. The Pod was `stopped`, `unbound` (deleted before scheduling, or unschedulable), `refused` (by its kubelet) or `unclaimed` (never created)."
   reaper_watch_failures_total: "Failed requests to list or watch Pods and Nodes."
   reaper_label_failures_total: "Failed requests to change the label `holder` or `condition`."
   reaper_evicted_total: "Pods that were deleted from unreachable nodes after their locks had expired. Holders of permits are not evicted."

@@ -93,8 +93,9 @@ extension SemaphoreState: LeaseState {
   package func leaseHolder(in namespace: String) -> KubernetesLease.Holder? {
     inFlight.last.map { last in
       let others = inFlight.count > 1 ? " and \(inFlight.count - 1) more" : ""
-      let identity = "\(namespace)/\(last.holder.displayName)\(others)"
-      return .init(identity, last.renewal.at, for: last.renewal.ttl)
+      let prefix = last.holder.namespace == nil ? "\(namespace)/" : ""
+      return .init(
+        prefix + last.holder.displayName + others, last.renewal.at, for: last.renewal.ttl)
     }
   }
 

@@ -1,10 +1,13 @@
 import JSON
+package import PodContract
 
 /// Describes the Pod that holds or waits for a lock or a semaphore permit. It is kept for messages
 /// and status pages, and proves no ownership.
 package struct Holder: Sendable, Hashable {
   /// The Pod's name, or its `generateName` if it has no name yet.
   package var pod: String
+  /// The Pod's namespace, if it is not the key's. That needs a limit which an administrator has shared.
+  package private(set) var namespace: String?
   /// Whether `pod` is a `generateName` prefix.
   package var isGeneratedName: Bool
   /// The UID of the Pod that the token is bound to. Nil for a claim, which is a lock or permit that
@@ -39,7 +42,14 @@ package struct Holder: Sendable, Hashable {
   }
 
   /// The Pod's name for messages.
-  package var displayName: String { isGeneratedName ? pod + "…" : pod }
+  package var displayName: String {
+    (namespace.map { "\($0)/" } ?? "") + pod + (isGeneratedName ? "…" : "")
+  }
+
+  /// Records the Pod's namespace, unless it is that of `key`.
+  package mutating func setNamespace(_ name: String, for key: NamespacedKey) {
+    namespace = name == key.namespace ? nil : name
+  }
 
   /// Whether the lock or permit is a claim or is bound to this Pod.
   func isAvailable(to podUID: String?) -> Bool { self.podUID == nil || self.podUID == podUID }
@@ -66,6 +76,7 @@ package struct Holder: Sendable, Hashable {
       node: json["node"]?.string,
       owner: json["owner"]?.string,
       since: Self.clamped(json["since"]?.integer ?? 0))
+    namespace = json["namespace"]?.string
     claimID = json["claim"]?.string
     issuer = json["issuer"]?.string
   }
@@ -78,6 +89,7 @@ package struct Holder: Sendable, Hashable {
     var writer = JSONWriter(reserving: 128)
     writer.object { object in
       object.field(isGeneratedName ? "generateName" : "pod", pod)
+      if let namespace { object.field("namespace", namespace) }
       if let node { object.field("node", node) }
       if let owner { object.field("owner", owner) }
       if let claimID { object.field("claim", claimID) }
@@ -90,7 +102,7 @@ package struct Holder: Sendable, Hashable {
 
 extension Holder: Codable {
   private enum CodingKeys: CodingKey {
-    case pod, isGeneratedName, podUID, node, owner, claimID, issuer, since
+    case pod, namespace, isGeneratedName, podUID, node, owner, claimID, issuer, since
   }
 
   package init(from decoder: any Decoder) throws {
@@ -102,6 +114,7 @@ extension Holder: Codable {
       node: try fields.decodeIfPresent(String.self, forKey: .node),
       owner: try fields.decodeIfPresent(String.self, forKey: .owner),
       since: Self.clamped(try fields.decode(Int.self, forKey: .since)))
+    namespace = try fields.decodeIfPresent(String.self, forKey: .namespace)
     claimID = try fields.decodeIfPresent(String.self, forKey: .claimID)
     issuer = try fields.decodeIfPresent(String.self, forKey: .issuer)
   }

@@ -47,6 +47,7 @@ enum HolderFormat {
 
   static func write(_ holder: Holder, to object: inout JSONWriter, now: Int) {
     object.field(holder.isGeneratedName ? "generateName" : "pod", holder.pod)
+    if let namespace = holder.namespace { object.field("namespace", namespace) }
     if let podUID = holder.podUID { object.field("uid", podUID) }
     if let node = holder.node { object.field("node", node) }
     if let owner = holder.owner { object.field("owner", owner) }

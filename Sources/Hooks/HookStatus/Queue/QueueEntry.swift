@@ -20,12 +20,14 @@ package struct QueueEntry: Sendable {
   /// A Job or a Pod.
   package let kind: BuiltInKind
   package let reference: PodReference
-  package let key: NamespacedKey
+  package private(set) var key: NamespacedKey
+  /// False for a Pod that was admitted with a key of its own namespace, which it then keeps.
+  private let mayShare: Bool
   /// Whether this hook keeps it suspended or gated.
   package let isWaiting: Bool
   package let obstacle: Obstacle?
   /// The number of permits that an administrator has set for its key.
-  var limit: Int?
+  private var limit: Int?
   /// The number of permits according to its annotation, or 1 for a lock.
   private let requestedLength: Int
   /// How many Pods it would like to start together. It is 0 for a Job that its owner has paused.
@@ -48,6 +50,8 @@ package struct QueueEntry: Sendable {
   let createdAt: String
   /// When the webhook queued it, in Unix milliseconds.
   package let queuedAt: Int
+  /// The resource version with which it was created, or a lower bound for that.
+  var arrival = 0
   /// The names of a Pod's scheduling gates.
   private let gates: [String]
 
@@ -87,6 +91,7 @@ package struct QueueEntry: Sendable {
     let queues: [String]
     if kind == .job {
       gates = []
+      mayShare = true
       queues = try Self.queues(ofJob: object)
       waiterID = nil
       let isPaused = try object.field("spec", "suspend")?.bool == true && queues.isEmpty
@@ -98,6 +103,8 @@ package struct QueueEntry: Sendable {
       gates = (try object.field("spec", "schedulingGates")?.elements ?? []).compactMap {
         (try? $0.field("name"))?.string
       }
+      let arguments = try KubernetesPod(object).arguments(ofContainer: identity.containerName)
+      mayShare = SidecarSettings(containerArguments: arguments ?? [])?.key != self.key
       queues = gates
       waiterID = try metadata.field("labels", identity.lockIDLabel)?.string
       requestedSize = 1
@@ -105,6 +112,12 @@ package struct QueueEntry: Sendable {
     }
     isWaiting = queues.contains(identity.queueLabel)
     obstacle = try Self.obstacle(queues.filter { $0 != identity.queueLabel }, status, identity)
+  }
+
+  /// Gives it the key and the length that an administrator has set.
+  mutating func apply(_ limits: KeyLimits) {
+    if mayShare { key = limits.resolve(key.key, in: reference.namespace) }
+    limit = limits.lengths[key]
   }
 
   /// The labels of the hooks that keep a Job suspended.
@@ -134,9 +147,11 @@ package struct QueueEntry: Sendable {
 
   /// Describes the entry for messages and status pages.
   package var holder: Holder {
-    Holder(
+    var holder = Holder(
       pod: kind == .job ? "job/\(reference.name)" : reference.name, podUID: reference.uid,
       since: queuedAt / 1000)
+    holder.setNamespace(reference.namespace, for: key)
+    return holder
   }
 
   /// The merge patch that ends its wait in this hook's queue. It fails if the object has changed.

@@ -12,20 +12,23 @@ package struct QueueReader: Sendable {
   private let identity: HookIdentity
   /// Nil without access to the API server.
   private let client: KubernetesClient?
+  /// The hook's namespace.
+  private let namespace: String
 
   /// - Throws: If the file in `--kubeconfig` cannot be used.
   package init(of identity: HookIdentity, _ kubernetes: KubernetesOptions) throws(UsageError) {
     let fallback = ProcessEnvironment.current["HOME"].map { "\($0)/.kube/config" }
     self.identity = identity
-    client = try kubernetes.access(for: identity, fallback: fallback).makeClient()
+    let access = try kubernetes.access(for: identity, fallback: fallback)
+    client = access.makeClient()
+    namespace = access.namespace
   }
 
   /// Adds the suspended Jobs and gated Pods to the waiters, or a warning if they cannot be listed.
   package func complete<Report: StatusReport>(
     _ result: StatusResult<Report>
   ) async -> StatusResult<Report> {
-    // The first entry of each key waits in the store.
-    guard let client, result.reports.contains(where: { !$0.waiters.isEmpty }) else { return result }
+    guard let client, result.reports.contains(where: \.mayHaveQueue) else { return result }
     let time = SystemTime()
     do {
       return result.adding(
@@ -39,6 +42,10 @@ package struct QueueReader: Sendable {
 
   private func read(_ client: KubernetesClient) async throws -> QueueSnapshot {
     var queue = QueueSnapshot()
+    // Only the semaphore's webhook has limits, and the right to read them.
+    let limits = try? await KeyLimits.read(
+      ofService: identity.serviceName, in: namespace, with: client)
+    queue.setLimits(limits ?? KeyLimits())
     let label = identity.queueLabel
     for (kind, selector) in [
       (BuiltInKind.job, ObjectSelector.jobs(label: label)), (.pod, .pods(label: label)),

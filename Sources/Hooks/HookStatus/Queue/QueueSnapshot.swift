@@ -10,11 +10,12 @@ package struct QueueSnapshot: Sendable {
   /// For each key, a number that changes whenever one of its entries does.
   package private(set) var revisions: [NamespacedKey: Int] = [:]
   private var lastRevision = 0
+  private var lastArrival = 0
   private var keysByUID: [String: NamespacedKey] = [:]
   private var waitingCounts: [String: Int] = [:]
   private var priorities: [String: Int] = [:]
   private var defaultClass: String?
-  private var limits: [NamespacedKey: Int] = [:]
+  private var limits = KeyLimits()
 
   package init() {}
 
@@ -22,23 +23,31 @@ package struct QueueSnapshot: Sendable {
   package func waitingCount(in namespace: String) -> Int { waitingCounts[namespace] ?? 0 }
 
   /// Adds or replaces an entry, or removes it if `entry` is nil.
-  package mutating func setEntry(_ uid: String, to entry: QueueEntry?) {
+  ///
+  /// - Parameter isWatched: Whether a watch reported it. The version of a new entry then shows its
+  ///   order among those of the same second. Otherwise the clocks of the webhook's replicas decide that.
+  package mutating func setEntry(_ uid: String, to entry: QueueEntry?, isWatched: Bool = false) {
     lastRevision += 1
+    var arrival = (isWatched ? entry.flatMap { Int($0.version) } : nil) ?? lastArrival
     if let key = keysByUID.removeValue(forKey: uid) {
-      if entries[key]?.removeValue(forKey: uid)?.isCounted == true { count(-1, in: key.namespace) }
+      let old = entries[key]?.removeValue(forKey: uid)
+      arrival = old?.arrival ?? arrival
+      if let old, old.isCounted { count(-1, in: old.reference.namespace) }
       if entries[key]?.isEmpty == true { entries[key] = nil }
       revisions[key] = entries[key] == nil ? nil : lastRevision
     }
     guard var entry else { return }
-    entry.limit = limits[entry.key]
+    entry.arrival = arrival
+    lastArrival = max(lastArrival, arrival)
+    entry.apply(limits)
     keysByUID[uid] = entry.key
     revisions[entry.key] = lastRevision
     entries[entry.key, default: [:]][uid] = entry
-    if entry.isCounted { count(1, in: entry.key.namespace) }
+    if entry.isCounted { count(1, in: entry.reference.namespace) }
   }
 
-  /// Replaces the numbers of permits that an administrator has set.
-  package mutating func setLimits(_ new: [NamespacedKey: Int]) {
+  /// Replaces the limits that an administrator has set.
+  package mutating func setLimits(_ new: KeyLimits) {
     guard new != limits else { return }
     limits = new
     for (uid, entry) in entries.values.joined() { setEntry(uid, to: entry) }
@@ -53,13 +62,22 @@ package struct QueueSnapshot: Sendable {
 
   /// Whether `left` is ahead of `right`, which has the same key: by priority, and then by submission.
   package func isAhead(_ left: QueueEntry, of right: QueueEntry) -> Bool {
-    rank(of: left) < rank(of: right)
+    let (first, second) = (rank(of: left), rank(of: right))
+    if first != second { return first < second }
+    return (left.arrival, left.queuedAt, left.reference.name)
+      < (right.arrival, right.queuedAt, right.reference.name)
   }
 
-  /// Those who wait in the store for a key, followed by the other entries that wait for it.
+  /// Those who wait in the store for a key, followed by the other entries that wait for it. Namespaces
+  /// take turns.
   func waiters(for key: NamespacedKey, after stored: [Holder]) -> [Holder] {
-    let queued = (entries[key] ?? [:]).values.filter(\.isWaiting).sorted(by: isAhead).map(\.holder)
-    guard !queued.isEmpty else { return stored }
+    let waiting = (entries[key] ?? [:]).values.filter(\.isWaiting)
+    guard !waiting.isEmpty else { return stored }
+    let queued = Dictionary(grouping: waiting, by: \.reference.namespace).flatMap {
+      namespace, own in
+      let turn = stored.firstIndex { $0.namespace ?? key.namespace == namespace } ?? stored.count
+      return own.sorted(by: isAhead).enumerated().map { (rank: ($0, turn, namespace), entry: $1) }
+    }.sorted { $0.rank < $1.rank }.map(\.entry.holder)
     // The first entry has places in the store too, one for each of its permits.
     var seen: Set<String> = []
     return (stored + queued).filter { $0.podUID.map { seen.insert($0).inserted } ?? true }
@@ -67,14 +85,14 @@ package struct QueueSnapshot: Sendable {
 
   /// A Job's Pods count as submitted with it, so that a Job that has begun can finish. Those of a Job
   /// that started its Pods together come before all others, because the running ones may wait for them.
-  private func rank(of entry: QueueEntry) -> (Int, Int, String, Int, Int, String) {
+  private func rank(of entry: QueueEntry) -> (Int, Int, String, Int, Int) {
     let job = entry.ownerUID.flatMap { entries[entry.key]?[$0] }
     let submitted = job ?? entry
     let priority =
       entry.priority ?? (entry.priorityClass ?? defaultClass).flatMap { priorities[$0] } ?? 0
     return (
-      job?.size ?? 0 > 1 ? 0 : 1, -priority, submitted.createdAt, submitted.queuedAt,
-      entry.queuedAt, entry.reference.name
+      job?.size ?? 0 > 1 ? 0 : 1, -priority, submitted.createdAt, submitted.arrival,
+      submitted.queuedAt
     )
   }
 

@@ -15,7 +15,7 @@ struct FairClaimProvider: ClaimProvider {
   func acquire(
     _ key: NamespacedKey, _ annotations: PodAnnotations, for holder: Holder, deadline: Duration
   ) async throws -> ClaimResult {
-    try await share.run(for: key.namespace, deadline: deadline) {
+    try await share.run(for: holder.namespace ?? key.namespace, deadline: deadline) {
       try await base.acquire(key, annotations, for: holder, deadline: deadline)
     }
   }
@@ -23,7 +23,7 @@ struct FairClaimProvider: ClaimProvider {
   func dryRunAcquire(
     _ key: NamespacedKey, _ annotations: PodAnnotations, for holder: Holder, deadline: Duration
   ) async throws -> ClaimResult {
-    try await share.run(for: key.namespace, deadline: deadline) {
+    try await share.run(for: holder.namespace ?? key.namespace, deadline: deadline) {
       try await base.dryRunAcquire(key, annotations, for: holder, deadline: deadline)
     }
   }

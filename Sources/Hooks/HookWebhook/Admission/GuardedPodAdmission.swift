@@ -13,8 +13,8 @@ struct GuardedPodAdmission {
   let claimCollector: OrphanedClaimCollector?
   let injection: SidecarInjection
   let pod: GuardedPod
+  let namespace: String
   let annotations: PodAnnotations
-  let key: NamespacedKey
   /// Set if the Pod becomes an entry of the queue. It then gets no claim.
   let queue: QueueAdmission?
   /// The admission warnings if the Pod is admitted.
@@ -25,6 +25,8 @@ struct GuardedPodAdmission {
 
   /// How often a Pod tries again if other Pods take the claims that it has released.
   private static let maximumRetries = 3
+
+  private var key: NamespacedKey { annotations.key }
 
   func decide() async throws -> PodAdmission.Verdict {
     if let verdict = try await reinvocation() { return verdict }
@@ -86,6 +88,7 @@ struct GuardedPodAdmission {
       pod: pod.name, isGeneratedName: pod.isGeneratedName, owner: pod.owner,
       since: time.unixSeconds)
     holder.issuer = claimCollector?.issuer
+    holder.setNamespace(namespace, for: key)
     return holder
   }
 

@@ -37,7 +37,7 @@ package struct PermitClaimProvider: ClaimProvider {
       expiration: PermitTerms.expirationRange, defaultExpiration: PermitTerms.defaultExpiration,
       length: PermitTerms.lengthRange,
       maximumLeaseLength: usesLeases ? LeaseStoreConfiguration.maximumPermits : nil)
-    rules.limits = limits?.current ?? [:]
+    rules.limits = limits?.current ?? KeyLimits()
     return rules
   }
 
@@ -49,7 +49,7 @@ package struct PermitClaimProvider: ClaimProvider {
     if annotations.policy == .deny, !annotations.isLengthFixed {
       let counts = try await semaphore.store.counts(key, deadline: deadline)
       if counts.length != annotations.length, isFull(counts, annotations) {
-        return exhausted(counts, annotations.length)
+        return exhausted(counts, annotations.length, for: holder)
       }
     }
     let result = try await semaphore.acquire(
@@ -57,7 +57,7 @@ package struct PermitClaimProvider: ClaimProvider {
       lifetime: min(claimTTL, semaphore.store.staleAfter), deadline: deadline)
     switch result {
     case .granted(let token): return .granted(token, fencingToken: nil)
-    case .exhausted(let counts): return exhausted(counts, annotations.length)
+    case .exhausted(let counts): return exhausted(counts, annotations.length, for: holder)
     }
   }
 
@@ -65,7 +65,7 @@ package struct PermitClaimProvider: ClaimProvider {
     _ key: NamespacedKey, _ annotations: PodAnnotations, for holder: Holder, deadline: Duration
   ) async throws -> ClaimResult {
     let counts = try await semaphore.store.counts(key, deadline: deadline)
-    if isFull(counts, annotations) { return exhausted(counts, annotations.length) }
+    if isFull(counts, annotations) { return exhausted(counts, annotations.length, for: holder) }
     return .granted(ClaimResult.placeholder, fencingToken: nil)
   }
 
@@ -73,9 +73,10 @@ package struct PermitClaimProvider: ClaimProvider {
     counts.inFlight - counts.stale + counts.waiting >= annotations.length
   }
 
-  private func exhausted(_ counts: SemaphoreCounts, _ length: Int) -> ClaimResult {
+  private func exhausted(_ counts: SemaphoreCounts, _ length: Int, for pod: Holder) -> ClaimResult {
     .refused(
-      .exhausted, RefusalMessage.noPermit(counts, length: min(counts.length ?? length, length)),
+      .exhausted,
+      RefusalMessage.noPermit(counts, length: min(counts.length ?? length, length), for: pod),
       mayHaveClaims: counts.inFlight > 1 || counts.oldest?.holder?.podUID == nil)
   }
 

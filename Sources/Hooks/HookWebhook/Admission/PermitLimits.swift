@@ -1,6 +1,6 @@
 package import Coordination
 package import Core
-import JSON
+import HookStatus
 import Kubernetes
 package import Logging
 import PodContract
@@ -17,12 +17,12 @@ package final class PermitLimits: Service {
   /// How often limits are applied although they have not changed. A sidecar can write to Redis.
   private static let reapplyInterval = Duration.seconds(60)
 
-  private let read: @Sendable () async throws(KubernetesError) -> String?
+  private let read: @Sendable () async throws(KubernetesError) -> KeyLimits
   private let semaphore: Semaphore
   private let time: any TimeSource
   private let logger: Logger
   /// Nil until the first response.
-  private let lengths = Observed<[NamespacedKey: Int]?>(nil)
+  private let limits = Observed<KeyLimits?>(nil)
 
   /// Returns nil without access to the API server.
   ///
@@ -33,20 +33,25 @@ package final class PermitLimits: Service {
   ) {
     guard let client = cluster.makeClient(maximumConnections: 1) else { return nil }
     read = { () throws(KubernetesError) in
-      try await client.value("limits", ofConfigMap: "\(service)-limits", in: cluster.namespace)
+      let limits = try await KeyLimits.read(ofService: service, in: cluster.namespace, with: client)
+      // In Redis, a namespace's credentials can be limited to its own keys.
+      guard limits.aliases.isEmpty || semaphore.store is LeaseSemaphoreStore else {
+        throw KubernetesError(.malformed, "sharedWith needs permits in Leases")
+      }
+      return limits
     }
     self.semaphore = semaphore
     self.time = time
     self.logger = logger
   }
 
-  var current: [NamespacedKey: Int] { lengths.current ?? [:] }
-  var isKnown: Bool { lengths.current != nil }
+  var current: KeyLimits { limits.current ?? KeyLimits() }
+  var isKnown: Bool { limits.current != nil }
 
   /// A replica that does not know the limits would let Pods set their own.
   var healthCheck: HealthCheck {
-    HealthCheck("limits") { [lengths] in
-      lengths.current == nil ? .unhealthy("the limits have not been read") : .healthy
+    HealthCheck("limits") { [limits] in
+      limits.current == nil ? .unhealthy("the limits have not been read") : .healthy
     }
   }
 
@@ -61,12 +66,12 @@ package final class PermitLimits: Service {
           logger.warning("the limits could not be read", metadata: ["reason": "\(problem)"])
         }
         lastProblem = problem
+        let lengths = current.lengths
         let isDue = applied.map {
-          $0.lengths != current || time.now - $0.at >= Self.reapplyInterval
+          $0.lengths != lengths || time.now - $0.at >= Self.reapplyInterval
         }
-        let limits = current
-        if isDue ?? true, await apply(limits) { applied = (limits, time.now) }
-        try await time.sleep(for: lengths.current == nil ? .seconds(1) : Self.interval)
+        if isDue ?? true, await apply(lengths) { applied = (lengths, time.now) }
+        try await time.sleep(for: isKnown ? Self.interval : .seconds(1))
       }
     }
   }
@@ -74,12 +79,12 @@ package final class PermitLimits: Service {
   /// Returns why the previous limits stay, if they do.
   private func refresh() async -> String? {
     do throws(KubernetesError) {
-      let parsed = try Self.parse(await read() ?? "[]")
-      lengths.update { $0 = parsed }
+      let found = try await read()
+      limits.update { $0 = found }
       return nil
     } catch {
       // Waiting does not bring a missing right, and must not keep all guarded Pods from starting.
-      if error.kind == .forbidden { lengths.update { $0 = $0 ?? [:] } }
+      if error.kind == .forbidden { limits.update { $0 = $0 ?? KeyLimits() } }
       return "\(error)"
     }
   }
@@ -101,22 +106,5 @@ package final class PermitLimits: Service {
     guard let reason = failures.current.first else { return true }
     logger.warning("a limit could not be applied", metadata: ["reason": "\(reason)"])
     return false
-  }
-
-  /// Parses a JSON array of objects with `namespace`, `key` and `length`.
-  static func parse(_ text: String) throws(KubernetesError) -> [NamespacedKey: Int] {
-    let invalid = KubernetesError(
-      .malformed,
-      "limits must be a JSON array of objects with a namespace, a key and a length from 1 to "
-        + "\(PermitTerms.lengthRange.upperBound), and must name each key once")
-    guard let items = (try? JSONValue(parsing: text))?.array else { throw invalid }
-    var lengths: [NamespacedKey: Int] = [:]
-    for item in items {
-      guard let namespace = item["namespace"]?.string, let key = item["key"]?.string,
-        let length = item["length"]?.integer, PermitTerms.lengthRange.contains(length),
-        lengths.updateValue(length, forKey: NamespacedKey(namespace: namespace, key: key)) == nil
-      else { throw invalid }
-    }
-    return lengths
   }
 }

@@ -55,7 +55,7 @@ struct PodAdmission: Sendable {
     var owner: String?
     let verdict = await decide(request, owner: &owner, deadline: deadline)
     if let key = verdict.key, !request.isDryRun {
-      waker?.record(verdict.outcome, for: key, owner: owner)
+      waker?.record(verdict.outcome, for: key, owner: owner, in: request.namespace)
     }
     return verdict
   }
@@ -79,8 +79,7 @@ struct PodAdmission: Sendable {
       guard !request.namespace.isEmpty else {
         throw PodRefusal(.ambiguous, "the request has no namespace")
       }
-      let requested = NamespacedKey(namespace: request.namespace, key: annotations.key)
-      key = requested
+      key = annotations.key
       var template = template
       if let storeRoutes { template.storeRoute = try storeRoutes.route() }
       let plan = try await plan(
@@ -90,7 +89,7 @@ struct PodAdmission: Sendable {
         claims: claims, claimCollector: claimCollector,
         injection: SidecarInjection(
           identity: identity, template: template, pod: guarded.manifest, plan: plan),
-        pod: guarded, annotations: annotations, key: requested,
+        pod: guarded, namespace: request.namespace, annotations: annotations,
         queue: try queue?.accepts(guarded, annotations) == true ? queue : nil,
         warnings: warnings(plan, annotations), isDryRun: request.isDryRun,
         deadline: deadline,
@@ -131,9 +130,8 @@ struct PodAdmission: Sendable {
         reading: pod.annotations, in: namespace, of: identity, by: claims.annotationRules)
       let plan = try await plan(
         pod.manifest, annotations, namespace: namespace, isDryRun: true, deadline: deadline)
-      let key = NamespacedKey(namespace: namespace, key: annotations.key)
       let disagreements = await claims.disagreements(
-        key, annotations, deadline: min(time.now + Self.warningTimeout, deadline))
+        annotations.key, annotations, deadline: min(time.now + Self.warningTimeout, deadline))
       return warnings(plan, annotations) + disagreements
     } catch let error as PodRefusal {
       // The API server drops a warning that contains a line break.

@@ -35,7 +35,8 @@ enum RefusalMessage {
     return text
   }
 
-  static func noPermit(_ counts: SemaphoreCounts, length: Int) -> String {
+  /// Names no Pod in another namespace than that of `pod`.
+  static func noPermit(_ counts: SemaphoreCounts, length: Int, for pod: Holder) -> String {
     var text =
       "no semaphore available: \(counts.inFlight) of \(length) "
       + (length == 1 ? "permit is in use" : "permits are in use")
@@ -43,7 +44,10 @@ enum RefusalMessage {
       text += ", and \(counts.waiting) \(counts.waiting == 1 ? "Pod is" : "Pods are") waiting"
     }
     guard let oldest = counts.oldest else { return text }
-    let holder = oldest.holder.map(describe) ?? "an unknown holder"
+    let holder =
+      oldest.holder.map {
+        $0.namespace == pod.namespace ? describe($0) : "a Pod in another namespace"
+      } ?? "an unknown holder"
     let age = brief(seconds: Int(oldest.heartbeatAge.components.seconds))
     return text + " (oldest heartbeat: \(holder), \(age) ago)"
   }

@@ -56,7 +56,7 @@ struct ClusterServices: Sendable {
       time: time, logger: logger)
     let reaper = PodReaper(
       client: client, identity: identity, store: store, storePorts: storePorts, replica: replica,
-      issuer: issuer, waker: waker, queue: queue,
+      issuer: issuer, waker: waker, queue: queue, limits: limits,
       isTrusted: { bundle in
         certificates.chain.map { CertificateSet.trustBundle(bundle, hasSigned: $0) } ?? true
       }, metrics: metrics,

@@ -52,10 +52,12 @@ final class ControllerWaker: Service {
   /// Takes note of an admission that was no dry run.
   ///
   /// - Parameter owner: The Pod's controller, as `Kind/name`.
-  func record(_ outcome: AdmissionOutcome, for key: NamespacedKey, owner: String?) {
+  func record(
+    _ outcome: AdmissionOutcome, for key: NamespacedKey, owner: String?, in namespace: String
+  ) {
     let parts = (owner ?? "").split(separator: "/", maxSplits: 1).map(String.init)
     let controller = ControllerReference(
-      kind: parts.first ?? "", namespace: key.namespace, name: parts.dropFirst().first ?? "")
+      kind: parts.first ?? "", namespace: namespace, name: parts.dropFirst().first ?? "")
     queue.withLock { queue in
       switch outcome {
       case .taken, .exhausted, .storeUnavailable:
@@ -151,8 +153,7 @@ final class ControllerWaker: Service {
       let annotations = try? PodAnnotations(
         reading: node, in: controller.reference.namespace, of: identity, by: rules())
     else { return nil }
-    let key = NamespacedKey(namespace: controller.reference.namespace, key: annotations.key)
-    return (key, annotations.policy)
+    return (annotations.key, annotations.policy)
   }
 
   // MARK: Waking

@@ -60,19 +60,19 @@ extension HookStore {
 
   /// Takes or renews a place in the wait queue for an entry.
   ///
-  /// - Returns: Its position, and how many waiters could acquire now.
+  /// - Returns: Its position, how many waiters could acquire now, and the stored number of permits.
   func joinWaitQueue(
     _ waiter: Waiter, for entry: QueueEntry, deadline: Duration
-  ) async throws(StoreError) -> (position: QueuePosition, vacancies: Int) {
+  ) async throws(StoreError) -> (position: QueuePosition, vacancies: Int, length: Int?) {
     switch self {
     case .locks(let store):
       let (position, isFree) = try await store.joinWaitQueue(
         entry.key, waiter, as: entry.holder, deadline: deadline)
-      return (position, isFree ? 1 : 0)
+      return (position, isFree ? 1 : 0, nil)
     case .semaphores(let store, _, _):
       let (position, counts) = try await store.joinWaitQueue(
         entry.key, waiter, as: entry.holder, deadline: deadline)
-      return (position, entry.length - (counts.inFlight - counts.stale))
+      return (position, entry.length - (counts.inFlight - counts.stale), counts.length)
     }
   }
 

@@ -35,7 +35,9 @@ struct ManagedPod: Sendable, Hashable {
 
   let reference: PodReference
   let node: String?
-  let key: NamespacedKey
+  private(set) var key: NamespacedKey
+  /// Whether its sidecar asks for a key of another namespace.
+  private let isGuest: Bool
   /// The public ID of the token that the webhook gave to the sidecar.
   let claimID: String
   let stage: Stage
@@ -43,6 +45,9 @@ struct ManagedPod: Sendable, Hashable {
   let isStandbyReady: Bool
   let hasHolderLabel: Bool
   let isBeingDeleted: Bool
+  let isUnschedulable: Bool
+  /// Whether it runs until somebody deletes it, and nobody has.
+  let isPermanent: Bool
   /// How long its kubelet may take to stop it after its deletion.
   let gracePeriod: Duration
   let controller: ControllerReference?
@@ -69,6 +74,8 @@ struct ManagedPod: Sendable, Hashable {
     isStandbyReady = try pod.annotation(identity.standbyAnnotation) == "ready"
     hasHolderLabel = try pod.label(identity.holderLabel) == "true"
     isBeingDeleted = pod.isBeingDeleted
+    isUnschedulable = pod.node == nil && pod.isUnschedulable
+    isPermanent = pod.restartsAlways && !pod.isBeingDeleted && !pod.hasStopped
     gracePeriod = .seconds(try pod.gracePeriodSeconds())
     controller = try pod.controller()
     let sidecar = pod.containers.first { $0.name == identity.containerName }
@@ -92,11 +99,18 @@ struct ManagedPod: Sendable, Hashable {
     }
     isSidecarRunning = sidecar?.state == .running
     let arguments = try pod.arguments(ofContainer: identity.containerName) ?? []
-    hasPrerequisite =
-      SidecarSettings(containerArguments: arguments)?.prerequisiteDirectories.isEmpty == false
+    let settings = SidecarSettings(containerArguments: arguments)
+    hasPrerequisite = settings?.prerequisiteDirectories.isEmpty == false
+    isGuest = settings?.key.namespace ?? reference.namespace != reference.namespace
     isFailing = try pod.cannotRun(under: identity.supervisorPath)
     condition = try pod.label(identity.conditionLabel).flatMap(PodCondition.init)
     eviction = try Self.eviction(of: pod, identity)
+  }
+
+  /// Anybody can write a sidecar's arguments, so a key of another namespace counts only while an
+  /// administrator shares it.
+  mutating func apply(_ limits: KeyLimits) {
+    if isGuest { key = limits.resolve(key.key, in: reference.namespace) }
   }
 
   private static func eviction(

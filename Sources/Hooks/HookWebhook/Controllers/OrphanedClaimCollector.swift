@@ -72,7 +72,7 @@ final class OrphanedClaimCollector: Sendable {
       let orphans = try await orphans(of: key, deadline: searchDeadline)
       if isDryRun { return !orphans.isEmpty }
       for holder in orphans.values
-      where holder.pod == requester.pod && holder.owner == requester.owner {
+      where holder.displayName == requester.displayName && holder.owner == requester.owner {
         // No other Pod has a later due time, whenever it arrived.
         let latestDueTime = time.now + Self.creationTime - minimumAge(of: holder)
         let turn = min(latestDueTime + Self.headStart, searchDeadline - Self.releaseReserve)
@@ -100,12 +100,16 @@ final class OrphanedClaimCollector: Sendable {
       .filter { $0.value.issuer == issuer }
     let unknown = createdIDs.withLock { ids in pending.filter { !ids.contains($0.key.publicID) } }
     var suspects = unknown.sorted { $0.value.since < $1.value.since }.prefix(Self.batchSize).map {
-      (token: $0.key, dueAt: dueTime(of: $0.value))
+      (token: $0.key, namespace: $0.value.namespace ?? key.namespace, dueAt: dueTime(of: $0.value))
     }
     var pause = Duration.milliseconds(25)
     while !suspects.isEmpty {
       let now = time.now
-      let found = try await findPods(key.namespace, suspects.map(\.token.publicID), deadline - now)
+      var found: Set<String> = []
+      for (namespace, group) in Dictionary(grouping: suspects, by: \.namespace) {
+        let ids = group.map(\.token.publicID)
+        found.formUnion(try await findPods(namespace, ids, deadline - time.now))
+      }
       createdIDs.withLock { ids in
         if ids.count >= Self.maximumCreatedIDs { ids = [] }
         ids.formUnion(found)

@@ -16,18 +16,25 @@ struct PodEventReporter: Sendable {
   ) -> PodEvent {
     PodEvent(
       entry.reference, kind: entry.kind, reason: "WaitingFor\(name(of: resource))", action: "Wait",
-      note: "Queued for a \(resource.rawValue) for \(entry.key)." + describe(holders))
+      note: "Queued for a \(resource.rawValue) for \(entry.key)."
+        + describe(holders, of: entry.key, to: entry.reference))
   }
 
   private static func name(of resource: ResourceKind) -> String {
     resource == .lock ? "Lock" : "Permit"
   }
 
-  /// A sentence that names a few holders, with a space before it. Empty if there are none.
-  private static func describe(_ holders: [Holder]) -> String {
-    let shown = holders.prefix(3).map { "Pod \($0.displayName)" }
+  /// A sentence that names a few holders in the reader's namespace, with a space before it. Empty if
+  /// there are no holders.
+  private static func describe(
+    _ holders: [Holder], of key: NamespacedKey, to reader: PodReference
+  ) -> String {
+    if holders.isEmpty { return "" }
+    let own = holders.filter { $0.namespace ?? key.namespace == reader.namespace }
+    if own.isEmpty { return " The key is held in other namespaces." }
+    let shown = own.prefix(3).map { "Pod \($0.displayName)" }
     let more = holders.count > shown.count ? " and \(holders.count - shown.count) more" : ""
-    return shown.isEmpty ? "" : " The key is held by \(shown.joined(separator: ", "))\(more)."
+    return " The key is held by \(shown.joined(separator: ", "))\(more)."
   }
 
   /// - Parameter holders: Those whom a waiting Pod waits for.
@@ -71,6 +78,6 @@ struct PodEventReporter: Sendable {
     recorder.report(
       PodEvent(
         pod.reference, reason: reason, action: action, severity: isNormal ? .normal : .warning,
-        note: note + Self.describe(holders)))
+        note: note + Self.describe(holders, of: pod.key, to: pod.reference)))
   }
 }

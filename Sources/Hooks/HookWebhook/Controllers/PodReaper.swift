@@ -23,7 +23,8 @@ final class PodReaper: Service {
   private let store: HookStore
   private let issuer: String?
   private let waker: ControllerWaker
-  private let queue: QueueCache?
+  private let queue: QueueCache
+  private let limits: PermitLimits?
   /// Separate from `events`, so that a long queue delays no warning.
   private let queueEvents: PodEventRecorder
   private let isTrusted: @Sendable (_ trustBundle: String) -> Bool
@@ -41,11 +42,12 @@ final class PodReaper: Service {
   ///   - storePorts: The TCP ports at which sidecars reach the store.
   ///   - replica: The name of this webhook Pod.
   ///   - issuer: Marks this installation's Pods in the store, if anything does.
-  ///   - queue: If it is given, the leader also admits its entries.
+  ///   - queue: The leader also admits its entries.
   ///   - isTrusted: Whether a sidecar with these CAs accepts the webhook's certificate.
   init(
     client: KubernetesClient, identity: HookIdentity, store: HookStore, storePorts: [Int],
-    replica: String, issuer: String?, waker: ControllerWaker, queue: QueueCache? = nil,
+    replica: String, issuer: String?, waker: ControllerWaker, queue: QueueCache,
+    limits: PermitLimits?,
     isTrusted: @escaping @Sendable (_ trustBundle: String) -> Bool,
     metrics: ReaperMetrics, time: any TimeSource, logger: Logger
   ) {
@@ -65,6 +67,7 @@ final class PodReaper: Service {
       client, controller: identity.name("webhook"), instance: replica, time: time, logger: logger)
     events = PodEventReporter(recorder: recorder, resource: store.resource, storePorts: storePorts)
     self.queue = queue
+    self.limits = limits
     queueEvents = PodEventRecorder(
       client, controller: identity.name("webhook"), instance: replica, interval: .milliseconds(20),
       time: time, logger: logger)
@@ -108,7 +111,9 @@ final class PodReaper: Service {
       group.addTask { try await self.watch(releasingTo: releases) }
       group.addTask { try await releases.run() }
       group.addTask { try await self.labelHolders() }
-      if let queue { group.addTask { try await self.admitEntries(of: queue) } }
+      group.addTask { try await self.admitEntries() }
+      group.addTask { try await self.every(.seconds(5)) { await self.passOnClaims(of: $0) } }
+      if let limits { group.addTask { try await self.follow(limits) } }
       group.addTask { try await self.every(.seconds(1)) { _ in await self.reportWaitingPods() } }
       group.addTask {
         try await self.every(.seconds(1)) { await self.labelConditions(evictor.survivors(of: $0)) }
@@ -171,12 +176,40 @@ final class PodReaper: Service {
     events.report(.released, pod)
   }
 
-  private func admitEntries(of queue: QueueCache) async throws {
+  private func follow(_ limits: PermitLimits) async throws {
+    while true {
+      tracker.withLock { $0.setLimits(limits.current) }
+      try await time.sleep(for: .seconds(1))
+    }
+  }
+
+  /// Releases the claims of Pods that have found no node, if another Pod waits. A Pod that is
+  /// scheduled later waits in its turn.
+  private func passOnClaims(of pods: [ManagedPod]) async {
+    let stuck = Dictionary(grouping: pods.filter(\.isUnschedulable), by: \.key)
+    await concurrentForEach(Array(stuck)) { [self] key, pods in
+      let deadline = time.now + Self.storeTimeout
+      // `StoreMonitor` reports an outage, and the key is checked again.
+      guard let holders = try? await store.holders(key, deadline: deadline),
+        holders.contains(where: { $0.podUID == nil }),
+        let all = try? await store.holdersAndWaiters(key, deadline: deadline),
+        all.count > holders.count,
+        let released = try? await store.release(key, heldBy: pods, deadline: deadline)
+      else { return }
+      for pod in released {
+        metrics.released(.unbound)
+        events.report(.gaveWay, pod)
+      }
+    }
+  }
+
+  private func admitEntries() async throws {
     let effects = QueueController.Effects(
       admit: { [client, identity] entry throws(KubernetesError) in
         try await client.merge(
           entry.admissionPatch(of: identity), into: entry.kind, entry.reference)
-      }, report: { self.queueEvents.report($0) })
+      }, report: { self.queueEvents.report($0) },
+      isPermanent: { uid in self.tracker.withLock { $0.isPermanent(uid) } })
     try await QueueController(store, effects: effects, time: time, logger: logger).run(queue)
   }
 

@@ -79,6 +79,7 @@ struct PodTracker: Sendable {
   /// During a relist, the UIDs that have not been seen yet.
   private var missing: Set<String>?
   private var isListed = false
+  private var limits = KeyLimits()
 
   init(_ identity: HookIdentity) { self.identity = identity }
 
@@ -86,6 +87,16 @@ struct PodTracker: Sendable {
 
   /// All Pods, or `nil` until a list is complete.
   var pods: [ManagedPod]? { isListed ? podsByUID.values.map(\.pod) : nil }
+
+  /// Whether the Pod with this UID exists, and will run until it is deleted.
+  func isPermanent(_ uid: String) -> Bool { podsByUID[uid]?.pod.isPermanent ?? false }
+
+  /// Replaces the limits, which say what a shared key stands for.
+  mutating func setLimits(_ new: KeyLimits) {
+    guard new != limits else { return }
+    limits = new
+    for uid in podsByUID.keys { podsByUID[uid]?.pod.apply(new) }
+  }
 
   /// Applies one watch event and returns the actions to perform.
   mutating func apply(_ change: PodWatch.Change, now: Duration) throws(JSONError) -> [Action] {
@@ -102,10 +113,10 @@ struct PodTracker: Sendable {
       return []
     case .upserted(let pod):
       missing?.remove(pod.reference.uid)
-      guard let pod = try ManagedPod(pod, of: identity) else { return [] }
+      guard let pod = try read(pod) else { return [] }
       return update(pod, now: now)
     case .deleted(let pod):
-      guard let pod = try ManagedPod(pod, of: identity) else { return [] }
+      guard let pod = try read(pod) else { return [] }
       let last = podsByUID.removeValue(forKey: pod.reference.uid)?.pod
       switch pod.stage {
       case .stopped, .rejected: return last?.stage == pod.stage ? [] : [.release(pod)]
@@ -113,6 +124,12 @@ struct PodTracker: Sendable {
       case .starting, .started: return []
       }
     }
+  }
+
+  private func read(_ object: KubernetesPod) throws(JSONError) -> ManagedPod? {
+    var pod = try ManagedPod(object, of: identity)
+    pod?.apply(limits)
+    return pod
   }
 
   private mutating func update(_ pod: ManagedPod, now: Duration) -> [Action] {

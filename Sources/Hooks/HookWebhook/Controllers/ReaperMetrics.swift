@@ -6,7 +6,7 @@ struct ReaperMetrics: Sendable {
   enum Cause: String, CaseIterable, Sendable {
     /// The kubelet terminated the Pod.
     case stopped
-    /// The Pod was deleted before it was scheduled.
+    /// The Pod was deleted before it was scheduled, or cannot be scheduled.
     case unbound
     /// The kubelet rejected the Pod.
     case refused

@@ -82,8 +82,10 @@ struct WakeQueue {
     now: Duration
   ) {
     if queues[key]?.entries[controller] == nil {
-      guard countsByNamespace[key.namespace, default: 0] < Self.maximumPerNamespace else { return }
-      countsByNamespace[key.namespace, default: 0] += 1
+      guard countsByNamespace[controller.namespace, default: 0] < Self.maximumPerNamespace else {
+        return
+      }
+      countsByNamespace[controller.namespace, default: 0] += 1
       queues[key, default: KeyQueue()].entries[controller] = Entry(
         controller: controller, since: now, seenAt: now, wakeAt: now, verifyAt: now)
     }
@@ -111,8 +113,8 @@ struct WakeQueue {
     guard queues[key]?.entries[controller].map(isDone) == true else { return }
     queues[key]?.entries[controller] = nil
     if queues[key]?.entries.isEmpty == true { queues[key] = nil }
-    let count = countsByNamespace[key.namespace, default: 1] - 1
-    countsByNamespace[key.namespace] = count > 0 ? count : nil
+    let count = countsByNamespace[controller.namespace, default: 1] - 1
+    countsByNamespace[controller.namespace] = count > 0 ? count : nil
   }
 
   /// Drops the expired entries, and returns the keys that have gone longest without a visit.

@@ -26,7 +26,7 @@ struct StoreAPIServices: Sendable {
   init(
     _ options: WebhookOptions, identity: HookIdentity, service name: String, cluster: ClusterAccess,
     store: HookStore, witness witnessSettings: Witness.Settings?,
-    checking stores: [any CoordinationStore], limit: @escaping @Sendable (NamespacedKey) -> Int?,
+    checking stores: [any CoordinationStore], limits: @escaping @Sendable () -> KeyLimits,
     share: FairShare, certificates: ServingCertificates,
     time: any TimeSource, logger: Logger
   ) throws {
@@ -55,7 +55,7 @@ struct StoreAPIServices: Sendable {
     let endpoint: StoreEndpoint =
       switch store {
       case .locks(let locks): .locks(locks, witness: witness)
-      case .semaphores(let permits, _, _): .permits(permits, limit: limit)
+      case .semaphores(let permits, _, _): .permits(permits, limits: limits)
       }
     let tokens = SidecarTokens(
       settings, client: client, leases: leases, time: time, logger: logger)

@@ -84,7 +84,7 @@ package struct WebhookProcess {
       ? try StoreAPIServices(
         options, identity: identity, service: serviceName, cluster: cluster, store: store,
         witness: witness?.settings(replica: replica, port: options.storePort), checking: stores,
-        limit: { limits?.current[$0] },
+        limits: { limits?.current ?? KeyLimits() },
         share: share, certificates: certificates, time: time, logger: logger) : nil
     if api?.witness != nil { template.storePorts = [options.storePort] }
     let reaper =

@@ -6,9 +6,10 @@ import PodContract
 
 /// Decides which entries of one key have places in the store's wait queue.
 ///
-/// The first waiting entry has one, and so ranks among the Pods that wait on nodes. It keeps its place
-/// while it starts: a Job passes it to its Pod, whose sidecar joins under the same ID. So nobody else
-/// takes what is free meanwhile. A place grants nothing, and the sidecar still has to acquire.
+/// The first waiting entry of each namespace has one, and so takes turns with the other namespaces and
+/// with the Pods that wait on nodes. It keeps its place while it starts: a Job passes it to its Pod,
+/// whose sidecar joins under the same ID. So nobody else takes what is free meanwhile. A place grants
+/// nothing, and the sidecar still has to acquire.
 struct KeyScheduler: Sendable {
   /// An entry, and its places in the store's wait queue.
   struct Reservation {
@@ -37,8 +38,8 @@ struct KeyScheduler: Sendable {
   }
 
   /// How long an entry keeps its places without a Pod or without a node. A node's resources become
-  /// free a little later than a permit. Each entry that has stalled adds as much, so that a full
-  /// cluster does not turn the whole queue into pending Pods at once.
+  /// free a little later than a permit. Each stalled entry of its namespace adds as much, so that a
+  /// full cluster does not turn the whole queue into pending Pods at once.
   static let stallTimeout = Duration.seconds(10)
   /// How long an admitted entry keeps its places while it starts, like a claim, or while it waits for
   /// another hook.
@@ -54,8 +55,10 @@ struct KeyScheduler: Sendable {
   private(set) var pausedUntil = Duration.zero
   /// The places that may exist in the store, by ID.
   private var places: [String: Waiter] = [:]
-  /// The places of the first waiting entry. An entry that overtakes it inherits them.
-  private var frontIDs: [String] = []
+  /// The places of each namespace's first waiting entry. An entry that overtakes it inherits them.
+  private var frontIDs: [String: [String]] = [:]
+  /// The number of permits, as the store last reported it.
+  private var storedLength = 0
 
   init(_ key: NamespacedKey, resource: ResourceKind) {
     self.key = key
@@ -66,26 +69,33 @@ struct KeyScheduler: Sendable {
 
   /// Returns the places to take or renew, in order, and those to leave afterwards.
   ///
-  /// - Parameter holderUIDs: The Pods that hold the lock or a permit.
+  /// - Parameter permanentCount: How many of `holders` never end by themselves.
   mutating func plan(
-    _ queue: QueueSnapshot, holderUIDs: Set<String>, now: Duration
+    _ queue: QueueSnapshot, holders: [Holder], permanentCount: Int, now: Duration
   ) -> (reservations: [Reservation], obsolete: [Waiter]) {
     let entries = queue.entries[key] ?? [:]
     trackStarts(entries, now: now)
-    let waiting = entries.values.filter { isWaiting($0) && $0.obstacle != .earlierQueue }
     let heirs = passPlacesToPods(entries)
-    let starting = endStarts(entries, holderUIDs: holderUIDs, now: now)
+    let starting = endStarts(entries, holderUIDs: Set(holders.compactMap(\.podUID)), now: now)
     var reservations = (starting + heirs).sorted(by: queue.isAhead).map { reserve($0) }
     // In etcd, a Pod cannot inherit its Job's position. It must join before the next entry does.
     let awaitsPod = resource == .lock && starting.contains { $0.kind == .job }
     let heirUIDs = Set(heirs.map(\.reference.uid))
-    let first = waiting.filter {
-      !heirUIDs.contains($0.reference.uid) && retryTimes[$0.reference.uid] == nil
-    }.min(by: queue.isAhead)
-    let vacated = exchange(&frontIDs, with: [])
-    if let first, !awaitsPod {
-      frontIDs = placeIDs(of: first)
-      for (old, new) in zip(vacated, frontIDs) { pass(old, to: new) }
+    let waiting = entries.values.filter { entry in
+      let uid = entry.reference.uid
+      // An entry that cannot fit beside the permanent holders must keep no permit from the others.
+      let fits = entry.size + permanentCount <= entry.length
+      let isFull = holders.count >= max(entry.length, storedLength)
+      return isWaiting(entry) && entry.obstacle != .earlierQueue && (fits || isFull)
+        && !heirUIDs.contains(uid) && retryTimes[uid] == nil
+    }
+    let fronts = Dictionary(grouping: awaitsPod ? [] : waiting, by: \.reference.namespace).values
+      .compactMap { $0.min(by: queue.isAhead) }
+    let vacated = exchange(&frontIDs, with: [:])
+    for first in fronts.sorted(by: { $0.queuedAt < $1.queuedAt }) {
+      let namespace = first.reference.namespace
+      frontIDs[namespace] = placeIDs(of: first)
+      for (old, new) in zip(vacated[namespace] ?? [], placeIDs(of: first)) { pass(old, to: new) }
       reservations.append(reserve(first))
     }
     let wanted = Set(reservations.flatMap { $0.waiters.map(\.id) })
@@ -97,14 +107,15 @@ struct KeyScheduler: Sendable {
     entry.isWaiting && starts[entry.reference.uid] == nil
   }
 
-  mutating func didJoin(_ waiter: Waiter, at position: QueuePosition) {
+  mutating func didJoin(_ waiter: Waiter, at position: QueuePosition, length: Int?) {
+    storedLength = length ?? 0
     places[waiter.id]?.arrival = position.arrival
   }
 
   mutating func didLeave(_ waiter: Waiter) { places[waiter.id] = nil }
 
   mutating func didAdmit(_ entry: QueueEntry, now: Duration) {
-    if frontIDs == placeIDs(of: entry) { frontIDs = [] }
+    frontIDs = frontIDs.filter { $1 != placeIDs(of: entry) }
     starts[entry.reference.uid] = Start(since: now, version: entry.version, initialCount: 0)
   }
 
@@ -148,7 +159,8 @@ struct KeyScheduler: Sendable {
   private mutating func endStarts(
     _ entries: [String: QueueEntry], holderUIDs: Set<String>, now: Duration
   ) -> [QueueEntry] {
-    let passedCount = starts.values.count { $0.hasLostPlaces && $0.isStalled }
+    let passed = starts.filter { $1.hasLostPlaces && $1.isStalled }.compactMap { entries[$0.key] }
+    let passedCounts = Dictionary(passed.map { ($0.reference.namespace, 1) }, uniquingKeysWith: +)
     let heldBack = Set(entries.values.filter { $0.obstacle == .earlierQueue }.map(\.ownerUID))
     var starting: [QueueEntry] = []
     for (uid, var start) in starts {
@@ -162,6 +174,7 @@ struct KeyScheduler: Sendable {
       start.isStalled = isStalled
       start.obstacle = entry.obstacle
       let timeout = entry.obstacle == .laterQueue ? Self.startTimeout : Self.stallTimeout
+      let passedCount = passedCounts[entry.reference.namespace] ?? 0
       let limit = isStalled ? timeout * (passedCount + 1) : Self.startTimeout
       if now - start.since >= limit || holderUIDs.contains(uid) { start.hasLostPlaces = true }
       starts[uid] = start

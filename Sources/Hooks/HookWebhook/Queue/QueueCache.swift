@@ -41,7 +41,7 @@ final class QueueCache: Service {
       return nil
     }
     return queue.withLock { queue in
-      queue.setLimits(limits?.current ?? [:])
+      queue.setLimits(limits?.current ?? KeyLimits())
       return queue
     }
   }
@@ -61,40 +61,44 @@ final class QueueCache: Service {
         group.addTask { try await self.followEntries(.job, .jobs(label: self.identity.queueLabel)) }
         group.addTask { try await self.followEntries(.pod, .pods(label: self.identity.queueLabel)) }
         try await follow(.priorityClasses, kind: "PriorityClasses", by: "name") {
-          $0.setPriorityClass($1, to: $2)
+          queue, name, object, _ in
+          queue.setPriorityClass(name, to: object)
         }
       }
     }
   }
 
   private func followEntries(_ kind: BuiltInKind, _ selector: ObjectSelector) async throws {
-    try await follow(selector, kind: "queued \(kind.rawValue)s", by: "uid") { queue, uid, object in
-      queue.setEntry(uid, to: object.flatMap { try? QueueEntry($0, kind: kind, of: identity) })
+    try await follow(selector, kind: "queued \(kind.rawValue)s", by: "uid") {
+      queue, uid, object, isWatched in
+      let entry = object.flatMap { try? QueueEntry($0, kind: kind, of: identity) }
+      queue.setEntry(uid, to: entry, isWatched: isWatched)
     }
   }
 
   /// - Parameters:
   ///   - field: The field of `metadata` that identifies an object.
-  ///   - apply: Receives that ID, and the object unless it was deleted.
+  ///   - apply: Receives that ID, the object unless it was deleted, and false during a list.
   private func follow(
     _ selector: ObjectSelector, kind: String, by field: String,
-    apply: (inout QueueSnapshot, String, JSONNode?) -> Void
+    apply: (inout QueueSnapshot, String, JSONNode?, Bool) -> Void
   ) async throws {
     let watch = Reflector(client, selector, kind: kind, time: time, logger: logger) {
       (id: try $0.field("metadata", field)?.string ?? "", object: $0)
     }
     var known: Set<String> = []
-    var missing: Set<String> = []
+    // During a list, the IDs that it has not shown yet.
+    var missing: Set<String>?
     try await watch.run { change in
       func set(_ id: String, _ object: JSONNode?) {
         if object == nil { known.remove(id) } else { known.insert(id) }
-        missing.remove(id)
-        queue.withLock { apply(&$0, id, object) }
+        missing?.remove(id)
+        queue.withLock { apply(&$0, id, object, missing == nil) }
       }
       switch change {
       case .listStarted: missing = known
       case .listFinished:
-        for id in missing { set(id, nil) }
+        for id in exchange(&missing, with: nil) ?? [] { set(id, nil) }
         listedKinds.withLock { _ = $0.insert(kind) }
       case .upserted(let item): set(item.id, item.object)
       case .deleted(let item): set(item.id, nil)

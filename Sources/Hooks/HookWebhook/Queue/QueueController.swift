@@ -16,6 +16,8 @@ final class QueueController: Sendable {
     var admit: @Sendable (QueueEntry) async throws(KubernetesError) -> Void
     /// Returns false if the Event has to be offered again later.
     var report: @Sendable (PodEvent) -> Bool
+    /// Whether the Pod with this UID runs until it is deleted.
+    var isPermanent: @Sendable (String) -> Bool
   }
 
   private struct KeyState {
@@ -94,16 +96,20 @@ final class QueueController: Sendable {
     _ key: NamespacedKey, _ state: inout KeyState, _ queue: QueueSnapshot
   ) async throws(StoreError) -> Bool {
     var deadline: Duration { time.now + Self.storeTimeout }
-    let holders = state.scheduler.hasPlaces ? try await store.holders(key, deadline: deadline) : []
+    // The Pods of running Jobs are entries too, and need no reads.
+    let isActive =
+      state.scheduler.hasPlaces || queue.entries[key]?.values.contains(where: \.isWaiting) == true
+    let holders = isActive ? try await store.holders(key, deadline: deadline) : []
+    let permanentCount = holders.compactMap(\.podUID).count(where: effects.isPermanent)
     let (reservations, obsolete) = state.scheduler.plan(
-      queue, holderUIDs: Set(holders.compactMap(\.podUID)), now: time.now)
+      queue, holders: holders, permanentCount: permanentCount, now: time.now)
     var due: [QueueEntry] = []
     for reservation in reservations {
       var isDue = reservation.isWaiting
       for waiter in reservation.waiters {
-        let (position, vacancies) = try await store.joinWaitQueue(
+        let (position, vacancies, length) = try await store.joinWaitQueue(
           waiter, for: reservation.entry, deadline: deadline)
-        state.scheduler.didJoin(waiter, at: position)
+        state.scheduler.didJoin(waiter, at: position, length: length)
         if position.ahead >= vacancies { isDue = false }
       }
       if isDue { due.append(reservation.entry) }
@@ -125,7 +131,7 @@ final class QueueController: Sendable {
   }
 
   private func admit(_ entry: QueueEntry, _ scheduler: inout KeyScheduler) async -> Bool {
-    var metadata: Logger.Metadata = ["key": "\(entry.key)", "name": "\(entry.holder.pod)"]
+    var metadata: Logger.Metadata = ["key": "\(entry.key)", "name": "\(entry.holder.displayName)"]
     do throws(KubernetesError) {
       try await effects.admit(entry)
       scheduler.didAdmit(entry, now: time.now)

@@ -29,7 +29,7 @@ package struct PodAnnotations: Sendable, Hashable {
     /// The number of permits that one Kubernetes Lease can store; `nil` with any other store.
     let maximumLeaseLength: Int?
     /// The numbers of permits that an administrator has set. They replace the annotation.
-    package var limits: [NamespacedKey: Int] = [:]
+    package var limits = KeyLimits()
 
     /// Creates rules. `expiration` is in seconds, and both lengths are numbers of permits.
     package init(
@@ -43,8 +43,8 @@ package struct PodAnnotations: Sendable, Hashable {
     }
   }
 
-  /// The name of the lock or semaphore within the Pod's namespace.
-  package let key: String
+  /// The lock or semaphore. It is in the Pod's namespace, unless an administrator has shared it.
+  package let key: NamespacedKey
   /// The number of permits; 1 if the hook has no `length` annotation.
   package let length: Int
   /// Whether an administrator has set ``length``.
@@ -82,7 +82,8 @@ package struct PodAnnotations: Sendable, Hashable {
         "valid key is not set: set the annotation \(identity.keyAnnotation) to a name of 1 to "
           + "\(NamespacedKey.maximumKeyBytes) bytes")
     }
-    let limit = rules.limits[NamespacedKey(namespace: namespace, key: key)]
+    self.key = rules.limits.resolve(key, in: namespace)
+    let limit = rules.limits.lengths[self.key]
     let requested = try annotations.field(identity.lengthAnnotation)?.string
     isLengthFixed = limit != nil
     ignoredLength = limit.flatMap { requested == String($0) ? nil : requested }
@@ -112,7 +113,6 @@ package struct PodAnnotations: Sendable, Hashable {
           + "number of seconds from \(rules.expiration.lowerBound) to "
           + "\(rules.expiration.upperBound)")
     }
-    self.key = key
     self.length = length
     self.expiration = seconds
 

@@ -4,6 +4,7 @@ import json
 import time
 
 from case import has_condition, require, scenario
+from installation import SEMAPHORE
 from workloads import SEMAPHORE_DOMAIN, application, job, pod
 
 GPU = "example.com/gpu"
@@ -29,9 +30,10 @@ def wait_for_completion(case, timeout):
     case.wait("all Jobs to complete", is_complete, timeout, interval=5)
 
 
-def resumed_jobs(case):
+def resumed_jobs(case, *other_namespaces):
     """Returns their names in order. Resource versions are ordered as the writes of the Events were."""
-    events = sorted(case.list("events"), key=lambda event: int(event["metadata"]["resourceVersion"]))
+    events = [event for namespace in (case.namespace, *other_namespaces) for event in case.cluster.list("events", namespace)]
+    events.sort(key=lambda event: int(event["metadata"]["resourceVersion"]))
     return [event["involvedObject"]["name"] for event in events if event["reason"] == "Resumed"]
 
 
@@ -63,6 +65,33 @@ def order_survives_the_loss_of_all_replicas(case):
     history.require_no_overlap(pods=8, limit=2)
     require(resumed == names, f"the Jobs were resumed in this order: {resumed}")
     return f"all 8 Complete in order, longest gap {max(history.gaps(), default=0):.0f} s"
+
+
+@scenario(limit=300, alone=True, store="leases")
+def namespaces_share_a_limit_and_take_turns(case):
+    lab, hooks = f"{case.namespace}-l", case.cluster.hooks
+    case.cluster.kubectl("create", "namespace", lab)
+    case.cleanup.callback(case.cluster.kubectl, "delete", "namespace", lab, "--wait=false")
+    replicas = [each["metadata"]["uid"] for each in hooks.webhooks(SEMAPHORE)]
+    limit = {"namespace": case.namespace, "key": "key", "length": 1, "sharedWith[0]": lab}
+    hooks.make("install", f"VALUES={hooks.values()}",
+               "SET=" + " ".join(f"semaphore.limits[0].{name}={value}" for name, value in limit.items()))
+    require(replicas == [each["metadata"]["uid"] for each in hooks.webhooks(SEMAPHORE)], "the webhook was restarted")
+    case.sleep(6)  # Each replica reads the limits every five seconds.
+    annotations = {name: value for name, value in readme_annotations(1).items() if not name.endswith("/length")}
+    case.create("holder", annotations=annotations)
+    case.wait_for_heartbeat("holder")
+    jobs = [named_job(case, f"{team}-{number}", 2, annotations) for team in ("own", "lab") for number in range(3)]
+    for each in jobs:
+        each["metadata"]["namespace"] = lab if "lab" in each["metadata"]["name"] else case.namespace
+    case.cluster.apply(*jobs)
+    case.wait("the other namespace to be told", lambda: "held in other namespaces" in str(case.cluster.list("events", lab)))
+    case.delete("holder")
+    case.wait("all Jobs to complete", lambda: all(has_condition(each, "Complete") for each in case.cluster.list("jobs", lab)), 120)
+    case.history().require_no_overlap(pods=7)
+    resumed = resumed_jobs(case, lab)
+    require(resumed == [f"{team}-{number}" for number in range(3) for team in ("own", "lab")], f"the order was {resumed}")
+    return "6 Jobs of 2 namespaces in turn, on one permit that was set without a restart"
 
 
 def add_gpus(case, node, count):

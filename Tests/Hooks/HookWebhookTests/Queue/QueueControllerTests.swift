@@ -1,12 +1,12 @@
 import Coordination
 import Core
-import HookStatus
 import JSON
 import Kubernetes
 import PodContract
 import PodInjection
 import Testing
 
+@testable import HookStatus
 @testable import HookWebhook
 
 @Suite("Queue: whose turn it is")
@@ -79,6 +79,76 @@ struct QueueControllerTests {
     try fixture.createPod("gang1", of: "gang")
     try await fixture.settle()
     #expect(fixture.admitted == ["gang", "gang0", "gang1"])
+  }
+
+  @Test(arguments: [true, false])
+  func anEntryThatCannotFitBesideADeploymentKeepsNoPermit(isIndexed: Bool) async throws {
+    let fixture = QueueFixture(length: 2)
+    fixture.permanent.update { $0 = ["server", "surge"] }
+    try await fixture.acquire("server")
+    let length = HookIdentity.atLeastSemaphore(variant: nil).lengthAnnotation
+    try fixture.submitJob("large") {
+      if isIndexed {
+        $0["spec"]?["completionMode"] = "Indexed"
+        $0["spec"]?["parallelism"] = 2
+        $0["spec"]?["completions"] = 2
+      } else {
+        $0["spec"]?["template"]?["metadata"]?["annotations"]?[length] = "1"
+      }
+    }
+    try fixture.submitJob("small")
+    try await fixture.settle()
+    try await fixture.start("small")
+    try await fixture.finish("small0")
+    #expect(try await fixture.acquire("surge"))
+    try await fixture.finish("server")
+    #expect(fixture.admitted == ["small", "small0"])
+    try await fixture.finish("surge")
+    #expect(fixture.admitted == ["small", "small0", "large"])
+  }
+
+  /// A queue whose only permit the namespace `lab` shares, and the Pod `holder` has.
+  private func shared() async throws -> QueueFixture {
+    let fixture = try await full()
+    let key = QueueFixture.key
+    let alias = NamespacedKey(namespace: "lab", key: key.key)
+    fixture.queue.setLimits(KeyLimits(lengths: [key: 1], aliases: [alias: key]))
+    return fixture
+  }
+
+  @Test func namespacesTakeTurnsAndPriorityAppliesWithinEach() async throws {
+    let fixture = try await shared()
+    let urgent = try JSONDocument(parsing: Array(#"{"value": 10}"#.utf8)).root
+    fixture.queue.setPriorityClass("urgent", to: urgent)
+    for name in ["team1", "team2", "team3"] { try fixture.submitJob(name) }
+    for name in ["lab", "urgent"] {
+      try fixture.submitJob(name) {
+        $0["metadata"]?["namespace"] = "lab"
+        $0["spec"]?["template"]?["spec"] = ["priorityClassName": .string(name)]
+      }
+    }
+    try await fixture.settle()
+    let order = ["team1", "urgent", "team2", "lab", "team3"]
+    let stored = try await fixture.permits.waiters(QueueFixture.key, deadline: .zero)
+    let shown = fixture.queue.waiters(for: QueueFixture.key, after: stored)
+    #expect(shown.map(\.podUID) == order)
+    #expect(fixture.queue.waitingCount(in: "lab") == 2)
+    try await fixture.finish("holder")
+    for name in order {
+      try await fixture.start(name)
+      fixture.changeLeader()
+      try await fixture.finish("\(name)0")
+    }
+    #expect(fixture.admitted == order.flatMap { [$0, "\($0)0"] })
+  }
+
+  @Test func anEventNamesNoPodOfAnotherNamespace() async throws {
+    let fixture = try await shared()
+    try fixture.submitJob("job") { $0["metadata"]?["namespace"] = "lab" }
+    try await fixture.settle()
+    #expect(
+      fixture.events.current.map(\.note)
+        == ["Queued for a permit for team/licence. The key is held in other namespaces."])
   }
 
   @Test func aReplacementInAnIndexedJobGoesBeforeAHigherPriority() async throws {

@@ -21,6 +21,8 @@ final class QueueFixture {
   let events = Observed<[PodEvent]>([])
   /// The names of the objects whose patches the API server refuses.
   let refused = Observed<Set<String>>([])
+  /// The names of the Pods that never end.
+  let permanent = Observed<Set<String>>([])
   /// The names of the admitted Jobs and Pods, in order.
   private(set) var admitted: [String] = []
   var queue = QueueSnapshot()
@@ -53,6 +55,7 @@ final class QueueFixture {
     pod["metadata"]?["annotations"] = annotations
     pod["metadata"]?["annotations"]?[identity.queuedAtAnnotation] = queuedAt
     pod["metadata"]?["ownerReferences"] = job.map { [["uid": .string($0), "controller": true]] }
+    if let job { pod["metadata"]?["namespace"] = objects[job]?["metadata"]?["namespace"] }
     pod["spec"] = ["schedulingGates": [["name": .string(identity.queueLabel)]]]
     try store(pod)
     guard let job else { return }
@@ -74,6 +77,9 @@ final class QueueFixture {
   func acquire(_ pod: String) async throws -> Bool {
     var holder = Holder(pod: pod, podUID: pod, since: 0)
     holder.claimID = pod
+    if let namespace = objects[pod]?["metadata"]?["namespace"]?.string {
+      holder.setNamespace(namespace, for: Self.key)
+    }
     let place = try await permits.joinWaitQueue(
       Self.key, Waiter(id: pod), as: holder, deadline: .zero)
     _ = try await permits.reconcile(Self.key, length: length, deadline: .zero)
@@ -162,7 +168,7 @@ final class QueueFixture {
       report: { [events] event in
         events.update { $0.append(event) }
         return true
-      })
+      }, isPermanent: { [permanent] in permanent.current.contains($0) })
     return QueueController(
       .semaphores(permits, locks: MemoryLockStore(time: time), history: PermitHistory()),
       effects: effects, time: time, logger: Logger(label: "test"))

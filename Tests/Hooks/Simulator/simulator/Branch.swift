@@ -12,6 +12,7 @@ enum Branch: String, CaseIterable {
   case claimCollected = "released a claim without a Pod"
   case evicted = "evicted a Pod from an unreachable node"
   case controllerWoken = "the controller is woken"
+  case jobResumed = "a Job is resumed"
   case renewedDirectly = "a Lease is renewed directly"
   case witnessBound = "witness bound"
   case freedByWitness = "freed the lock of a silent holder"
@@ -27,7 +28,8 @@ enum Branch: String, CaseIterable {
       kind == .init(hook: .lock, store: .leases)
     case .releasedDirectly: kind.store == .leases
     case .deposedLeaderRenewed: kind.store == .etcd
-    case .gaveWay, .stoppedWhenOverdue, .reaped, .claimCollected, .controllerWoken: true
+    case .gaveWay, .stoppedWhenOverdue, .reaped, .claimCollected, .controllerWoken, .jobResumed:
+      true
     }
   }
 }

@@ -40,7 +40,8 @@ struct Scenario: CustomStringConvertible {
   let fenceMargin = Duration.seconds(oneOf(3, 3, 0))
   let gracePeriodSeconds = oneOf(2, 10, 30)
   let policy = oneOf("wait", "wait", "wait", "deny")
-  let usesNativeSidecar = Bool.random()
+  /// Only then can Jobs run.
+  let usesNativeSidecar = Bool.random(probability: 0.6)
   /// Whether the kubelet must restart the container after a wait, as for a startup probe.
   let restartsAfterWait = Bool.random(probability: 0.3)
   /// Whether the controller backs off as in Kubernetes. Retries at once cause more races.

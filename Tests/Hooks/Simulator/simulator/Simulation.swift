@@ -4,10 +4,11 @@ import FoundationEssentials
 /// The course of one seed, with its checks of liveness:
 ///
 /// 1. Handovers in a healthy cluster.
-/// 2. Faults of any kind, in which only safety must hold, and the recovery from them.
-/// 3. Faults that must not stop a holder.
-/// 4. A replacement of all Pods, which shows that nothing has leaked.
-/// 5. A ``LastingFault``.
+/// 2. A ``Batch`` of Jobs.
+/// 3. Faults of any kind, in which only safety must hold, and the recovery from them.
+/// 4. Faults that must not stop a holder.
+/// 5. A replacement of all Pods, which shows that nothing has leaked.
+/// 6. A ``LastingFault``.
 // Confined to the scheduler's thread.
 final class Simulation: @unchecked Sendable {
   struct Outcome {
@@ -70,7 +71,13 @@ final class Simulation: @unchecked Sendable {
     cluster.refusesNextPod = .random(probability: 0.3)
     try await cluster.expectHolders(within: Self.handoverTime * 2, after: "the start")
     try await handOver()
-    try await injectAnyFaults()
+    if scenario.usesNativeSidecar {
+      try await Batch(cluster).run { try await injectAnyFaults(for: .random(seconds: 60...300)) }
+    }
+    let expiry = max(scenario.lifetime * 2, scenario.tolerance)
+    try await injectAnyFaults(for: expiry + .seconds(Int.random(in: 100...600)))
+    try await recover()
+    invariants.protectsHolders = true
     try await injectToleratedFaults()
     try await replaceAllPods()
     try await sleep(.seconds(Int.random(in: 25...35)))
@@ -98,20 +105,17 @@ final class Simulation: @unchecked Sendable {
       within: Self.handoverTime, after: "the deletion of \(holder.name)")
   }
 
-  private func injectAnyFaults() async throws {
+  private func injectAnyFaults(for duration: Duration) async throws {
     world.timeline.record("simulator", "faults of any kind begin")
     let isAPIServerTheStore = scenario.kind.store == .leases
     let scope = FaultScope(
-      end: world.now + max(scenario.lifetime * 2, scenario.tolerance)
-        + .seconds(Int.random(in: 100...600)),
+      end: world.now + duration,
       hosts: cluster.stores.hosts + cluster.webhooks.hosts
         + (isAPIServerTheStore ? [] : [cluster.api.host]), world: world)
     invariants.protectsHolders = false
     cluster.troubledUntil = scope.end
     try await nemesis.run(scope)
     world.timeline.record("simulator", "all faults are over")
-    try await recover()
-    invariants.protectsHolders = true
   }
 
   /// Waits until the same applications have run for longer than a lifetime, so that each has

@@ -3,7 +3,7 @@ import FoundationEssentials
 import JSON
 import PodContract
 
-/// A Kubernetes cluster with one hook, its store, and one guarded ReplicaSet on three nodes.
+/// A Kubernetes cluster with one hook, its store, three nodes, and a guarded ReplicaSet and Jobs.
 // Confined to the scheduler's thread.
 final class Cluster: @unchecked Sendable {
   let world: World
@@ -49,11 +49,13 @@ final class Cluster: @unchecked Sendable {
     monitorNodes()
   }
 
-  var activePods: [Pod] { pods.filter(\.isActive) }
+  /// The ReplicaSet's Pods that are not being deleted.
+  var activePods: [Pod] { pods.filter { $0.isActive && $0.job == nil } }
   var witness: Host? { api.witness.map { webhooks.chooseHost(at: $0) } }
   /// Whether as many applications run as may, and all belong to Pods that stay.
   var isFull: Bool {
-    invariants.running.count == scenario.limit && invariants.running.allSatisfy(\.isActive)
+    invariants.running.count == scenario.limit
+      && invariants.running.allSatisfy { $0.isActive && $0.job == nil }
   }
 
   /// Fails the simulation unless ``isFull`` becomes true in time.
@@ -133,6 +135,7 @@ final class Cluster: @unchecked Sendable {
     }
     guard (try? await world.scheduler.sleep(for: delay(0.001...0.02))) != nil else { return false }
     object[path: "metadata", "uid"] = .string(api.newUID())
+    object[path: "metadata", "creationTimestamp"] = api.timestamp
     api.pods.put(object, as: name)
     let pod = Pod(object, in: self)
     pods.removeAll(where: \.isGone)
@@ -144,7 +147,14 @@ final class Cluster: @unchecked Sendable {
 
   private func schedule(_ pod: Pod) {
     world.after(delay(0.01...0.2)) { [self] in
-      guard let node = nodes.filter(canReachAPIServer).randomElement() else { return schedule(pod) }
+      guard let spec = api.pods[pod.name]?.object["spec"] else { return }
+      guard spec["schedulingGates"]?.array?.isEmpty != false,
+        let node = nodes.filter(canReachAPIServer).randomElement()
+      else { return schedule(pod) }
+      if spec["nodeSelector"] != nil {
+        let condition: JSONValue = ["type": "PodScheduled", "reason": "Unschedulable"]
+        return api.pods.update(pod.name) { $0["status"] = ["conditions": [condition]] }
+      }
       world.timeline.record(pod.name, "is created, and scheduled to \(node.name)")
       pod.bind(to: node)
     }

@@ -13,6 +13,8 @@ final class Pod: @unchecked Sendable {
   /// The name that its sidecar reports. As in a StatefulSet, it can be that of a Pod that was deleted
   /// by force and still runs.
   let reportedName: String
+  /// The name of its Job, or nil if it belongs to the ReplicaSet.
+  let job: String?
   private(set) var node: Machine?
   private(set) var sidecar: SimulatedProcess?
   private(set) var container: GuardedContainer?
@@ -47,6 +49,8 @@ final class Pod: @unchecked Sendable {
     else { preconditionFailure("the Pod has no sidecar: \(object)") }
     self.name = name
     self.uid = uid
+    let owner = object[path: "metadata", "ownerReferences"]?.array?.first
+    job = owner?["kind"] == "Job" ? owner?["name"]?.string : nil
     let taken = cluster.pods.filter { $0.object != nil }.map(\.reportedName)
     let predecessor = cluster.pods.last {
       $0.object == nil && !$0.isGone && !taken.contains($0.reportedName)

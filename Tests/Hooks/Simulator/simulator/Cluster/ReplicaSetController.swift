@@ -59,7 +59,7 @@ final class ReplicaSetController: @unchecked Sendable {
     }
   }
 
-  private static func template(_ scenario: Scenario) -> JSONValue {
+  static func template(_ scenario: Scenario) -> JSONValue {
     let identity = scenario.identity
     var annotations: JSONValue = [
       identity.guardAnnotation: "true", identity.keyAnnotation: .string(scenario.key.key),

@@ -34,9 +34,13 @@ struct WebhookReplica: Sendable {
     let waker = ControllerWaker(
       client: client, identity: identity, rules: claims.annotationRules, store: store,
       time: process, logger: logger)
+    let queue = QueueCache(
+      client: api.makeClient(for: process), identity: identity, limits: nil, time: process,
+      logger: logger)
     let reaper = PodReaper(
       client: client, identity: identity, store: store, storePorts: [], replica: process.name,
-      issuer: identity.serviceName, waker: waker, isTrusted: { _ in true }, metrics: metrics,
+      issuer: identity.serviceName, waker: waker, queue: queue, limits: nil,
+      isTrusted: { _ in true }, metrics: metrics,
       time: process, logger: logger)
     let collector = OrphanedClaimCollector(
       claims, issuer: identity.serviceName,
@@ -48,8 +52,9 @@ struct WebhookReplica: Sendable {
     if store.directAccess == nil { template.issuer = collector.issuer }
     var admission = PodAdmission(
       identity: identity, template: template, claims: FairClaimProvider(base: claims, share: share),
-      claimCollector: collector, waker: waker, time: process)
-    var services: [any Service] = claims.stores + [reaper, waker]
+      claimCollector: collector, waker: waker, queuedCount: { queue.current?.waitingCount(in: $0) },
+      time: process)
+    var services: [any Service] = claims.stores + [queue, reaper, waker]
     if let leases = store.directAccess {
       let settings = Webhooks.tokenSettings(scenario)
       let tokens = SidecarTokens(

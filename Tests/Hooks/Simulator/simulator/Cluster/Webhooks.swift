@@ -60,13 +60,15 @@ final class Webhooks: HTTPService, @unchecked Sendable {
 
   // MARK: Admission
 
-  /// Calls the webhook as the API server does. Returns the patched Pod, or nil if it is refused.
-  func admit(_ pod: JSONValue) async -> JSONValue? {
+  /// Calls the webhook as the API server does. Returns the patched Pod or Job, or nil if it is
+  /// refused or no replica responds.
+  func admit(_ object: JSONValue, kind: BuiltInKind = .pod) async -> JSONValue? {
     let review: JSONValue = [
       "apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview",
       "request": [
-        "uid": "review", "kind": ["version": "v1", "kind": "Pod"], "operation": "CREATE",
-        "namespace": pod[path: "metadata", "namespace"] ?? "", "object": pod,
+        "uid": "review", "kind": ["version": "v1", "kind": .string(kind.rawValue)],
+        "operation": "CREATE",
+        "namespace": object[path: "metadata", "namespace"] ?? "", "object": object,
       ],
     ]
     let call = Call<AdmissionResponse>(
@@ -77,6 +79,10 @@ final class Webhooks: HTTPService, @unchecked Sendable {
           preconditionFailure("the review is not valid")
         }
         let deadline = process.now + WebhookEndpoint.timeLimit(query: nil)
+        if kind == .job {
+          let workloads = WorkloadAdmission(pods: replica.admission)
+          return responder.send(await workloads.review(request, kind: .job, deadline: deadline))
+        }
         let verdict = await replica.admission.review(request, deadline: deadline)
         self.world.timeline.record(
           process.name, "admission of \(verdict.pod): \(verdict.outcome)", .messages)
@@ -89,8 +95,8 @@ final class Webhooks: HTTPService, @unchecked Sendable {
     guard let response = try? await call.next(timeout: Self.admissionTimeout),
       response.denial == nil
     else { return nil }
-    guard let patch = response.patch else { return pod }
-    guard let patched = try? JSONPatch.apply(JSONValue(parsing: patch), to: pod) else {
+    guard let patch = response.patch else { return object }
+    guard let patched = try? JSONPatch.apply(JSONValue(parsing: patch), to: object) else {
       preconditionFailure("the patch does not apply")
     }
     return patched

@@ -5,9 +5,10 @@ import JSON
 @testable import Kubernetes
 import NIOHTTP1
 import PodContract
+import ServiceKit
 
-/// A model of the Kubernetes API server: Leases, Pods, Nodes and ReplicaSets, service account
-/// tokens, and the chart's admission policy for sidecars. Its data survives a restart.
+/// A model of the Kubernetes API server: Leases, Pods, Nodes, ReplicaSets, Jobs, PriorityClasses,
+/// service account tokens, and the chart's admission policy for sidecars. Its data survives a restart.
 // Confined to the scheduler's thread.
 final class APIServer: HTTPService, @unchecked Sendable {
   private typealias Response = SimulatedHTTPTransport.Part
@@ -28,6 +29,8 @@ final class APIServer: HTTPService, @unchecked Sendable {
   let pods: ObjectCollection
   let nodes: ObjectCollection
   let replicaSets: ObjectCollection
+  let jobs: ObjectCollection
+  let priorityClasses: ObjectCollection
   /// When each Pod was first deleted, by its name.
   private(set) var deletionTimes: [String: Duration] = [:]
   /// For each name that a later Pod has taken over, the name under which that Pod is stored.
@@ -36,6 +39,8 @@ final class APIServer: HTTPService, @unchecked Sendable {
   var onPodChange: (String) -> Void = { _ in }
   /// Called with a Pod's name just before the reaper's request deletes it.
   var onEviction: (String) -> Void = { _ in }
+  /// Called with a Job's name just after the webhook has resumed it.
+  var onResume: (String) -> Void = { _ in }
   /// Called with a lock's token just before a write takes it from its Lease.
   var onLockEnd: (Token) -> Void = { _ in }
   /// Until then, it refuses some requests, and reports a timeout for some that it has applied.
@@ -56,8 +61,10 @@ final class APIServer: HTTPService, @unchecked Sendable {
     pods = ObjectCollection(in: world)
     nodes = ObjectCollection(in: world)
     replicaSets = ObjectCollection(in: world)
-    host.program = { [leases, pods, nodes] _ in
-      for collection in [leases, pods, nodes] { collection.forgetHistory() }
+    jobs = ObjectCollection(in: world)
+    priorityClasses = ObjectCollection(in: world)
+    host.program = { [leases, pods, nodes, jobs] _ in
+      for collection in [leases, pods, nodes, jobs] { collection.forgetHistory() }
     }
   }
 
@@ -71,7 +78,7 @@ final class APIServer: HTTPService, @unchecked Sendable {
 
   /// Returns whether the client had any.
   func stallWatches(of client: SimulatedProcess, for duration: Duration) -> Bool {
-    [leases, pods, nodes].map { $0.stallWatches(of: client, for: duration) }.contains(true)
+    [leases, pods, nodes, jobs].map { $0.stallWatches(of: client, for: duration) }.contains(true)
   }
 
   // MARK: Requests
@@ -104,7 +111,10 @@ final class APIServer: HTTPService, @unchecked Sendable {
     if isOverloaded, .random(probability: 0.3) { return responder.send(Self.failure(429, "busy")) }
     let target = Target(request.target)
     let body = request.method == .GET ? [:] : (try? JSONValue(parsing: request.bodyBytes)) ?? [:]
-    let collections = ["leases": leases, "pods": pods, "nodes": nodes, "replicasets": replicaSets]
+    let collections = [
+      "leases": leases, "pods": pods, "nodes": nodes, "replicasets": replicaSets, "jobs": jobs,
+      "priorityclasses": priorityClasses,
+    ]
     let collection = collections[target.resource] ?? ObjectCollection(in: world)
     let selector = LabelSelector(target.query["labelSelector"] ?? "")
     if let version = target.query["resourceVersion"].flatMap(Int.init) {
@@ -125,6 +135,7 @@ final class APIServer: HTTPService, @unchecked Sendable {
         patchLease(name, body, token: request.bearerToken, by: responder.connection.client)
       case (.PATCH, "replicasets", let name?): wake(name, body, by: responder.connection.client)
       case (.DELETE, "leases", let name?): deleteLease(name, body)
+      case (.PATCH, "jobs", let name?): patchJob(name, body)
       case (.PATCH, "pods", let name?): patchPod(name, body)
       case (.DELETE, "pods", let name?): deletePod(name, isForced: body["gracePeriodSeconds"] == 0)
       case (.POST, "tokenreviews", _): review(body)
@@ -149,6 +160,11 @@ final class APIServer: HTTPService, @unchecked Sendable {
 
   private static func failure(_ status: Int, _ message: String) -> Response {
     Response(status: status, body: (["message": .string(message)] as JSONValue).encoded)
+  }
+
+  /// The `creationTimestamp` of an object that is created now.
+  var timestamp: JSONValue {
+    .string(RFC3339Timestamp.text(seconds: host.process.unixSeconds, milliseconds: 0))
   }
 
   func newUID() -> String {
@@ -286,15 +302,26 @@ final class APIServer: HTTPService, @unchecked Sendable {
 
   /// Names are never reused, so preconditions on the UID always hold.
   private func patchPod(_ name: String, _ patch: JSONValue) -> Response {
-    guard pods[name] != nil else { return Self.notFound }
-    for (label, value) in patch[path: "metadata", "labels"]?.object?.members ?? [] {
-      pods.update(name) { $0[path: "metadata", "labels", label] = value == .null ? nil : value }
-    }
-    if patch[path: "metadata", "ownerReferences"] == .null {
-      pods.update(name) { $0[path: "metadata", "ownerReferences"] = nil }
+    guard let pod = pods[name]?.object else { return Self.notFound }
+    guard isCurrent(patch, for: pod) else { return Self.conflict }
+    pods.update(name) { object in
+      for field in ["metadata", "spec"] { object.merge(patch[field].map { [field: $0] } ?? [:]) }
     }
     onPodChange(name)
     return Self.ok([:])
+  }
+
+  private func patchJob(_ name: String, _ patch: JSONValue) -> Response {
+    guard let job = jobs[name]?.object else { return Self.notFound }
+    guard isCurrent(patch, for: job) else { return Self.conflict }
+    jobs.update(name) { $0.merge(patch) }
+    if patch[path: "spec", "suspend"] == false { onResume(name) }
+    return Self.ok([:])
+  }
+
+  private func isCurrent(_ patch: JSONValue, for object: JSONValue) -> Bool {
+    let version = patch[path: "metadata", "resourceVersion"]
+    return version == nil || version == object[path: "metadata", "resourceVersion"]
   }
 
   private func deletePod(_ name: String, isForced: Bool) -> Response {

@@ -116,7 +116,7 @@ final class ObjectCollection: @unchecked Sendable {
   }
 }
 
-/// A label selector of the form `name=value` or `name in (a,b)`. An empty one matches everything.
+/// A label selector of the form `name`, `name=value` or `name in (a,b)`. An empty one matches everything.
 struct LabelSelector {
   private let words: [String]
 
@@ -124,7 +124,8 @@ struct LabelSelector {
 
   func matches(_ object: JSONValue) -> Bool {
     guard let name = words.first else { return true }
-    return object[path: "metadata", "labels", name]?.string.map(words.dropFirst().contains) ?? false
+    guard let value = object[path: "metadata", "labels", name]?.string else { return false }
+    return words.count == 1 || words.dropFirst().contains(value)
   }
 }
 
@@ -133,6 +134,16 @@ extension JSONValue {
   subscript(path path: String...) -> JSONValue? {
     get { path.reduce(self) { $0?[$1] } }
     set { set(path[...], to: newValue) }
+  }
+
+  /// Applies a JSON merge patch (RFC 7386).
+  mutating func merge(_ patch: JSONValue) {
+    guard let members = patch.object?.members else { return self = patch }
+    for (name, value) in members {
+      var member = self[name] ?? [:]
+      member.merge(value)
+      self[name] = value == .null ? nil : member
+    }
   }
 
   private mutating func set(_ path: ArraySlice<String>, to value: JSONValue?) {

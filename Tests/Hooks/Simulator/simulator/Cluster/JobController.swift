@@ -1,0 +1,150 @@
+import Core
+import JSON
+import Kubernetes
+import PodContract
+
+/// Submits Jobs, creates the Pods of those that are not suspended, and ends their work.
+///
+/// It checks that Jobs are resumed by priority, and then by submission.
+// Confined to the scheduler's thread.
+final class JobController: @unchecked Sendable {
+  /// What keeps a Job from ever running.
+  enum Defect: CaseIterable {
+    /// A later admission step refuses its Pods.
+    case refused
+    case unschedulable
+  }
+
+  struct Job {
+    let name: String
+    let isUrgent: Bool
+    let defect: Defect?
+    let submittedAt: Duration
+    /// How long its application has yet to run.
+    var work = Duration.random(seconds: 0.5...JobController.longestWork.inSeconds)
+    var isCreatingPod = false
+  }
+
+  static let longestWork = Duration.seconds(8)
+  private static let interval = Duration.milliseconds(250)
+
+  /// Those that have neither completed nor been deleted, in the order of submission.
+  private(set) var jobs: [Job] = []
+  /// Whether the webhooks' caches are current. A stale one does not know a new urgent Job.
+  var checksPriority = true
+  private let cluster: Cluster
+  private var lastJob = 0
+
+  private var api: APIServer { cluster.api }
+  private var world: World { cluster.world }
+
+  init(_ cluster: Cluster) {
+    self.cluster = cluster
+    api.priorityClasses.put(["metadata": ["name": "urgent"], "value": 10], as: "urgent")
+    api.onResume = { [weak self] in self?.checkOrder(ofResumed: $0) }
+  }
+
+  func isSuspended(_ job: Job) -> Bool {
+    api.jobs[job.name]?.object[path: "spec", "suspend"] == true
+  }
+
+  /// As with the chart's failure policy, a Job is created unchanged if no webhook responds.
+  func submit(isUrgent: Bool = .random(probability: 0.2), defect: Defect? = nil) async {
+    guard api.host.isResponsive else { return }
+    lastJob += 1
+    let name = "job-\(lastJob)"
+    var template = ReplicaSetController.template(cluster.scenario)
+    let namespace = template[path: "metadata", "namespace"] ?? ""
+    template[path: "metadata", "ownerReferences"] = nil
+    template[path: "metadata", "annotations", cluster.scenario.identity.policyAnnotation] = nil
+    template[path: "spec", "restartPolicy"] = "OnFailure"
+    template[path: "spec", "priorityClassName"] = isUrgent ? "urgent" : nil
+    template[path: "spec", "priority"] = isUrgent ? 10 : 0
+    template[path: "spec", "nodeSelector"] = defect == .unschedulable ? ["disk": "none"] : nil
+    let manifest: JSONValue = [
+      "metadata": ["name": .string(name), "namespace": namespace], "spec": ["template": template],
+    ]
+    var object = await cluster.webhooks.admit(manifest, kind: .job) ?? manifest
+    object[path: "metadata", "uid"] = .string(api.newUID())
+    object[path: "metadata", "creationTimestamp"] = api.timestamp
+    api.jobs.put(object, as: name)
+    jobs.append(Job(name: name, isUrgent: isUrgent, defect: defect, submittedAt: world.now))
+    let remarks = (isUrgent ? ", urgent" : "") + (defect.map { ", \($0)" } ?? "")
+    world.timeline.record(name, "is submitted\(remarks)")
+  }
+
+  func delete(_ job: Job) {
+    world.timeline.record(job.name, "is deleted")
+    jobs.removeAll { $0.name == job.name }
+    api.jobs.remove(job.name)
+    for pod in pods(of: job) { api.delete(pod: pod.name, isForced: false) }
+  }
+
+  /// Runs until the task is cancelled.
+  func run() async {
+    await withDiscardingTaskGroup { group in
+      while (try? await world.scheduler.sleep(for: Self.interval)) != nil {
+        for job in jobs where !isSuspended(job) {
+          if let pod = cluster.invariants.running.first(where: { $0.job == job.name }) {
+            work(on: job, in: pod)
+          } else if pods(of: job).isEmpty, !job.isCreatingPod, job.defect != .refused {
+            update(job) { $0.isCreatingPod = true }
+            group.addTask { await self.createPod(of: job) }
+          }
+        }
+      }
+    }
+  }
+
+  private func pods(of job: Job) -> [Pod] {
+    cluster.pods.filter { $0.job == job.name && $0.isActive }
+  }
+
+  private func update(_ job: Job, _ change: (inout Job) -> Void) {
+    if let index = jobs.firstIndex(where: { $0.name == job.name }) { change(&jobs[index]) }
+  }
+
+  private func createPod(of job: Job) async {
+    defer { update(job) { $0.isCreatingPod = false } }
+    guard api.host.isResponsive, let object = api.jobs[job.name]?.object,
+      var template = object[path: "spec", "template"]
+    else { return }
+    let owner: JSONValue = [
+      "apiVersion": "batch/v1", "kind": "Job", "name": .string(job.name),
+      "uid": object[path: "metadata", "uid"] ?? "", "controller": true,
+    ]
+    template[path: "metadata", "ownerReferences"] = [owner]
+    guard await cluster.createPod(from: template) else {
+      return (try? await world.scheduler.sleep(for: .seconds(1))) ?? ()
+    }
+    api.jobs.update(job.name) { $0[path: "status", "active"] = 1 }
+    // The garbage collector does this.
+    if !jobs.contains(where: { $0.name == job.name }) {
+      for pod in pods(of: job) { api.delete(pod: pod.name, isForced: false) }
+    }
+  }
+
+  private func work(on job: Job, in pod: Pod) {
+    update(job) { $0.work -= Self.interval }
+    guard job.work <= .zero, pod.isActive, api.host.isResponsive else { return }
+    world.timeline.record(job.name, "is complete")
+    jobs.removeAll { $0.name == job.name }
+    api.jobs.update(job.name) {
+      $0["status"] = ["succeeded": 1, "conditions": [["type": "Complete", "status": "True"]]]
+    }
+    pod.terminate()
+  }
+
+  private func checkOrder(ofResumed name: String) {
+    world.timeline.record(name, "is resumed")
+    world.timeline.onBranch(.jobResumed, api.host.process)
+    guard let job = jobs.first(where: { $0.name == name }) else { return }
+    for other in jobs where isSuspended(other) {
+      let isKnown = checksPriority && world.now - other.submittedAt > .seconds(1)
+      let isAhead =
+        other.submittedAt < job.submittedAt
+        ? other.isUrgent || !job.isUrgent : other.isUrgent && !job.isUrgent && isKnown
+      if isAhead { world.fail("\(name) is resumed before \(other.name)") }
+    }
+  }
+}
