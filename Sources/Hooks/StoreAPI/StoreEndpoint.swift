@@ -38,7 +38,7 @@ package enum StoreEndpoint: Sendable {
     guard key == caller.key else {
       throw StoreAPIError(.forbidden, "this Pod can use only the key \(caller.key)")
     }
-    guard allows(operation, on: key, from: pod.namespace) else {
+    guard try await allows(operation, on: key, from: pod, deadline: deadline) else {
       throw StoreAPIError(.forbidden, "the key \(key) is not shared with \(pod.namespace)")
     }
     for case let uid? in [request.podUID, request.holder?.podUID] where uid != pod.uid {
@@ -153,16 +153,15 @@ package enum StoreEndpoint: Sendable {
     return .body(response)
   }
 
-  /// A namespace that no longer shares a limit keeps the permits that it has, so that they still count.
-  private func allows(_ operation: StoreOperation, on key: NamespacedKey, from namespace: String)
-    -> Bool
-  {
-    if namespace == key.namespace { return true }
-    guard case .permits(_, let read) = self else { return false }
-    let limits = read()
-    return limits.resolve(key.key, in: namespace) == key
-      || limits.lengths[key] != nil
-        && [.heartbeat, .releasePermit, .permit, .ownPermits].contains(operation)
+  /// A Pod whose namespace no longer shares a limit keeps the permit that it has, which still counts.
+  private func allows(
+    _ operation: StoreOperation, on key: NamespacedKey, from pod: PodReference, deadline: Duration
+  ) async throws(StoreError) -> Bool {
+    if pod.namespace == key.namespace { return true }
+    guard case .permits(let store as any SemaphoreStore, let limits) = self else { return false }
+    if limits().resolve(key.key, in: pod.namespace) == key { return true }
+    guard ![.reconcile, .pop, .joinPermitQueue].contains(operation) else { return false }
+    return try await store.recentHolders(key, deadline: deadline).contains { $0.podUID == pod.uid }
   }
 
   private static func require<Value>(_ value: Value?, _ name: String) throws -> Value {

@@ -72,15 +72,21 @@ import Testing
         return (error as? StoreAPIError)?.kind == .forbidden
       }
     }
+    let store = MemorySemaphoreStore()
     func sharing(with namespace: String) -> StoreEndpoint {
       let alias = NamespacedKey(namespace: namespace, key: key.key)
-      return .permits(MemorySemaphoreStore()) { .init(lengths: [key: 1], aliases: [alias: key]) }
+      return .permits(store) { KeyLimits(lengths: [key: 1], aliases: [alias: key]) }
     }
     #expect(await isForbidden(at: locks))
     #expect(await isForbidden(at: permits))
+    #expect(await isForbidden(at: sharing(with: "other")))
     #expect(await !isForbidden(at: sharing(with: "lab")))
-    let needsToken = [.heartbeat, .releasePermit, .permit, .ownPermits].contains(operation)
-    #expect(await isForbidden(at: sharing(with: "other")) != needsToken)
+    for step in [StoreOperation.reconcile, .pop] {
+      _ = try await sharing(with: "lab").respond(
+        to: step, Self.request, from: guest, deadline: .zero)
+    }
+    let acquires = [.reconcile, .pop, .joinPermitQueue].contains(operation)
+    #expect(await isForbidden(at: .permits(store)) == acquires)
   }
 
   @Test func aPodChoosesNeitherAnAdministratorsLengthNorItsNamespace() async throws {

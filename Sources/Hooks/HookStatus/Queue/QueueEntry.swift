@@ -27,7 +27,7 @@ package struct QueueEntry: Sendable {
   package let isWaiting: Bool
   package let obstacle: Obstacle?
   /// The number of permits that an administrator has set for its key.
-  private var limit: Int?
+  package private(set) var limit: Int?
   /// The number of permits according to its annotation, or 1 for a lock.
   private let requestedLength: Int
   /// How many Pods it would like to start together. It is 0 for a Job that its owner has paused.

@@ -60,8 +60,8 @@ struct FairClaimProvider: ClaimProvider {
   func disagreements(
     _ key: NamespacedKey, _ annotations: PodAnnotations, deadline: Duration
   ) async -> [String] {
-    // Only a length can disagree, so a lock needs no slot.
-    guard annotationRules.length != nil else { return [] }
+    // Only a Pod's own length can disagree, so nothing else needs a slot.
+    guard annotationRules.length != nil, !annotations.isLengthFixed else { return [] }
     let warnings = try? await share.run(for: key.namespace, deadline: deadline) {
       await base.disagreements(key, annotations, deadline: deadline)
     }

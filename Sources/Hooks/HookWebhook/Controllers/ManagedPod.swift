@@ -46,7 +46,7 @@ struct ManagedPod: Sendable, Hashable {
   let hasHolderLabel: Bool
   let isBeingDeleted: Bool
   let isUnschedulable: Bool
-  /// Whether it runs until somebody deletes it, and nobody has.
+  /// Whether it works, and runs until somebody deletes it.
   let isPermanent: Bool
   /// How long its kubelet may take to stop it after its deletion.
   let gracePeriod: Duration
@@ -75,7 +75,6 @@ struct ManagedPod: Sendable, Hashable {
     hasHolderLabel = try pod.label(identity.holderLabel) == "true"
     isBeingDeleted = pod.isBeingDeleted
     isUnschedulable = pod.node == nil && pod.isUnschedulable
-    isPermanent = pod.restartsAlways && !pod.isBeingDeleted && !pod.hasStopped
     gracePeriod = .seconds(try pod.gracePeriodSeconds())
     controller = try pod.controller()
     let sidecar = pod.containers.first { $0.name == identity.containerName }
@@ -103,14 +102,19 @@ struct ManagedPod: Sendable, Hashable {
     hasPrerequisite = settings?.prerequisiteDirectories.isEmpty == false
     isGuest = settings?.key.namespace ?? reference.namespace != reference.namespace
     isFailing = try pod.cannotRun(under: identity.supervisorPath)
+    isPermanent = pod.restartsAlways && !pod.isBeingDeleted && !pod.hasStopped && !isFailing
     condition = try pod.label(identity.conditionLabel).flatMap(PodCondition.init)
     eviction = try Self.eviction(of: pod, identity)
   }
 
-  /// Anybody can write a sidecar's arguments, so a key of another namespace counts only while an
-  /// administrator shares it.
-  mutating func apply(_ limits: KeyLimits) {
-    if isGuest { key = limits.resolve(key.key, in: reference.namespace) }
+  /// Anybody can write a sidecar's arguments, so a key of another namespace counts only once an
+  /// administrator has shared it. The Pod then keeps it.
+  ///
+  /// - Parameter earlier: The Pod's previous version.
+  mutating func apply(_ limits: KeyLimits, after earlier: ManagedPod? = nil) {
+    guard isGuest else { return }
+    if let shared = earlier?.key, shared.namespace != reference.namespace { key = shared }
+    if key.namespace == reference.namespace { key = limits.aliases[key] ?? key }
   }
 
   private static func eviction(

@@ -111,7 +111,7 @@ final class PodReaper: Service {
       group.addTask { try await self.watch(releasingTo: releases) }
       group.addTask { try await releases.run() }
       group.addTask { try await self.labelHolders() }
-      group.addTask { try await self.admitEntries() }
+      group.addTask { try await self.admitEntries(stranded) }
       group.addTask { try await self.every(.seconds(5)) { await self.passOnClaims(of: $0) } }
       if let limits { group.addTask { try await self.follow(limits) } }
       group.addTask { try await self.every(.seconds(1)) { _ in await self.reportWaitingPods() } }
@@ -203,13 +203,16 @@ final class PodReaper: Service {
     }
   }
 
-  private func admitEntries() async throws {
+  private func admitEntries(_ stranded: StrandedPodMonitor) async throws {
     let effects = QueueController.Effects(
       admit: { [client, identity] entry throws(KubernetesError) in
         try await client.merge(
           entry.admissionPatch(of: identity), into: entry.kind, entry.reference)
       }, report: { self.queueEvents.report($0) },
-      isPermanent: { uid in self.tracker.withLock { $0.isPermanent(uid) } })
+      isPermanent: { uid in
+        self.tracker.withLock { $0[uid] }.map { $0.isPermanent && !stranded.isStranded($0) }
+          ?? false
+      })
     try await QueueController(store, effects: effects, time: time, logger: logger).run(queue)
   }
 

@@ -88,8 +88,7 @@ struct PodTracker: Sendable {
   /// All Pods, or `nil` until a list is complete.
   var pods: [ManagedPod]? { isListed ? podsByUID.values.map(\.pod) : nil }
 
-  /// Whether the Pod with this UID exists, and will run until it is deleted.
-  func isPermanent(_ uid: String) -> Bool { podsByUID[uid]?.pod.isPermanent ?? false }
+  subscript(uid: String) -> ManagedPod? { podsByUID[uid]?.pod }
 
   /// Replaces the limits, which say what a shared key stands for.
   mutating func setLimits(_ new: KeyLimits) {
@@ -128,7 +127,7 @@ struct PodTracker: Sendable {
 
   private func read(_ object: KubernetesPod) throws(JSONError) -> ManagedPod? {
     var pod = try ManagedPod(object, of: identity)
-    pod?.apply(limits)
+    pod?.apply(limits, after: podsByUID[object.reference.uid]?.pod)
     return pod
   }
 

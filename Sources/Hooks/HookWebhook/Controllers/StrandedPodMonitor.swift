@@ -148,7 +148,8 @@ final class StrandedPodMonitor: Sendable {
     return deleted
   }
 
-  private func isStranded(_ pod: ManagedPod) -> Bool {
+  /// Whether the Pod's node is not ready.
+  func isStranded(_ pod: ManagedPod) -> Bool {
     unreadyNodes.withLock { pod.node.map($0.contains) ?? false }
   }
 

@@ -38,8 +38,8 @@ struct KeyScheduler: Sendable {
   }
 
   /// How long an entry keeps its places without a Pod or without a node. A node's resources become
-  /// free a little later than a permit. Each stalled entry of its namespace adds as much, so that a
-  /// full cluster does not turn the whole queue into pending Pods at once.
+  /// free a little later than a permit. Each entry that has stalled adds as much, so that a full
+  /// cluster does not turn the whole queue into pending Pods at once.
   static let stallTimeout = Duration.seconds(10)
   /// How long an admitted entry keeps its places while it starts, like a claim, or while it waits for
   /// another hook.
@@ -77,26 +77,31 @@ struct KeyScheduler: Sendable {
     trackStarts(entries, now: now)
     let heirs = passPlacesToPods(entries)
     let starting = endStarts(entries, holderUIDs: Set(holders.compactMap(\.podUID)), now: now)
-    var reservations = (starting + heirs).sorted(by: queue.isAhead).map { reserve($0) }
+    var reservations = (starting + heirs).sorted(by: queue.isAhead).map {
+      reserve($0, places: placeIDs(of: $0))
+    }
     // In etcd, a Pod cannot inherit its Job's position. It must join before the next entry does.
     let awaitsPod = resource == .lock && starting.contains { $0.kind == .job }
     let heirUIDs = Set(heirs.map(\.reference.uid))
-    let waiting = entries.values.filter { entry in
-      let uid = entry.reference.uid
-      // An entry that cannot fit beside the permanent holders must keep no permit from the others.
-      let fits = entry.size + permanentCount <= entry.length
-      let isFull = holders.count >= max(entry.length, storedLength)
-      return isWaiting(entry) && entry.obstacle != .earlierQueue && (fits || isFull)
-        && !heirUIDs.contains(uid) && retryTimes[uid] == nil
+    let candidates = entries.values.filter {
+      isWaiting($0) && $0.obstacle != .earlierQueue && !heirUIDs.contains($0.reference.uid)
+        && retryTimes[$0.reference.uid] == nil && !awaitsPod
     }
-    let fronts = Dictionary(grouping: awaitsPod ? [] : waiting, by: \.reference.namespace).values
-      .compactMap { $0.min(by: queue.isAhead) }
+    // An entry that cannot fit beside the permanent holders must keep no permit from the others. While
+    // none is free, one place keeps its turn among the Pods on nodes.
+    func fits(_ entry: QueueEntry) -> Bool { entry.size + permanentCount <= entry.length }
+    func isFull(_ entry: QueueEntry) -> Bool {
+      holders.count >= entry.limit ?? max(entry.length, storedLength)
+    }
+    let fronts = Dictionary(grouping: candidates, by: \.reference.namespace).values.compactMap {
+      $0.filter(fits).min(by: queue.isAhead) ?? $0.filter(isFull).min(by: queue.isAhead)
+    }
     let vacated = exchange(&frontIDs, with: [:])
     for first in fronts.sorted(by: { $0.queuedAt < $1.queuedAt }) {
-      let namespace = first.reference.namespace
-      frontIDs[namespace] = placeIDs(of: first)
-      for (old, new) in zip(vacated[namespace] ?? [], placeIDs(of: first)) { pass(old, to: new) }
-      reservations.append(reserve(first))
+      let ids = Array(placeIDs(of: first).prefix(fits(first) ? first.size : 1))
+      frontIDs[first.reference.namespace] = ids
+      for (old, new) in zip(vacated[first.reference.namespace] ?? [], ids) { pass(old, to: new) }
+      reservations.append(reserve(first, places: ids))
     }
     let wanted = Set(reservations.flatMap { $0.waiters.map(\.id) })
     return (reservations, places.values.filter { !wanted.contains($0.id) }.sorted { $0.id < $1.id })
@@ -159,8 +164,9 @@ struct KeyScheduler: Sendable {
   private mutating func endStarts(
     _ entries: [String: QueueEntry], holderUIDs: Set<String>, now: Duration
   ) -> [QueueEntry] {
-    let passed = starts.filter { $1.hasLostPlaces && $1.isStalled }.compactMap { entries[$0.key] }
-    let passedCounts = Dictionary(passed.map { ($0.reference.namespace, 1) }, uniquingKeysWith: +)
+    // A namespace whose entries stall must not take ever longer turns from the others.
+    let isContested = Set(entries.values.lazy.map(\.reference.namespace)).count > 1
+    let passedCount = isContested ? 0 : starts.values.count { $0.hasLostPlaces && $0.isStalled }
     let heldBack = Set(entries.values.filter { $0.obstacle == .earlierQueue }.map(\.ownerUID))
     var starting: [QueueEntry] = []
     for (uid, var start) in starts {
@@ -174,7 +180,6 @@ struct KeyScheduler: Sendable {
       start.isStalled = isStalled
       start.obstacle = entry.obstacle
       let timeout = entry.obstacle == .laterQueue ? Self.startTimeout : Self.stallTimeout
-      let passedCount = passedCounts[entry.reference.namespace] ?? 0
       let limit = isStalled ? timeout * (passedCount + 1) : Self.startTimeout
       if now - start.since >= limit || holderUIDs.contains(uid) { start.hasLostPlaces = true }
       starts[uid] = start
@@ -195,9 +200,10 @@ struct KeyScheduler: Sendable {
     if places[new] == nil { places[new] = Waiter(id: new, arrival: places[old]?.arrival) }
   }
 
-  private mutating func reserve(_ entry: QueueEntry) -> Reservation {
-    let waiters = placeIDs(of: entry).map { places[$0] ?? Waiter(id: $0) }
+  private mutating func reserve(_ entry: QueueEntry, places ids: [String]) -> Reservation {
+    let waiters = ids.map { places[$0] ?? Waiter(id: $0) }
     for waiter in waiters { places[waiter.id] = waiter }
-    return Reservation(entry: entry, waiters: waiters, isWaiting: isWaiting(entry))
+    return Reservation(
+      entry: entry, waiters: waiters, isWaiting: isWaiting(entry) && ids.count == entry.size)
   }
 }

@@ -96,9 +96,11 @@ final class QueueController: Sendable {
     _ key: NamespacedKey, _ state: inout KeyState, _ queue: QueueSnapshot
   ) async throws(StoreError) -> Bool {
     var deadline: Duration { time.now + Self.storeTimeout }
-    // The Pods of running Jobs are entries too, and need no reads.
+    // Other entries need no reads, and their key may have no Lease that the watch could show.
     let isActive =
-      state.scheduler.hasPlaces || queue.entries[key]?.values.contains(where: \.isWaiting) == true
+      state.scheduler.hasPlaces
+      || queue.entries[key]?.values.contains { $0.isWaiting && $0.obstacle != .earlierQueue }
+        == true
     let holders = isActive ? try await store.holders(key, deadline: deadline) : []
     let permanentCount = holders.compactMap(\.podUID).count(where: effects.isPermanent)
     let (reservations, obsolete) = state.scheduler.plan(
@@ -106,9 +108,13 @@ final class QueueController: Sendable {
     var due: [QueueEntry] = []
     for reservation in reservations {
       var isDue = reservation.isWaiting
-      for waiter in reservation.waiters {
+      var arrival: UInt64?
+      for var waiter in reservation.waiters {
+        // Two entries whose places were interleaved would wait for each other.
+        waiter.arrival = arrival ?? waiter.arrival
         let (position, vacancies, length) = try await store.joinWaitQueue(
           waiter, for: reservation.entry, deadline: deadline)
+        arrival = position.arrival
         state.scheduler.didJoin(waiter, at: position, length: length)
         if position.ahead >= vacancies { isDue = false }
       }

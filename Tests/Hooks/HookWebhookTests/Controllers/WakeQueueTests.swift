@@ -64,8 +64,8 @@ struct WakeQueueTests {
     for number in 0..<3000 {
       queue.add(job("\(number)"), for: key, wantsKey: true, delay: .zero, now: .zero)
     }
-    let other = NamespacedKey(namespace: "other", key: "k")
-    queue.add(job("a"), for: other, wantsKey: true, delay: .zero, now: .zero)
+    let other = ControllerReference(kind: "Job", namespace: "other", name: "a")
+    queue.add(other, for: key, wantsKey: true, delay: .zero, now: .zero)
     #expect(queue.refused.count == 2001)
   }
 }

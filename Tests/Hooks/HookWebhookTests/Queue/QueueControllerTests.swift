@@ -107,12 +107,13 @@ struct QueueControllerTests {
     #expect(fixture.admitted == ["small", "small0", "large"])
   }
 
-  /// A queue whose only permit the namespace `lab` shares, and the Pod `holder` has.
-  private func shared() async throws -> QueueFixture {
-    let fixture = try await full()
+  /// A queue whose permits the namespace `lab` shares. The Pod `holder` has one.
+  private func shared(length: Int = 1) async throws -> QueueFixture {
+    let fixture = QueueFixture(length: length)
+    try #require(try await fixture.acquire("holder"))
     let key = QueueFixture.key
     let alias = NamespacedKey(namespace: "lab", key: key.key)
-    fixture.queue.setLimits(KeyLimits(lengths: [key: 1], aliases: [alias: key]))
+    fixture.queue.setLimits(KeyLimits(lengths: [key: length], aliases: [alias: key]))
     return fixture
   }
 
@@ -140,6 +141,41 @@ struct QueueControllerTests {
       try await fixture.finish("\(name)0")
     }
     #expect(fixture.admitted == order.flatMap { [$0, "\($0)0"] })
+  }
+
+  @Test func indexedJobsOfTwoNamespacesDoNotWaitForEachOther() async throws {
+    let fixture = try await shared(length: 2)
+    try await fixture.acquire("second")
+    func submitIndexed(_ name: String, in namespace: String) async throws {
+      try fixture.submitJob(name) {
+        $0["metadata"]?["namespace"] = .string(namespace)
+        $0["spec"]?["completionMode"] = "Indexed"
+        $0["spec"]?["parallelism"] = 2
+        $0["spec"]?["completions"] = 2
+      }
+      try await fixture.settle()
+    }
+    try fixture.submitJob("small")
+    try await submitIndexed("lab", in: "lab")
+    try await submitIndexed("team", in: "team")
+    fixture.delete("small")
+    for holder in ["holder", "second"] { try await fixture.finish(holder) }
+    #expect(fixture.admitted == ["team"])
+  }
+
+  @Test func aNamespaceWhosePodsAreNeverCreatedTakesNoLongerTurns() async throws {
+    let fixture = try await shared()
+    for name in ["a", "b", "c"] { try fixture.submitJob(name) }
+    for name in ["x", "y", "z"] {
+      try fixture.submitJob(name) { $0["metadata"]?["namespace"] = "lab" }
+    }
+    try await fixture.finish("holder")
+    for name in ["x", "y", "z"] {
+      try await fixture.settle(seconds: 10)
+      try await fixture.start(name)
+      try await fixture.finish("\(name)0")
+    }
+    #expect(fixture.admitted == ["a", "x", "x0", "b", "y", "y0", "c", "z", "z0"])
   }
 
   @Test func anEventNamesNoPodOfAnotherNamespace() async throws {
