@@ -10,7 +10,8 @@ package struct QueueSnapshot: Sendable {
   /// For each key, a number that changes whenever one of its entries does.
   package private(set) var revisions: [NamespacedKey: Int] = [:]
   private var lastRevision = 0
-  private var lastArrival = 0
+  /// The highest arrival of each kind. It does not change while that kind is listed.
+  private var lastArrivals: [BuiltInKind: Int] = [:]
   private var keysByUID: [String: NamespacedKey] = [:]
   private var waitingCounts: [String: Int] = [:]
   private var priorities: [String: Int] = [:]
@@ -28,7 +29,7 @@ package struct QueueSnapshot: Sendable {
   ///   order among those of the same second. Otherwise the clocks of the webhook's replicas decide that.
   package mutating func setEntry(_ uid: String, to entry: QueueEntry?, isWatched: Bool = false) {
     lastRevision += 1
-    var arrival = (isWatched ? entry.flatMap { Int($0.version) } : nil) ?? lastArrival
+    var arrival = isWatched ? entry.flatMap { Int($0.version) } : nil
     if let key = keysByUID.removeValue(forKey: uid) {
       let old = entries[key]?.removeValue(forKey: uid)
       arrival = old?.arrival ?? arrival
@@ -37,8 +38,9 @@ package struct QueueSnapshot: Sendable {
       revisions[key] = entries[key] == nil ? nil : lastRevision
     }
     guard var entry else { return }
-    entry.arrival = arrival
-    lastArrival = max(lastArrival, arrival)
+    let lastArrival = lastArrivals[entry.kind] ?? 0
+    entry.arrival = arrival ?? lastArrival
+    lastArrivals[entry.kind] = max(lastArrival, entry.arrival)
     entry.apply(limits)
     keysByUID[uid] = entry.key
     revisions[entry.key] = lastRevision

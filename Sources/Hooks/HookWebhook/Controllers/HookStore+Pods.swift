@@ -104,6 +104,16 @@ extension HookStore {
     }
   }
 
+  /// How many waiters could not acquire now.
+  func shortfall(in key: NamespacedKey, deadline: Duration) async throws(StoreError) -> Int {
+    switch self {
+    case .locks(let store): return try await store.inspect(key, deadline: deadline).waiters.count
+    case .semaphores(let store, _, _):
+      let counts = try await store.counts(key, deadline: deadline)
+      return min(counts.waiting, counts.waiting + counts.inFlight - (counts.length ?? 0))
+    }
+  }
+
   /// Everyone whom the store lists under `key`. A long wait queue is truncated.
   func holdersAndWaiters(_ key: NamespacedKey, deadline: Duration) async throws(StoreError)
     -> [Holder]
@@ -143,9 +153,10 @@ extension HookStore {
 
   /// Releases what the stopped `pods` hold under `key`, and never what another Pod holds.
   ///
+  /// - Parameter limit: The most permits to release.
   /// - Returns: The Pods that still held a lock or permit.
   func release(
-    _ key: NamespacedKey, heldBy pods: [ManagedPod], deadline: Duration
+    _ key: NamespacedKey, heldBy pods: [ManagedPod], limit: Int = .max, deadline: Duration
   ) async throws(StoreError) -> [ManagedPod] {
     switch self {
     case .locks(let store):
@@ -162,7 +173,7 @@ extension HookStore {
       let podsByUID = Dictionary(pods.map { ($0.reference.uid, $0) }) { $1 }
       let podsByTokenID = Dictionary(pods.map { ($0.claimID, $0) }) { $1 }
       var released: [ManagedPod] = []
-      for permit in try await store.permits(key, deadline: deadline) {
+      for permit in try await store.permits(key, deadline: deadline) where released.count < limit {
         guard let holder = permit.holder,
           let pod = holder.podUID.map({ podsByUID[$0] }) ?? podsByTokenID[permit.token.publicID],
           pod.hasAbandoned(permit.token, holder)

@@ -183,7 +183,7 @@ final class PodReaper: Service {
     }
   }
 
-  /// Releases the claims of Pods that have found no node, if another Pod waits. A Pod that is
+  /// Releases the claims of Pods that have found no node, as far as waiters need them. A Pod that is
   /// scheduled later waits in its turn.
   private func passOnClaims(of pods: [ManagedPod]) async {
     let stuck = Dictionary(grouping: pods.filter(\.isUnschedulable), by: \.key)
@@ -192,9 +192,9 @@ final class PodReaper: Service {
       // `StoreMonitor` reports an outage, and the key is checked again.
       guard let holders = try? await store.holders(key, deadline: deadline),
         holders.contains(where: { $0.podUID == nil }),
-        let all = try? await store.holdersAndWaiters(key, deadline: deadline),
-        all.count > holders.count,
-        let released = try? await store.release(key, heldBy: pods, deadline: deadline)
+        let needed = try? await store.shortfall(in: key, deadline: deadline), needed > 0,
+        let released = try? await store.release(
+          key, heldBy: pods, limit: needed, deadline: deadline)
       else { return }
       for pod in released {
         metrics.released(.unbound)

@@ -76,7 +76,8 @@ struct KeyScheduler: Sendable {
     let entries = queue.entries[key] ?? [:]
     trackStarts(entries, now: now)
     let heirs = passPlacesToPods(entries)
-    let starting = endStarts(entries, holderUIDs: Set(holders.compactMap(\.podUID)), now: now)
+    let holderUIDs = Set(holders.compactMap(\.podUID))
+    let starting = endStarts(entries, holderUIDs: holderUIDs, now: now)
     var reservations = (starting + heirs).sorted(by: queue.isAhead).map {
       reserve($0, places: placeIDs(of: $0))
     }
@@ -89,7 +90,10 @@ struct KeyScheduler: Sendable {
     }
     // An entry that cannot fit beside the permanent holders must keep no permit from the others. While
     // none is free, one place keeps its turn among the Pods on nodes.
-    func fits(_ entry: QueueEntry) -> Bool { entry.size + permanentCount <= entry.length }
+    let blockedCount = Self.blockedCount(among: holderUIDs, entries)
+    func fits(_ entry: QueueEntry) -> Bool {
+      entry.size + permanentCount + (entry.size > 1 ? blockedCount : 0) <= entry.length
+    }
     func isFull(_ entry: QueueEntry) -> Bool {
       holders.count >= entry.limit ?? max(entry.length, storedLength)
     }
@@ -129,6 +133,20 @@ struct KeyScheduler: Sendable {
   mutating func didFailToAdmit(_ entry: QueueEntry, isRefused: Bool, now: Duration) {
     pausedUntil = now + .seconds(isRefused ? retryTimes.count : 1)
     if isRefused { retryTimes[entry.reference.uid] = now + Self.retryDelay }
+  }
+
+  /// The number of holders whose Indexed Job has a Pod without a permit. They may not end before it
+  /// has one.
+  private static func blockedCount(among holderUIDs: Set<String>, _ entries: [String: QueueEntry])
+    -> Int
+  {
+    let jobs = Set(
+      holderUIDs.compactMap { entries[$0]?.ownerUID }.filter { entries[$0]?.size ?? 0 > 1 })
+    return jobs.reduce(0) { sum, job in
+      let pods = entries.filter { $0.value.ownerUID == job }.keys
+      let holding = pods.count(where: holderUIDs.contains)
+      return sum + (holding < pods.count ? holding : 0)
+    }
   }
 
   private mutating func trackStarts(_ entries: [String: QueueEntry], now: Duration) {

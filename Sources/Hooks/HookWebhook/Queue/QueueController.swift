@@ -109,6 +109,7 @@ final class QueueController: Sendable {
     for reservation in reservations {
       var isDue = reservation.isWaiting
       var arrival: UInt64?
+      var spare = Int.min
       for var waiter in reservation.waiters {
         // Two entries whose places were interleaved would wait for each other.
         waiter.arrival = arrival ?? waiter.arrival
@@ -117,8 +118,10 @@ final class QueueController: Sendable {
         arrival = position.arrival
         state.scheduler.didJoin(waiter, at: position, length: length)
         if position.ahead >= vacancies { isDue = false }
+        // Redis can put a new place before those of the same arrival, so the first one decides too.
+        spare = max(spare, vacancies - position.ahead)
       }
-      if isDue { due.append(reservation.entry) }
+      if isDue, spare >= reservation.waiters.count { due.append(reservation.entry) }
     }
     for waiter in obsolete {
       try await store.waitQueue.leaveWaitQueue(key, waiter, deadline: deadline)

@@ -163,6 +163,28 @@ struct QueueControllerTests {
     #expect(fixture.admitted == ["team"])
   }
 
+  @Test func anIndexedJobDoesNotKeepAnotherFromReplacingItsPod() async throws {
+    let fixture = try await shared(length: 2)
+    try await fixture.finish("holder")
+    for namespace in ["team", "lab"] {
+      try fixture.submitJob(namespace) {
+        $0["metadata"]?["namespace"] = .string(namespace)
+        $0["spec"]?["completionMode"] = "Indexed"
+        $0["spec"]?["parallelism"] = 2
+        $0["spec"]?["completions"] = 2
+      }
+    }
+    try await fixture.settle()
+    try await fixture.start("team")
+    try fixture.createPod("team1", of: "team")
+    try await fixture.settle()
+    try #require(try await fixture.acquire("team1"))
+    try await fixture.finish("team1")
+    try fixture.createPod("team2", of: "team")
+    try await fixture.settle()
+    #expect(fixture.admitted == ["team", "team0", "team1", "team2"])
+  }
+
   @Test func aNamespaceWhosePodsAreNeverCreatedTakesNoLongerTurns() async throws {
     let fixture = try await shared()
     for name in ["a", "b", "c"] { try fixture.submitJob(name) }

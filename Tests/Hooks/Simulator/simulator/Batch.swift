@@ -26,7 +26,7 @@ struct Batch {
     try await queueBehindHolders()
     try await drain(allowing: .zero)
     cluster.replicas = oneOf(0, 0, scenario.limit - 1, scenario.replicas)
-    controller.checksPriority = false
+    controller.isClusterHealthy = false
     let submissions = world.scheduler.spawn { try? await keepSubmitting() }
     defer { submissions.cancel() }
     try await injectFaults()
@@ -46,7 +46,9 @@ struct Batch {
     for _ in 0..<Int.random(in: 3...8) {
       let defect =
         Bool.random(probability: 0.1) ? JobController.Defect.allCases.randomElement() : nil
-      await controller.submit(defect: defect)
+      let size =
+        defect == nil && .random(probability: 0.25) ? Int.random(in: 1...scenario.limit) : 1
+      await controller.submit(defect: defect, size: size)
       try await sleep(.random(seconds: 0.01...2))
     }
     try await sleep(.seconds(5))
@@ -72,9 +74,15 @@ struct Batch {
   private func drain(allowing recovery: Duration) async throws {
     world.timeline.record("simulator", "the ReplicaSet makes way for the Jobs")
     let defects = controller.jobs.count { $0.defect != nil }
+    // Single Jobs run side by side, except for the last one before an Indexed Job or the end.
+    let times = controller.jobs.map {
+      ($0.work + Self.startTime) / ($0.size > 1 ? 1 : scenario.limit)
+    }
+    let idleTime = controller.jobs.map(\.work).max().map { $0 + Self.startTime } ?? .zero
+    let idleCount = scenario.limit > 1 ? controller.jobs.count { $0.size > 1 } + 1 : 0
     let limit =
       recovery + Self.startTime + Self.stallTime * (defects * (defects + 1) / 2)
-      + (JobController.longestWork + Self.startTime) * controller.jobs.count
+      + times.reduce(.zero, +) + idleTime * idleCount
     let deadline = world.now + limit
     cluster.replicas = 0
     repeat {

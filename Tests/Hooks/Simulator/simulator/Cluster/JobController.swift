@@ -1,4 +1,3 @@
-import Core
 import JSON
 import Kubernetes
 import PodContract
@@ -19,19 +18,20 @@ final class JobController: @unchecked Sendable {
     let name: String
     let isUrgent: Bool
     let defect: Defect?
+    /// How many Pods it has. With several it is Indexed, and works only while all of them run.
+    let size: Int
     let submittedAt: Duration
     /// How long its application has yet to run.
-    var work = Duration.random(seconds: 0.5...JobController.longestWork.inSeconds)
+    var work = Duration.random(seconds: 0.5...8)
     var isCreatingPod = false
   }
 
-  static let longestWork = Duration.seconds(8)
   private static let interval = Duration.milliseconds(250)
 
   /// Those that have neither completed nor been deleted, in the order of submission.
   private(set) var jobs: [Job] = []
-  /// Whether the webhooks' caches are current. A stale one does not know a new urgent Job.
-  var checksPriority = true
+  /// Otherwise a stale cache may not know a new urgent Job, and slow Jobs are passed over.
+  var isClusterHealthy = true
   private let cluster: Cluster
   private var lastJob = 0
 
@@ -49,7 +49,9 @@ final class JobController: @unchecked Sendable {
   }
 
   /// As with the chart's failure policy, a Job is created unchanged if no webhook responds.
-  func submit(isUrgent: Bool = .random(probability: 0.2), defect: Defect? = nil) async {
+  func submit(isUrgent: Bool = .random(probability: 0.2), defect: Defect? = nil, size: Int = 1)
+    async
+  {
     guard api.host.isResponsive else { return }
     lastJob += 1
     let name = "job-\(lastJob)"
@@ -61,16 +63,23 @@ final class JobController: @unchecked Sendable {
     template[path: "spec", "priorityClassName"] = isUrgent ? "urgent" : nil
     template[path: "spec", "priority"] = isUrgent ? 10 : 0
     template[path: "spec", "nodeSelector"] = defect == .unschedulable ? ["disk": "none"] : nil
-    let manifest: JSONValue = [
+    var manifest: JSONValue = [
       "metadata": ["name": .string(name), "namespace": namespace], "spec": ["template": template],
     ]
+    if size > 1 {
+      let count = JSONValue.number(String(size))
+      manifest.merge([
+        "spec": ["completionMode": "Indexed", "parallelism": count, "completions": count]
+      ])
+    }
     var object = await cluster.webhooks.admit(manifest, kind: .job) ?? manifest
     object[path: "metadata", "uid"] = .string(api.newUID())
     object[path: "metadata", "creationTimestamp"] = api.timestamp
     api.jobs.put(object, as: name)
-    jobs.append(Job(name: name, isUrgent: isUrgent, defect: defect, submittedAt: world.now))
+    jobs.append(
+      Job(name: name, isUrgent: isUrgent, defect: defect, size: size, submittedAt: world.now))
     let remarks = (isUrgent ? ", urgent" : "") + (defect.map { ", \($0)" } ?? "")
-    world.timeline.record(name, "is submitted\(remarks)")
+    world.timeline.record(name, "is submitted with \(size) Pods\(remarks)")
   }
 
   func delete(_ job: Job) {
@@ -85,9 +94,10 @@ final class JobController: @unchecked Sendable {
     await withDiscardingTaskGroup { group in
       while (try? await world.scheduler.sleep(for: Self.interval)) != nil {
         for job in jobs where !isSuspended(job) {
-          if let pod = cluster.invariants.running.first(where: { $0.job == job.name }) {
-            work(on: job, in: pod)
-          } else if pods(of: job).isEmpty, !job.isCreatingPod, job.defect != .refused {
+          let running = cluster.invariants.running.filter { $0.job == job.name && $0.isActive }
+          if running.count == job.size {
+            work(on: job, in: running)
+          } else if pods(of: job).count < job.size, !job.isCreatingPod, job.defect != .refused {
             update(job) { $0.isCreatingPod = true }
             group.addTask { await self.createPod(of: job) }
           }
@@ -117,30 +127,41 @@ final class JobController: @unchecked Sendable {
     guard await cluster.createPod(from: template) else {
       return (try? await world.scheduler.sleep(for: .seconds(1))) ?? ()
     }
-    api.jobs.update(job.name) { $0[path: "status", "active"] = 1 }
+    api.jobs.update(job.name) {
+      $0[path: "status", "active"] = .number(String(pods(of: job).count))
+    }
     // The garbage collector does this.
     if !jobs.contains(where: { $0.name == job.name }) {
       for pod in pods(of: job) { api.delete(pod: pod.name, isForced: false) }
     }
   }
 
-  private func work(on job: Job, in pod: Pod) {
+  private func work(on job: Job, in pods: [Pod]) {
     update(job) { $0.work -= Self.interval }
-    guard job.work <= .zero, pod.isActive, api.host.isResponsive else { return }
+    guard job.work <= .zero, api.host.isResponsive else { return }
     world.timeline.record(job.name, "is complete")
     jobs.removeAll { $0.name == job.name }
     api.jobs.update(job.name) {
       $0["status"] = ["succeeded": 1, "conditions": [["type": "Complete", "status": "True"]]]
     }
-    pod.terminate()
+    for pod in pods { pod.terminate() }
   }
 
   private func checkOrder(ofResumed name: String) {
     world.timeline.record(name, "is resumed")
     world.timeline.onBranch(.jobResumed, api.host.process)
     guard let job = jobs.first(where: { $0.name == name }) else { return }
-    for other in jobs where isSuspended(other) {
-      let isKnown = checksPriority && world.now - other.submittedAt > .seconds(1)
+    let resumed = jobs.filter { !isSuspended($0) && $0.defect == nil }.map(\.size).reduce(0, +)
+    if isClusterHealthy, resumed > cluster.scenario.limit {
+      world.fail("\(name) is resumed, although the Jobs then have \(resumed) Pods")
+    }
+    // An Indexed Job lets others pass while it cannot fit beside the ReplicaSet's Pods, or beside
+    // those of another one that has begun.
+    let isStarting = jobs.contains { $0.size > 1 && !isSuspended($0) }
+    let permanent = cluster.pods.count { $0.job == nil && !$0.isGone }
+    for other in jobs where isSuspended(other) && (other.size == 1 || permanent == 0 && !isStarting)
+    {
+      let isKnown = isClusterHealthy && world.now - other.submittedAt > .seconds(1)
       let isAhead =
         other.submittedAt < job.submittedAt
         ? other.isUrgent || !job.isUrgent : other.isUrgent && !job.isUrgent && isKnown
