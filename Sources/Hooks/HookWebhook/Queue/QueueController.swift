@@ -150,7 +150,11 @@ final class QueueController: Sendable {
       // The cache will show the newer version.
       if error.kind == .conflict || error.kind == .cancelled { return false }
       // During an outage, the next entry would fare no better, and the order would be lost.
-      let isOutage = [.unreachable, .tooManyRequests].contains(error.kind)
+      let isOutage =
+        switch error.kind {
+        case .unreachable, .tooManyRequests, .unexpectedStatus(502...504): true
+        default: false
+        }
       scheduler.didFailToAdmit(entry, isRefused: !isOutage, now: time.now)
       metadata["reason"] = "\(error)"
       logger.warning("could not be admitted from the queue", metadata: metadata)

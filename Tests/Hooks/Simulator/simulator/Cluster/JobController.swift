@@ -93,6 +93,7 @@ final class JobController: @unchecked Sendable {
   func run() async {
     await withDiscardingTaskGroup { group in
       while (try? await world.scheduler.sleep(for: Self.interval)) != nil {
+        for job in jobs where api.host.isResponsive { reportSuspension(of: job) }
         for job in jobs where !isSuspended(job) {
           let running = cluster.invariants.running.filter { $0.job == job.name && $0.isActive }
           if running.count == job.size {
@@ -104,6 +105,11 @@ final class JobController: @unchecked Sendable {
         }
       }
     }
+  }
+
+  private func reportSuspension(of job: Job) {
+    let condition: JSONValue = ["type": "Suspended", "status": isSuspended(job) ? "True" : "False"]
+    api.jobs.update(job.name) { $0[path: "status", "conditions"] = [condition] }
   }
 
   private func pods(of job: Job) -> [Pod] {
