@@ -87,7 +87,7 @@ def namespaces_share_a_limit_and_take_turns(case):
     case.cluster.apply(*jobs)
     case.wait("the other namespace to be told", lambda: "held in other namespaces" in str(case.cluster.list("events", lab)))
     case.delete("holder")
-    case.wait("all Jobs to complete", lambda: all(has_condition(each, "Complete") for each in case.cluster.list("jobs", lab)), 120)
+    case.wait("the last Job", lambda: all(has_condition(each, "Complete") for each in case.cluster.list("jobs", lab)), 120)
     case.history().require_no_overlap(pods=7)
     resumed = resumed_jobs(case, lab)
     require(resumed == [f"{team}-{number}" for number in range(3) for team in ("own", "lab")], f"the order was {resumed}")
