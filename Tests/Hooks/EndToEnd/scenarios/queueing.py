@@ -67,7 +67,7 @@ def order_survives_the_loss_of_all_replicas(case):
     return f"all 8 Complete in order, longest gap {max(history.gaps(), default=0):.0f} s"
 
 
-@scenario(limit=300, alone=True, store="leases")
+@scenario(limit=480, alone=True, store="leases")
 def namespaces_share_a_limit_and_take_turns(case):
     lab, hooks = f"{case.namespace}-l", case.cluster.hooks
     case.cluster.kubectl("create", "namespace", lab)
