@@ -20,29 +20,36 @@ struct LeaderElection: Sendable {
 
   private let store: any LockStore
   private let key: NamespacedKey
-  private let holder: Holder
+  private let candidate: Holder
   private let time: any TimeSource
   private let logger: Logger
 
   /// - Parameters:
   ///   - name: The name of the election, which all candidates share.
   ///   - candidate: This replica's display name.
-  ///   - now: Unix time in seconds.
   init(
-    _ store: any LockStore, of name: String, candidate: String, now: Int, time: any TimeSource,
+    _ store: any LockStore, of name: String, candidate: String, time: any TimeSource,
     logger: Logger
   ) {
     self.store = store
     // Namespaces cannot begin with an underscore, so this cannot collide with a Pod's lock.
     key = NamespacedKey(namespace: "_reaper", key: name)
-    holder = Holder(pod: candidate, podUID: Token.random().text, since: now)
+    self.candidate = Holder(pod: candidate, podUID: Token.random().text, since: 0)
     self.time = time
     self.logger = logger
+  }
+
+  /// In a Lease, its `since` is the time of the last renewal.
+  private var holder: Holder {
+    var holder = candidate
+    if store is LeaseLockStore { holder.since = time.unixSeconds }
+    return holder
   }
 
   /// Runs `lead` whenever this replica is the leader, and cancels it when leadership is lost. Runs
   /// until the task is cancelled.
   func run(_ lead: @escaping @Sendable () async throws -> Void) async throws {
+    await releaseAbandonedLock()
     while true {
       if let grant = await acquire() {
         logger.notice("elected as the reaper's leader")
@@ -66,6 +73,20 @@ struct LeaderElection: Sendable {
       try Task.checkCancellation()
       try await time.sleep(for: Self.candidateInterval.jittered)
     }
+  }
+
+  /// A Lease expires only once a replica has watched it for its whole lifetime. So after all replicas
+  /// were killed, gated Pods would wait that long. This trusts the time of day instead, but only at the
+  /// start, so that a wrong clock can cause no more than one change of the leader.
+  private func releaseAbandonedLock() async {
+    let deadline = time.now + Self.storeTimeout
+    guard store is LeaseLockStore,
+      let record = try? await store.inspect(key, deadline: deadline).owner?.record,
+      let leader = record.holder,
+      .seconds(time.unixSeconds - leader.since) > Self.ttl + Self.interval
+    else { return }
+    _ = try? await store.release(
+      key, token: record.token, podUID: leader.podUID, deadline: deadline)
   }
 
   private func acquire() async -> LockGrant? {

@@ -61,7 +61,7 @@ final class PodReaper: Service {
     self.time = time
     self.logger = logger
     election = LeaderElection(
-      store.lockStore, of: identity.name("reaper"), candidate: replica, now: time.unixSeconds,
+      store.lockStore, of: identity.name("reaper"), candidate: replica,
       time: time, logger: logger)
     let recorder = PodEventRecorder(
       client, controller: identity.name("webhook"), instance: replica, time: time, logger: logger)

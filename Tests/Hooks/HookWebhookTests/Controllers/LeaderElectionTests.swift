@@ -19,7 +19,7 @@ struct LeaderElectionTests {
 
   private func run(_ name: String) async throws {
     let election = LeaderElection(
-      store, of: "hook", candidate: name, now: 0, time: time, logger: logger)
+      store, of: "hook", candidate: name, time: time, logger: logger)
     let leading = leading
     let time = time
     try await election.run {
