@@ -33,6 +33,7 @@ struct KeyScheduler: Sendable {
     var isStalled = false
     var obstacle: QueueEntry.Obstacle?
     var hasLostPlaces = false
+    var hasHeld = false
 
     var usedCount: Int { max(initialCount, heirs.count) }
   }
@@ -90,7 +91,7 @@ struct KeyScheduler: Sendable {
     }
     // An entry that cannot fit beside the permanent holders must keep no permit from the others. While
     // none is free, one place keeps its turn among the Pods on nodes.
-    let blockedCount = Self.blockedCount(among: holderUIDs, entries)
+    let blockedCount = blockedCount(among: holderUIDs, entries, heirUIDs: heirUIDs)
     func fits(_ entry: QueueEntry) -> Bool {
       entry.size + permanentCount + (entry.size > 1 ? blockedCount : 0) <= entry.length
     }
@@ -135,18 +136,18 @@ struct KeyScheduler: Sendable {
     if isRefused { retryTimes[entry.reference.uid] = now + Self.retryDelay }
   }
 
-  /// The number of holders whose Indexed Job has a Pod without a permit. They may not end before it
-  /// has one.
-  private static func blockedCount(among holderUIDs: Set<String>, _ entries: [String: QueueEntry])
-    -> Int
-  {
-    let jobs = Set(
-      holderUIDs.compactMap { entries[$0]?.ownerUID }.filter { entries[$0]?.size ?? 0 > 1 })
-    return jobs.reduce(0) { sum, job in
-      let pods = entries.filter { $0.value.ownerUID == job }.keys
-      let holding = pods.count(where: holderUIDs.contains)
-      return sum + (holding < pods.count ? holding : 0)
+  /// The number of holders whose Indexed Job has a Pod that lacks both a permit and a place. They may
+  /// not end before it has run.
+  private func blockedCount(
+    among holderUIDs: Set<String>, _ entries: [String: QueueEntry], heirUIDs: Set<String>
+  ) -> Int {
+    var blockedJobs: Set<String> = []
+    for (uid, pod) in entries {
+      guard let job = pod.ownerUID, entries[job]?.size ?? 0 > 1 else { continue }
+      let isStuck = starts[uid].map { $0.hasLostPlaces && !$0.hasHeld } ?? !heirUIDs.contains(uid)
+      if isStuck { blockedJobs.insert(job) }
     }
+    return holderUIDs.compactMap { entries[$0]?.ownerUID }.count(where: blockedJobs.contains)
   }
 
   private mutating func trackStarts(_ entries: [String: QueueEntry], now: Duration) {
@@ -199,7 +200,8 @@ struct KeyScheduler: Sendable {
       start.obstacle = entry.obstacle
       let timeout = entry.obstacle == .laterQueue ? Self.startTimeout : Self.stallTimeout
       let limit = isStalled ? timeout * (passedCount + 1) : Self.startTimeout
-      if now - start.since >= limit || holderUIDs.contains(uid) { start.hasLostPlaces = true }
+      if holderUIDs.contains(uid) { start.hasHeld = true }
+      if now - start.since >= limit || start.hasHeld { start.hasLostPlaces = true }
       starts[uid] = start
       if !start.hasLostPlaces, start.usedCount < entry.size { starting.append(entry) }
     }

@@ -185,6 +185,28 @@ struct QueueControllerTests {
     #expect(fixture.admitted == ["team", "team0", "team1", "team2"])
   }
 
+  @Test func anIndexedJobKeepsItsTurnWhileAnotherEnds() async throws {
+    let fixture = QueueFixture(length: 2)
+    for name in ["first", "second"] {
+      try fixture.submitJob(name) {
+        $0["spec"]?["completionMode"] = "Indexed"
+        $0["spec"]?["parallelism"] = 2
+        $0["spec"]?["completions"] = 2
+      }
+    }
+    try fixture.submitJob("small")
+    try await fixture.settle()
+    try await fixture.start("first")
+    try fixture.createPod("first1", of: "first")
+    try await fixture.settle()
+    try #require(try await fixture.acquire("first1"))
+    try await fixture.settle()
+    // The kubelet reports a Pod's end only after its sidecar has released.
+    try await fixture.release("first0")
+    try await fixture.finish("first1")
+    #expect(fixture.admitted == ["first", "first0", "first1", "second"])
+  }
+
   @Test func aNamespaceWhosePodsAreNeverCreatedTakesNoLongerTurns() async throws {
     let fixture = try await shared()
     for name in ["a", "b", "c"] { try fixture.submitJob(name) }

@@ -99,9 +99,13 @@ final class QueueFixture {
   }
 
   func finish(_ pod: String) async throws {
+    delete(pod)
+    try await release(pod)
+  }
+
+  func release(_ pod: String) async throws {
     _ = try await permits.release(
       Self.key, token: try #require(tokens[pod]), podUID: pod, deadline: .zero)
-    delete(pod)
     try await settle()
   }
 

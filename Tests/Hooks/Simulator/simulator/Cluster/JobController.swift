@@ -161,12 +161,9 @@ final class JobController: @unchecked Sendable {
     if isClusterHealthy, resumed > cluster.scenario.limit {
       world.fail("\(name) is resumed, although the Jobs then have \(resumed) Pods")
     }
-    // An Indexed Job lets others pass while it cannot fit beside the ReplicaSet's Pods, or beside
-    // those of another one that has begun.
-    let isStarting = jobs.contains { $0.size > 1 && !isSuspended($0) }
+    // An Indexed Job lets others pass while it cannot fit beside the ReplicaSet's Pods.
     let permanent = cluster.pods.count { $0.job == nil && !$0.isGone }
-    for other in jobs where isSuspended(other) && (other.size == 1 || permanent == 0 && !isStarting)
-    {
+    for other in jobs where isSuspended(other) && (other.size == 1 || permanent == 0) {
       let isKnown = isClusterHealthy && world.now - other.submittedAt > .seconds(1)
       let isAhead =
         other.submittedAt < job.submittedAt
