@@ -153,7 +153,9 @@ final class PodReaper: Service {
       if case .listFinished = change { waker.requestSearch() }
       do throws(JSONError) {
         let (actions, count) = try tracker.withLock { tracker throws(JSONError) in
-          (try tracker.apply(change, now: time.now), tracker.count)
+          // A Pod can come and go before `follow(_:)` has seen the limit that admitted it.
+          if let limits { tracker.setLimits(limits.current) }
+          return (try tracker.apply(change, now: time.now), tracker.count)
         }
         metrics.pods.record(count)
         for action in actions {
