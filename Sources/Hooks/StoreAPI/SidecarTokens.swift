@@ -133,7 +133,7 @@ package final class SidecarTokens: TokenAuthority {
     }
     let expiration: Int? =
       if case .lock(let terms)? = sidecar?.terms { terms.expirationSeconds } else { nil }
-    // Anybody can write these arguments, so `StoreEndpoint` checks that another namespace is shared.
+    // A tenant can forge these arguments, so `StoreEndpoint` checks that a foreign key is shared.
     let namespace = sidecar?.key.namespace ?? pod.reference.namespace
     return AdmittedPod(
       pod.reference, key: .init(namespace: namespace, key: key), expiration: expiration)

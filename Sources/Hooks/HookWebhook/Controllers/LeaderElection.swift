@@ -39,7 +39,7 @@ struct LeaderElection: Sendable {
     self.logger = logger
   }
 
-  /// In a Lease, its `since` is the time of the last renewal.
+  /// This replica as the lock's holder. In a Lease, `since` is the time of the last renewal.
   private var holder: Holder {
     var holder = candidate
     if store is LeaseLockStore { holder.since = time.unixSeconds }

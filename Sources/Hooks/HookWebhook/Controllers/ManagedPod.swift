@@ -46,7 +46,7 @@ struct ManagedPod: Sendable, Hashable {
   let hasHolderLabel: Bool
   let isBeingDeleted: Bool
   let isUnschedulable: Bool
-  /// Whether it works, and runs until somebody deletes it.
+  /// Whether it is not failing, and will run until it is deleted.
   let isPermanent: Bool
   /// How long its kubelet may take to stop it after its deletion.
   let gracePeriod: Duration
@@ -107,7 +107,7 @@ struct ManagedPod: Sendable, Hashable {
     eviction = try Self.eviction(of: pod, identity)
   }
 
-  /// Anybody can write a sidecar's arguments, so a key of another namespace counts only once an
+  /// A tenant can forge a sidecar's arguments, so a key of another namespace counts only once an
   /// administrator has shared it. The Pod then keeps it.
   ///
   /// - Parameter earlier: The Pod's previous version.

@@ -33,6 +33,7 @@ struct KeyScheduler: Sendable {
     var isStalled = false
     var obstacle: QueueEntry.Obstacle?
     var hasLostPlaces = false
+    /// Whether it has had the lock or a permit. A Pod releases before the kubelet reports its end.
     var hasHeld = false
 
     var usedCount: Int { max(initialCount, heirs.count) }

@@ -18,6 +18,13 @@ struct QueueControllerTests {
     return fixture
   }
 
+  /// Gives a Job two Pods that start together.
+  private static func makeIndexed(_ job: inout JSONValue) {
+    job["spec"]?["completionMode"] = "Indexed"
+    job["spec"]?["parallelism"] = 2
+    job["spec"]?["completions"] = 2
+  }
+
   @Test func jobsAreResumedInOrderAsPermitsBecomeFree() async throws {
     let fixture = QueueFixture(length: 2)
     for name in ["d", "c", "b", "a"] { try fixture.submitJob(name) }
@@ -67,9 +74,7 @@ struct QueueControllerTests {
     let fixture = QueueFixture(length: 2)
     try await fixture.acquire("holder")
     try fixture.submitJob("gang") {
-      $0["spec"]?["completionMode"] = "Indexed"
-      $0["spec"]?["parallelism"] = 2
-      $0["spec"]?["completions"] = 2
+      Self.makeIndexed(&$0)
     }
     try fixture.submitJob("small")
     try await fixture.settle(seconds: 20)
@@ -89,9 +94,7 @@ struct QueueControllerTests {
     let length = HookIdentity.atLeastSemaphore(variant: nil).lengthAnnotation
     try fixture.submitJob("large") {
       if isIndexed {
-        $0["spec"]?["completionMode"] = "Indexed"
-        $0["spec"]?["parallelism"] = 2
-        $0["spec"]?["completions"] = 2
+        Self.makeIndexed(&$0)
       } else {
         $0["spec"]?["template"]?["metadata"]?["annotations"]?[length] = "1"
       }
@@ -149,9 +152,7 @@ struct QueueControllerTests {
     func submitIndexed(_ name: String, in namespace: String) async throws {
       try fixture.submitJob(name) {
         $0["metadata"]?["namespace"] = .string(namespace)
-        $0["spec"]?["completionMode"] = "Indexed"
-        $0["spec"]?["parallelism"] = 2
-        $0["spec"]?["completions"] = 2
+        Self.makeIndexed(&$0)
       }
       try await fixture.settle()
     }
@@ -169,9 +170,7 @@ struct QueueControllerTests {
     for namespace in ["team", "lab"] {
       try fixture.submitJob(namespace) {
         $0["metadata"]?["namespace"] = .string(namespace)
-        $0["spec"]?["completionMode"] = "Indexed"
-        $0["spec"]?["parallelism"] = 2
-        $0["spec"]?["completions"] = 2
+        Self.makeIndexed(&$0)
       }
     }
     try await fixture.settle()
@@ -189,9 +188,7 @@ struct QueueControllerTests {
     let fixture = QueueFixture(length: 2)
     for name in ["first", "second"] {
       try fixture.submitJob(name) {
-        $0["spec"]?["completionMode"] = "Indexed"
-        $0["spec"]?["parallelism"] = 2
-        $0["spec"]?["completions"] = 2
+        Self.makeIndexed(&$0)
       }
     }
     try fixture.submitJob("small")
@@ -237,9 +234,7 @@ struct QueueControllerTests {
     fixture.queue.setPriorityClass("urgent", to: urgent)
     func submit(_ name: String) throws {
       try fixture.submitJob(name) {
-        $0["spec"]?["completionMode"] = "Indexed"
-        $0["spec"]?["parallelism"] = 2
-        $0["spec"]?["completions"] = 2
+        Self.makeIndexed(&$0)
         $0["spec"]?["template"]?["spec"] = ["priorityClassName": .string(name)]
       }
     }
