@@ -54,13 +54,6 @@ struct ClusterServices: Sendable {
     queue = QueueCache(
       client: queueClient, identity: identity, limits: limits,
       time: time, logger: logger)
-    let reaper = PodReaper(
-      client: client, identity: identity, store: store, storePorts: storePorts, replica: replica,
-      issuer: issuer, waker: waker, queue: queue, limits: limits,
-      isTrusted: { bundle in
-        certificates.chain.map { CertificateSet.trustBundle(bundle, hasSigned: $0) } ?? true
-      }, metrics: metrics,
-      time: time, logger: logger)
     let label = identity.lockIDLabel
     let share = FairShare(
       "searches for Pods", slots: Self.podSearches, waitingPerKey: 4096, time: time)
@@ -74,6 +67,13 @@ struct ClusterServices: Sendable {
             label, among: ids, in: namespace, timeout: deadline - time.now)
         }
       }, metrics: metrics, time: time, logger: logger)
+    let reaper = PodReaper(
+      client: client, identity: identity, store: store, storePorts: storePorts, replica: replica,
+      issuer: issuer, waker: waker, collector: claimCollector, queue: queue, limits: limits,
+      isTrusted: { bundle in
+        certificates.chain.map { CertificateSet.trustBundle(bundle, hasSigned: $0) } ?? true
+      }, metrics: metrics,
+      time: time, logger: logger)
     policyCaches = [
       ResourcePolicyCache("LimitRanges", client: admissionClient, time: time, logger: logger) {
         try ResourcePolicy(limitRange: $0)

@@ -50,6 +50,13 @@ extension HookStore {
     }
   }
 
+  func keys(deadline: Duration) async throws(StoreError) -> [NamespacedKey] {
+    switch self {
+    case .locks(let store): try await store.keys(deadline: deadline)
+    case .semaphores(let store, _, _): try await store.keys(deadline: deadline)
+    }
+  }
+
   /// The holders of a key. They may be a few seconds out of date.
   func holders(_ key: NamespacedKey, deadline: Duration) async throws(StoreError) -> [Holder] {
     switch self {

@@ -7,7 +7,8 @@ import Synchronization
 /// Releases claims (locks or permits acquired at admission) whose Pod was never created, for
 /// example because a later admission step refused it.
 ///
-/// It does so only for a Pod that such a claim would keep out. Otherwise the claim expires.
+/// It does so for a Pod that such a claim would keep out, and when the reaper may have missed a
+/// deletion. Otherwise the claim expires.
 final class OrphanedClaimCollector: Sendable {
   /// Returns those of the tokens' public IDs that Pods of a namespace have. It is a consistent read.
   typealias FindPods =
@@ -80,10 +81,7 @@ final class OrphanedClaimCollector: Sendable {
       }
       await concurrentForEach(Array(orphans.keys)) { [self] token in
         // After a failure, the next attempt to acquire shows whether the claim is gone.
-        if (try? await claims.release(key, token: token, deadline: deadline)) == true {
-          metrics.released(.unclaimed)
-          logger.notice("released a claim without a Pod", metadata: ["key": "\(key)"])
-        }
+        try? await release(key, token: token, deadline: deadline)
       }
       return !orphans.isEmpty
     } catch {
@@ -92,6 +90,20 @@ final class OrphanedClaimCollector: Sendable {
         metadata: ["key": "\(key)", "reason": "\(error)"])
       return false
     }
+  }
+
+  /// Releases all claims on `key` whose Pods do not exist, also those whose Pods were found before.
+  func collect(_ key: NamespacedKey, deadline: Duration) async throws {
+    createdIDs.withLock { $0 = [] }
+    while case let orphans = try await orphans(of: key, deadline: deadline), !orphans.isEmpty {
+      for token in orphans.keys { try await release(key, token: token, deadline: deadline) }
+    }
+  }
+
+  private func release(_ key: NamespacedKey, token: Token, deadline: Duration) async throws {
+    guard try await claims.release(key, token: token, deadline: deadline) else { return }
+    metrics.released(.unclaimed)
+    logger.notice("released a claim without a Pod", metadata: ["key": "\(key)"])
   }
 
   /// Waits until each claim's Pod exists, or some have had their time.

@@ -23,6 +23,7 @@ final class PodReaper: Service {
   private let store: HookStore
   private let issuer: String?
   private let waker: ControllerWaker
+  private let collector: OrphanedClaimCollector
   private let queue: QueueCache
   private let limits: PermitLimits?
   /// Separate from `events`, so that a long queue delays no warning.
@@ -37,6 +38,7 @@ final class PodReaper: Service {
   private let tracker: Mutex<PodTracker>
 
   private static let storeTimeout = Duration.seconds(2)
+  private static let collectionTimeout = Duration.seconds(10)
 
   /// - Parameters:
   ///   - storePorts: The TCP ports at which sidecars reach the store.
@@ -46,8 +48,8 @@ final class PodReaper: Service {
   ///   - isTrusted: Whether a sidecar with these CAs accepts the webhook's certificate.
   init(
     client: KubernetesClient, identity: HookIdentity, store: HookStore, storePorts: [Int],
-    replica: String, issuer: String?, waker: ControllerWaker, queue: QueueCache,
-    limits: PermitLimits?,
+    replica: String, issuer: String?, waker: ControllerWaker, collector: OrphanedClaimCollector,
+    queue: QueueCache, limits: PermitLimits?,
     isTrusted: @escaping @Sendable (_ trustBundle: String) -> Bool,
     metrics: ReaperMetrics, time: any TimeSource, logger: Logger
   ) {
@@ -56,6 +58,7 @@ final class PodReaper: Service {
     self.store = store
     self.issuer = issuer
     self.waker = waker
+    self.collector = collector
     self.isTrusted = isTrusted
     self.metrics = metrics
     self.time = time
@@ -107,8 +110,10 @@ final class PodReaper: Service {
         isGone: { try await self.client.pod($0) == nil },
         didDelete: { self.waker.expectReplacement(of: $0) }, orphan: { try await self.orphan($0) }),
       time: time, logger: logger)
+    let listed = WakeupSignal()
     try await withThrowingTaskGroup(of: Void.self) { group in
-      group.addTask { try await self.watch(releasingTo: releases) }
+      group.addTask { try await self.watch(releasingTo: releases, listed: listed) }
+      group.addTask { try await self.collectClaims(after: listed) }
       group.addTask { try await releases.run() }
       group.addTask { try await self.labelHolders() }
       group.addTask { try await self.admitEntries(stranded) }
@@ -144,13 +149,16 @@ final class PodReaper: Service {
     }
   }
 
-  private func watch(releasingTo releases: ReleaseQueue) async throws {
+  private func watch(releasingTo releases: ReleaseQueue, listed: WakeupSignal) async throws {
     let watch = PodWatch(
       client, .pods(label: "\(identity.managedLabel)=true"), time: time, logger: logger,
       onFailure: { self.metrics.watchFailures.increment() })
     try await watch.run { change in
       // The watch may have missed deletions, and a previous leader may have remembered refusals.
-      if case .listFinished = change { waker.requestSearch() }
+      if case .listFinished = change {
+        waker.requestSearch()
+        listed.signal()
+      }
       do throws(JSONError) {
         let (actions, count) = try tracker.withLock { tracker throws(JSONError) in
           // A Pod can come and go before `follow(_:)` has seen the limit that admitted it.
@@ -166,6 +174,25 @@ final class PodReaper: Service {
         }
       } catch {
         logger.warning("a Pod cannot be read", metadata: ["reason": "\(error)"])
+      }
+    }
+  }
+
+  /// Releases the claims of Pods that were deleted while no leader watched.
+  private func collectClaims(after listed: WakeupSignal) async throws {
+    while true {
+      try await listed.wait()
+      do {
+        for key in try await store.keys(deadline: time.now + Self.collectionTimeout) {
+          let deadline = time.now + Self.collectionTimeout
+          let holders = try await store.holders(key, deadline: deadline)
+          guard holders.contains(where: { $0.podUID == nil }) else { continue }
+          try await collector.collect(key, deadline: deadline)
+        }
+      } catch {
+        logger.info("could not look for claims without a Pod", metadata: ["reason": "\(error)"])
+        try await time.sleep(for: Self.collectionTimeout)
+        listed.signal()
       }
     }
   }

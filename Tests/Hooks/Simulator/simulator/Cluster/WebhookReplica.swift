@@ -37,16 +37,16 @@ struct WebhookReplica: Sendable {
     let queue = QueueCache(
       client: api.makeClient(for: process), identity: identity, limits: nil, time: process,
       logger: logger)
-    let reaper = PodReaper(
-      client: client, identity: identity, store: store, storePorts: [], replica: process.name,
-      issuer: identity.serviceName, waker: waker, queue: queue, limits: nil,
-      isTrusted: { _ in true }, metrics: metrics,
-      time: process, logger: logger)
     let collector = OrphanedClaimCollector(
       claims, issuer: identity.serviceName,
       findPods: {
         try await client.podLabels(identity.lockIDLabel, among: $1, in: $0, timeout: $2)
       }, metrics: metrics, time: process, logger: logger)
+    let reaper = PodReaper(
+      client: client, identity: identity, store: store, storePorts: [], replica: process.name,
+      issuer: identity.serviceName, waker: waker, collector: collector, queue: queue, limits: nil,
+      isTrusted: { _ in true }, metrics: metrics,
+      time: process, logger: logger)
     var template = SidecarTemplate(image: "sidecar", probePort: identity.probePort)
     template.usesNativeSidecar = scenario.usesNativeSidecar
     if store.directAccess == nil { template.issuer = collector.issuer }
