@@ -103,6 +103,7 @@ struct SidecarRuntime: Sendable {
     let turns: @Sendable () async throws -> Void = {
       // Outside Kubernetes, nobody can tell that the application is failing.
       guard effects.readPodInfo(.condition) != nil else { return try await hold() }
+      try await waitWhileDeferred()
       try await takeTurns(hold, demand: demand, release: attempt)
     }
     do {
@@ -128,6 +129,17 @@ struct SidecarRuntime: Sendable {
       return logger.warning("\(resource) not released, because an application may still be running")
     }
     await release(attempt)
+  }
+
+  /// Waits until the webhook has found that the workload's unguarded Pods leave room for this one.
+  private func waitWhileDeferred() async throws {
+    while effects.readPodInfo(.condition) == PodCondition.deferred.rawValue,
+      effects.supervisors.grant == nil
+    {
+      let reason = "the workload's unguarded Pods"
+      reportWaiting("after \(reason)", ahead: 0, metadata: ["after": "\(reason)"])
+      try await time.sleep(for: Self.pollInterval / 4)
+    }
   }
 
   /// Runs `hold`, but gives way to another Pod whenever the application cannot run, and for good once

@@ -1,6 +1,8 @@
 /// What the webhook has found out about a Pod from Kubernetes. The raw value is that of the label
 /// ``HookIdentity/conditionLabel``.
 package enum PodCondition: String, Sendable {
+  /// Its workload still has Pods without the sidecar, so its own sidecar requests nothing yet.
+  case deferred
   /// The application cannot run, because it keeps crashing or its containers cannot be created.
   case failing
   /// The Pod's node is unreachable, and its lock has expired. The webhook is about to delete it.

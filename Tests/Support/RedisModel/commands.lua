@@ -66,6 +66,18 @@ function commands.INFO() return 'master_replid2:' .. string.rep('0', 40) .. '\r\
 
 function commands.EXISTS(key) return find(key) and 1 or 0 end
 
+-- Returns all keys at once. The pattern knows only `*`, and the type only tells strings from the rest.
+function commands.SCAN(_, _, glob, _, kind)
+  local pattern = '^' .. glob:gsub('[^%w*]', '%%%0'):gsub('%*', '.*') .. '$'
+  local keys = {}
+  for key in pairs(values) do
+    local value = find(key)
+    if value and key:find(pattern) and (type(value) == 'string') == (kind == 'string') then keys[#keys + 1] = key end
+  end
+  table.sort(keys)
+  return {'0', keys}
+end
+
 function commands.DEL(key)
   local existed = commands.EXISTS(key)
   delete(key)

@@ -9,7 +9,7 @@ package import PodContract
 package struct QueueEntry: Sendable {
   /// What keeps an entry from running, apart from this hook's queue.
   package enum Obstacle: Sendable {
-    /// A hook that comes first, or a scheduling gate of another controller.
+    /// A hook that comes first, a scheduling gate of another controller, or unguarded Pods.
     case earlierQueue
     /// A hook that comes after this one.
     case laterQueue
@@ -111,7 +111,11 @@ package struct QueueEntry: Sendable {
       startedCount = try status?.field("phase")?.string == "Running" ? 1 : 0
     }
     isWaiting = queues.contains(identity.queueLabel)
-    obstacle = try Self.obstacle(queues.filter { $0 != identity.queueLabel }, status, identity)
+    let condition = try metadata.field("labels", identity.conditionLabel)?.string
+    obstacle =
+      condition == PodCondition.deferred.rawValue
+      ? .earlierQueue
+      : try Self.obstacle(queues.filter { $0 != identity.queueLabel }, status, identity)
   }
 
   /// Gives it the key and the length that an administrator has set.

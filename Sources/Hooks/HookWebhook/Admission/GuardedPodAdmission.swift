@@ -17,6 +17,8 @@ struct GuardedPodAdmission {
   let annotations: PodAnnotations
   /// Set if the Pod becomes an entry of the queue. It then gets no claim.
   let queue: QueueAdmission?
+  /// Set if its workload has unguarded Pods. It then gets no claim, and this label defers it.
+  let deferralLabel: String?
   /// The admission warnings if the Pod is admitted.
   let warnings: [String]
   let isDryRun: Bool
@@ -42,7 +44,7 @@ struct GuardedPodAdmission {
   }
 
   private func admitOrRefuse() async throws -> PodAdmission.Verdict {
-    if queue != nil {
+    if queue != nil || deferralLabel != nil {
       if !isDryRun { claims.didQueue(key) }
       return try admitAsWaiter()
     }
@@ -66,6 +68,11 @@ struct GuardedPodAdmission {
     let token = isDryRun ? ClaimResult.placeholder : .random()
     var patch = try injection.inject(grant(token, hasClaim: false, fencingToken: nil))
     try queue?.add(pod, annotations, to: &patch)
+    if let deferralLabel {
+      patch.add(JSONPointer("metadata", "labels", deferralLabel)) {
+        $0.string(PodCondition.deferred.rawValue)
+      }
+    }
     return verdict(response(patch), isDryRun ? .dryRun : .waiting)
   }
 
@@ -129,9 +136,13 @@ struct GuardedPodAdmission {
   /// - Returns: `nil` if this is not a reinvocation.
   private func reinvocation() async throws -> PodAdmission.Verdict? {
     guard let settings = injection.existingSettings, settings.key == key else { return nil }
+    if let deferralLabel {
+      let condition = try pod.object.field("metadata", "labels", deferralLabel)?.string
+      guard injection.hasOwnSidecar, condition == PodCondition.deferred.rawValue else { return nil }
+    }
     let token = settings.token
     var hasClaim = true
-    if injection.hasOwnSidecar, try queue?.hasGate(pod.object) == true {
+    if injection.hasOwnSidecar, try queue?.hasGate(pod.object) == true || deferralLabel != nil {
       hasClaim = false
     } else if queue != nil, token == ClaimResult.placeholder {
       return nil

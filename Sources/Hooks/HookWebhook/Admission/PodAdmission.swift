@@ -45,6 +45,10 @@ struct PodAdmission: Sendable {
   var queuedCount: @Sendable (_ namespace: String) -> Int? = { _ in nil }
   /// Returns the LimitRanges and ResourceQuotas of a namespace.
   var resourcePolicies: @Sendable (_ namespace: String) -> [ResourcePolicy] = { _ in [] }
+  /// Whether a controller's workload has Pods without the sidecar; `nil` without the reaper. It throws
+  /// if the API server does not tell in time.
+  var hasUnguardedPods:
+    (@Sendable (ControllerReference, _ deadline: Duration) async throws -> Bool)?
   /// The clock of the deadlines.
   var time: any TimeSource = SystemTime()
 
@@ -54,8 +58,9 @@ struct PodAdmission: Sendable {
   func review(_ request: AdmissionRequest, deadline: Duration) async -> Verdict {
     var owner: String?
     let verdict = await decide(request, owner: &owner, deadline: deadline)
-    if let key = verdict.key, !request.isDryRun {
-      waker?.record(verdict.outcome, for: key, owner: owner, in: request.namespace)
+    if !request.isDryRun {
+      let controller = ControllerReference(owner ?? "", in: request.namespace)
+      waker?.record(verdict.outcome, for: verdict.key, of: controller)
     }
     return verdict
   }
@@ -85,12 +90,14 @@ struct PodAdmission: Sendable {
       let plan = try await plan(
         guarded.manifest, annotations, namespace: request.namespace, isDryRun: request.isDryRun,
         deadline: deadline)
+      let isDeferred = await isDeferred(guarded, in: request.namespace, deadline: deadline)
       return try await GuardedPodAdmission(
         claims: claims, claimCollector: claimCollector,
         injection: SidecarInjection(
           identity: identity, template: template, pod: guarded.manifest, plan: plan),
         pod: guarded, namespace: request.namespace, annotations: annotations,
         queue: try queue?.accepts(guarded, annotations) == true ? queue : nil,
+        deferralLabel: isDeferred ? identity.conditionLabel : nil,
         warnings: warnings(plan, annotations), isDryRun: request.isDryRun,
         deadline: deadline,
         time: time
@@ -98,14 +105,25 @@ struct PodAdmission: Sendable {
     } catch let error as PodRefusal {
       return Verdict(response: .denied(error.message), outcome: error.outcome, key: key, pod: pod)
     } catch let error as any ClaimError {
+      let message =
+        (error.outcome == .misconfigured ? "" : PodRefusal.retryAdvice) + error.description
       let response: AdmissionResponse =
-        error.outcome == .throttled ? .throttled(error.description) : .failed(error.description)
+        error.outcome == .throttled ? .throttled(message) : .failed(message)
       return Verdict(response: response, outcome: error.outcome, key: key, pod: pod)
     } catch {
       return Verdict(
         response: .denied("the Pod cannot be read: \(error)"), outcome: .ambiguous, key: key,
         pod: pod)
     }
+  }
+
+  /// Whether the Pod has to wait for its workload's unguarded Pods, or they could not be listed.
+  /// `AdoptionController` ends that wait.
+  private func isDeferred(_ pod: GuardedPod, in namespace: String, deadline: Duration) async -> Bool
+  {
+    guard let owner = pod.owner, let hasUnguardedPods else { return false }
+    let controller = ControllerReference(owner, in: namespace)
+    return (try? await hasUnguardedPods(controller, deadline - Self.storeReserve / 2)) ?? true
   }
 
   /// Returns nil if nothing can be queued, as without the reaper.

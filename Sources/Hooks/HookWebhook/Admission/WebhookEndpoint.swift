@@ -101,8 +101,8 @@ struct WebhookEndpoint: Sendable {
     exchange.closeAfterResponse()
     // Users see this text if the API server falls back to the webhook that fails closed.
     let message =
-      "the webhook reviews Pods only at its secret path, and no call to that path has succeeded "
-      + "for this Pod: try again, or see the logs of the webhook and the API server"
+      PodRefusal.retryAdvice + "the first call to the webhook failed or timed out, and this one "
+      + "lacks the secret path. If that lasts, see the logs of the webhook and the API server"
     try await send(HTTPError(status: .forbidden, message: message), exchange)
   }
 

@@ -12,12 +12,14 @@ import TLS
 /// The reaper's services, which use the Kubernetes API to release locks and permits that Pods left
 /// behind, the waker of refused controllers, and the caches of the queue and of resource policies.
 struct ClusterServices: Sendable {
-  /// The most searches for the Pods of claims that run at once. Two watches share their client.
+  /// The most searches for Pods that admissions run at once. Two watches share their client.
   private static let podSearches = 16
 
   /// Marks this installation's Pods in the store; `nil` if the webhook has no service account.
   let issuer: String?
   let claimCollector: OrphanedClaimCollector
+  /// Whether a controller's workload has Pods without the sidecar.
+  let hasUnguardedPods: @Sendable (ControllerReference, _ deadline: Duration) async throws -> Bool
   let waker: ControllerWaker
   let queue: QueueCache
   let policyCaches: [ResourcePolicyCache]
@@ -38,6 +40,7 @@ struct ClusterServices: Sendable {
   ) {
     // Admissions have their own connections, so that they cannot hold up the reaper.
     guard let client = cluster.makeClient(), let wakerClient = cluster.makeClient(),
+      let listClient = cluster.makeClient(maximumConnections: 3),
       let queueClient = cluster.makeClient(maximumConnections: QueueCache.watchCount),
       let admissionClient = cluster.makeClient(maximumConnections: Self.podSearches + 2)
     else {
@@ -50,7 +53,7 @@ struct ClusterServices: Sendable {
     issuer = cluster.clientID.map { "\($0)/\(identity.serviceName)" }
     waker = ControllerWaker(
       client: wakerClient, identity: identity, rules: claims.annotationRules, store: store,
-      time: time, logger: logger)
+      issuer: issuer, time: time, logger: logger)
     queue = QueueCache(
       client: queueClient, identity: identity, limits: limits,
       time: time, logger: logger)
@@ -67,8 +70,17 @@ struct ClusterServices: Sendable {
             label, among: ids, in: namespace, timeout: deadline - time.now)
         }
       }, metrics: metrics, time: time, logger: logger)
+    hasUnguardedPods = { controller, deadline in
+      try await share.run(for: controller.namespace, deadline: deadline) {
+        try await time.withDeadline(deadline) {
+          try await !ControllerClient(admissionClient)
+            .pods(ofWorkload: controller, lacking: identity.managedLabel).isEmpty
+        }
+      }
+    }
     let reaper = PodReaper(
-      client: client, identity: identity, store: store, storePorts: storePorts, replica: replica,
+      client: client, listClient: listClient, identity: identity, store: store,
+      storePorts: storePorts, replica: replica,
       issuer: issuer, waker: waker, collector: claimCollector, queue: queue, limits: limits,
       isTrusted: { bundle in
         certificates.chain.map { CertificateSet.trustBundle(bundle, hasSigned: $0) } ?? true

@@ -29,6 +29,7 @@ final class ControllerWaker: Service {
   private let store: HookStore
   private let time: any TimeSource
   private let logger: Logger
+  private let missingPods: MissingPodMonitor
   private let queue = Mutex(WakeQueue())
   private let searchRequested = WakeupSignal()
   private let wakes = Counter(label: "controller_wakes_total")
@@ -36,9 +37,14 @@ final class ControllerWaker: Service {
   init(
     client: KubernetesClient, identity: HookIdentity,
     rules: @escaping @autoclosure @Sendable () -> PodAnnotations.Rules, store: HookStore,
-    time: any TimeSource, logger: Logger
+    issuer: String?, time: any TimeSource, logger: Logger
   ) {
     controllers = ControllerClient(client)
+    missingPods = MissingPodMonitor(identity, time: time) { [controllers] in
+      try await controllers.get($0)
+    } isHeldElsewhere: {
+      await store.isHeldElsewhere($0, than: issuer, deadline: time.now + Self.storeTimeout)
+    }
     self.identity = identity
     self.rules = rules
     self.store = store
@@ -51,13 +57,14 @@ final class ControllerWaker: Service {
 
   /// Takes note of an admission that was no dry run.
   ///
-  /// - Parameter owner: The Pod's controller, as `Kind/name`.
+  /// - Parameters:
+  ///   - key: Nil if the annotations are invalid.
+  ///   - controller: Has an empty kind for a bare Pod.
   func record(
-    _ outcome: AdmissionOutcome, for key: NamespacedKey, owner: String?, in namespace: String
+    _ outcome: AdmissionOutcome, for key: NamespacedKey?, of controller: ControllerReference
   ) {
-    let parts = (owner ?? "").split(separator: "/", maxSplits: 1).map(String.init)
-    let controller = ControllerReference(
-      kind: parts.first ?? "", namespace: namespace, name: parts.dropFirst().first ?? "")
+    missingPods.follow(controller, key: key, outcome: outcome)
+    guard let key else { return }
     queue.withLock { queue in
       switch outcome {
       case .taken, .exhausted, .storeUnavailable:
@@ -76,6 +83,7 @@ final class ControllerWaker: Service {
   /// Follows the controller of a Pod that is ending, in case the API server cannot reach the webhook.
   func expectReplacement(of pod: ManagedPod) {
     guard let controller = pod.controller else { return }
+    if controller.kind != "Job" { missingPods.follow(controller, key: pod.key, outcome: nil) }
     queue.withLock {
       $0.add(controller, for: pod.key, wantsKey: false, delay: .seconds(3), now: time.now)
     }
@@ -83,6 +91,14 @@ final class ControllerWaker: Service {
 
   /// Looks for all guarded controllers that lack Pods, in the background.
   func requestSearch() { searchRequested.signal() }
+
+  /// Reports the controllers whose Pods an earlier admission step refuses, but does not wake them.
+  func findMissingPods() async throws(KubernetesError) {
+    try await controllers.list { controller in
+      guard let key = request(of: controller)?.key else { return }
+      missingPods.follow(controller.reference, key: key, outcome: nil)
+    }
+  }
 
   /// Makes a controller reconcile now.
   func wake(_ controller: ControllerReference) async throws(KubernetesError) {
@@ -95,6 +111,7 @@ final class ControllerWaker: Service {
       try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask { try await self.searchOnRequest() }
         group.addTask { try await self.visitKeys() }
+        group.addTask { try await self.missingPods.run() }
         defer { group.cancelAll() }
         try await group.next()
       }
@@ -138,6 +155,7 @@ final class ControllerWaker: Service {
   private func search() async throws(KubernetesError) {
     try await controllers.list { controller in
       guard let key = request(of: controller)?.key else { return }
+      missingPods.follow(controller.reference, key: key, outcome: nil)
       queue.withLock {
         $0.add(controller.reference, for: key, wantsKey: false, delay: .zero, now: time.now)
       }

@@ -65,6 +65,16 @@ extension HookStore {
     }
   }
 
+  /// Whether a Pod of another installation holds the key, as when clusters share Redis or etcd. False
+  /// if the store cannot tell.
+  func isHeldElsewhere(_ key: NamespacedKey, than issuer: String?, deadline: Duration) async -> Bool
+  {
+    guard directAccess == nil, let holders = try? await holders(key, deadline: deadline) else {
+      return false
+    }
+    return holders.contains { $0.podUID != nil && $0.issuer != issuer }
+  }
+
   /// Takes or renews a place in the wait queue for an entry.
   ///
   /// - Returns: Its position, how many waiters could acquire now, and the stored number of permits.

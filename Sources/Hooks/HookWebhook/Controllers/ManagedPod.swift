@@ -56,6 +56,10 @@ struct ManagedPod: Sendable, Hashable {
   let isSidecarRunning: Bool
   /// Whether another hook's sidecar starts first, and so can keep this one out of the wait queue.
   let hasPrerequisite: Bool
+  /// Whether such a sidecar is not ready yet.
+  let lacksPrerequisite: Bool
+  /// How many Pods of its key may run.
+  let capacity: Int
   /// Whether its status shows that the application cannot run.
   let isFailing: Bool
   /// The value of its condition label.
@@ -100,12 +104,20 @@ struct ManagedPod: Sendable, Hashable {
     let arguments = try pod.arguments(ofContainer: identity.containerName) ?? []
     let settings = SidecarSettings(containerArguments: arguments)
     hasPrerequisite = settings?.prerequisiteDirectories.isEmpty == false
+    lacksPrerequisite =
+      hasPrerequisite
+      && pod.containers.contains {
+        HookIdentity.isSidecarName($0.name) && $0.name != identity.containerName && !$0.isReady
+      }
+    capacity = if case .permit(let terms) = settings?.terms { terms.length } else { 1 }
     isGuest = settings?.key.namespace ?? reference.namespace != reference.namespace
     isFailing = try pod.cannotRun(under: identity.supervisorPath)
     isPermanent = pod.restartsAlways && !pod.isBeingDeleted && !pod.hasStopped && !isFailing
     condition = try pod.label(identity.conditionLabel).flatMap(PodCondition.init)
     eviction = try Self.eviction(of: pod, identity)
   }
+
+  var hasEnded: Bool { stage == .stopped || stage == .rejected }
 
   /// A tenant can forge a sidecar's arguments, so a key of another namespace counts only once an
   /// administrator has shared it. The Pod then keeps it.

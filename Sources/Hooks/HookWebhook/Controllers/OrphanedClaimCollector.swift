@@ -1,5 +1,6 @@
 import Coordination
 import Core
+import HookStatus
 import Logging
 import PodContract
 import Synchronization
@@ -24,6 +25,8 @@ final class OrphanedClaimCollector: Sendable {
   private static let headStart = Duration.milliseconds(250)
   /// The time that is left for releasing a claim after the ``headStart``.
   private static let releaseReserve = Duration.milliseconds(250)
+  /// The time for one key of a sweep, and between two attempts.
+  private static let sweepTimeout = Duration.seconds(5)
   /// The maximum number of claims in one request to the API server.
   private static let batchSize = 100
   /// The number of ``createdIDs`` at which they are forgotten, which costs one API request for each
@@ -92,12 +95,33 @@ final class OrphanedClaimCollector: Sendable {
     }
   }
 
-  /// Releases all claims on `key` whose Pods do not exist, also those whose Pods were found before.
-  func collect(_ key: NamespacedKey, deadline: Duration) async throws {
+  /// Releases all claims whose Pods do not exist, also those whose Pods were found before. It repeats
+  /// what has failed.
+  ///
+  /// - Throws: Only `CancellationError`.
+  func sweep(_ store: HookStore) async throws {
     createdIDs.withLock { $0 = [] }
-    while case let orphans = try await orphans(of: key, deadline: deadline), !orphans.isEmpty {
-      for token in orphans.keys { try await release(key, token: token, deadline: deadline) }
+    var remaining: [NamespacedKey]?
+    while true {
+      if remaining == nil {
+        remaining = try? await store.keys(deadline: time.now + Self.sweepTimeout)
+      }
+      for key in remaining ?? [] where (try? await sweep(key, in: store)) == true {
+        remaining?.removeAll { $0 == key }
+      }
+      if remaining?.isEmpty == true { return }
+      try await time.sleep(for: Self.sweepTimeout)
     }
+  }
+
+  /// Returns false if the key must be looked at again.
+  private func sweep(_ key: NamespacedKey, in store: HookStore) async throws -> Bool {
+    let deadline = time.now + Self.sweepTimeout
+    guard try await store.holders(key, deadline: deadline).contains(where: { $0.podUID == nil })
+    else { return true }
+    let orphans = try await orphans(of: key, deadline: deadline)
+    for token in orphans.keys { try await release(key, token: token, deadline: deadline) }
+    return orphans.isEmpty
   }
 
   private func release(_ key: NamespacedKey, token: Token, deadline: Duration) async throws {

@@ -5,6 +5,9 @@ import PodContract
 
 /// Words the reaper's Kubernetes Events about Pods.
 struct PodEventReporter: Sendable {
+  /// How often the reason for a wait is repeated. The API server keeps an Event for an hour.
+  static let repeatInterval = Duration.seconds(1800)
+
   let recorder: PodEventRecorder
   let resource: ResourceKind
   /// The TCP ports at which sidecars reach the store.
@@ -32,9 +35,23 @@ struct PodEventReporter: Sendable {
     if holders.isEmpty { return "" }
     let own = holders.filter { $0.namespace ?? key.namespace == reader.namespace }
     if own.isEmpty { return " The key is held in other namespaces." }
-    let shown = own.prefix(3).map { "Pod \($0.displayName)" }
-    let more = holders.count > shown.count ? " and \(holders.count - shown.count) more" : ""
-    return " The key is held by \(shown.joined(separator: ", "))\(more)."
+    return " The key is held by \(list(own.map(\.displayName), of: holders.count))."
+  }
+
+  private static func list(_ pods: [String], of total: Int) -> String {
+    let shown = pods.prefix(3).map { "Pod \($0)" }
+    let more = total > shown.count ? " and \(total - shown.count) more" : ""
+    return shown.joined(separator: ", ") + more
+  }
+
+  /// - Parameter unguarded: The names of the Pods that it waits for.
+  func reportDeferred(_ pod: ManagedPod, behind unguarded: [String]) {
+    recorder.report(
+      PodEvent(
+        pod.reference, reason: "WaitingForUnguardedPods", action: "Wait",
+        note:
+          "Requesting a \(resource.rawValue) for \(pod.key) once the workload's Pods without the "
+          + "sidecar leave room: \(Self.list(unguarded, of: unguarded.count))."))
   }
 
   /// - Parameter holders: Those whom a waiting Pod waits for.

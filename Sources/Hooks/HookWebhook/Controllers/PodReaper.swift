@@ -19,6 +19,7 @@ import Synchronization
 /// stopped, so those grants are left to expire.
 final class PodReaper: Service {
   private let client: KubernetesClient
+  private let listClient: KubernetesClient
   private let identity: HookIdentity
   private let store: HookStore
   private let issuer: String?
@@ -32,22 +33,24 @@ final class PodReaper: Service {
   private let election: LeaderElection
   private let events: PodEventReporter
   private let metrics: ReaperMetrics
+  private let idleKeys: IdleKeyMonitor
   private let time: any TimeSource
   private let logger: Logger
   /// Empty unless this replica is the leader.
   private let tracker: Mutex<PodTracker>
 
   private static let storeTimeout = Duration.seconds(2)
-  private static let collectionTimeout = Duration.seconds(10)
 
   /// - Parameters:
+  ///   - listClient: Lists unguarded Pods, which must not hold up releases.
   ///   - storePorts: The TCP ports at which sidecars reach the store.
   ///   - replica: The name of this webhook Pod.
   ///   - issuer: Marks this installation's Pods in the store, if anything does.
   ///   - queue: The leader also admits its entries.
   ///   - isTrusted: Whether a sidecar with these CAs accepts the webhook's certificate.
   init(
-    client: KubernetesClient, identity: HookIdentity, store: HookStore, storePorts: [Int],
+    client: KubernetesClient, listClient: KubernetesClient, identity: HookIdentity,
+    store: HookStore, storePorts: [Int],
     replica: String, issuer: String?, waker: ControllerWaker, collector: OrphanedClaimCollector,
     queue: QueueCache, limits: PermitLimits?,
     isTrusted: @escaping @Sendable (_ trustBundle: String) -> Bool,
@@ -59,6 +62,8 @@ final class PodReaper: Service {
     self.issuer = issuer
     self.waker = waker
     self.collector = collector
+    self.listClient = listClient
+    idleKeys = IdleKeyMonitor(store, issuer: issuer, time: time)
     self.isTrusted = isTrusted
     self.metrics = metrics
     self.time = time
@@ -110,12 +115,27 @@ final class PodReaper: Service {
         isGone: { try await self.client.pod($0) == nil },
         didDelete: { self.waker.expectReplacement(of: $0) }, orphan: { try await self.orphan($0) }),
       time: time, logger: logger)
+    let adoption = AdoptionController(
+      effects: .init(
+        findUnguarded: { [listClient, identity] in
+          try await ControllerClient(listClient).pods(
+            ofWorkload: $0, lacking: identity.managedLabel)
+        }, endDeferral: { try await self.label($0, nil) }, report: events.reportDeferred),
+      time: time, logger: logger)
+    let unguarded = UnguardedPodMonitor(
+      client: listClient, identity: identity, events: events.recorder, time: time, logger: logger)
     let listed = WakeupSignal()
     try await withThrowingTaskGroup(of: Void.self) { group in
       group.addTask { try await self.watch(releasingTo: releases, listed: listed) }
       group.addTask { try await self.collectClaims(after: listed) }
       group.addTask { try await releases.run() }
       group.addTask { try await self.labelHolders() }
+      group.addTask { try await self.every(.seconds(1)) { await adoption.check($0) } }
+      group.addTask { try await unguarded.run() }
+      group.addTask {
+        try await self.every(.seconds(600)) { _ in try? await self.waker.findMissingPods() }
+      }
+      group.addTask { try await self.countRunningPods(adoption, stranded) }
       group.addTask { try await self.admitEntries(stranded) }
       group.addTask { try await self.every(.seconds(5)) { await self.passOnClaims(of: $0) } }
       if let limits { group.addTask { try await self.follow(limits) } }
@@ -126,7 +146,12 @@ final class PodReaper: Service {
       group.addTask { try await self.watchNodes(for: evictor, stranded) }
       group.addTask { try await self.every(.seconds(1)) { await stranded.check($0) } }
       if case .locks = store {
-        group.addTask { try await self.every(.seconds(2)) { await evictor.evictExpired(of: $0) } }
+        group.addTask {
+          // An eviction that fails halfway would erase the condition of a deferred Pod.
+          try await self.every(.seconds(2)) { pods in
+            await evictor.evictExpired(of: pods.filter { $0.condition != .deferred })
+          }
+        }
       }
       // With Leases, the store API refuses a Pod that is gone.
       if let issuer, store.directAccess == nil {
@@ -168,7 +193,9 @@ final class PodReaper: Service {
         metrics.pods.record(count)
         for action in actions {
           switch action {
-          case .release(let pod): releases.add(pod)
+          case .release(let pod):
+            releases.add(pod)
+            idleKeys.didEnd(pod)
           case .report(let pod, let kind): events.report(kind, pod)
           }
         }
@@ -182,18 +209,7 @@ final class PodReaper: Service {
   private func collectClaims(after listed: WakeupSignal) async throws {
     while true {
       try await listed.wait()
-      do {
-        for key in try await store.keys(deadline: time.now + Self.collectionTimeout) {
-          let deadline = time.now + Self.collectionTimeout
-          let holders = try await store.holders(key, deadline: deadline)
-          guard holders.contains(where: { $0.podUID == nil }) else { continue }
-          try await collector.collect(key, deadline: deadline)
-        }
-      } catch {
-        logger.info("could not look for claims without a Pod", metadata: ["reason": "\(error)"])
-        try await time.sleep(for: Self.collectionTimeout)
-        listed.signal()
-      }
+      try await collector.sweep(store)
     }
   }
 
@@ -245,6 +261,18 @@ final class PodReaper: Service {
     try await QueueController(store, effects: effects, time: time, logger: logger).run(queue)
   }
 
+  private func countRunningPods(_ adoption: AdoptionController, _ stranded: StrandedPodMonitor)
+    async throws
+  {
+    let gauges = KeyGauges("key_running_pods")
+    defer { gauges.replace(with: [:]) }
+    try await every(.seconds(15)) { pods in
+      let counts = await idleKeys.count(
+        pods, queue: queue.current, served: adoption.servedKeys, isStranded: stranded.isStranded)
+      gauges.replace(with: counts)
+    }
+  }
+
   private func labelHolders() async throws {
     let labeler = HolderLabeler(store, metrics: metrics, time: time, logger: logger) {
       pod, isHolder in
@@ -285,7 +313,7 @@ final class PodReaper: Service {
   private func labelConditions(_ pods: [ManagedPod]) async {
     let mislabeled = pods.filter {
       ($0.stage == .starting || $0.stage == .started) && !$0.isBeingDeleted
-        && $0.condition != ($0.isFailing ? .failing : nil)
+        && $0.condition != .deferred && $0.condition != ($0.isFailing ? .failing : nil)
     }
     await concurrentForEach(mislabeled) { [self] pod in
       do {

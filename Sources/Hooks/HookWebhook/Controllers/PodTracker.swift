@@ -35,6 +35,7 @@ struct PodTracker: Sendable {
     var since: Duration
     /// The reason why it waits, as last reported.
     var reported: EventKind?
+    var reportedAt = Duration.zero
     /// How often in a row the store did not know the Pod.
     var absences = 0
     /// Whether the application has failed by itself since the Pod last got its lock or permit.
@@ -50,7 +51,9 @@ struct PodTracker: Sendable {
     mutating func update(_ next: ManagedPod, now: Duration) -> Bool {
       defer { pod = next }
       if next != pod { changedAt = now }
-      if next.stage != pod.stage || next.isSidecarRunning != pod.isSidecarRunning {
+      if next.stage != pod.stage || next.isSidecarRunning != pod.isSidecarRunning
+        || pod.condition == .deferred
+      {
         since = now
         reported = nil
         absences = 0
@@ -138,7 +141,7 @@ struct PodTracker: Sendable {
     podsByUID[pod.reference.uid] = tracked
     // A previous leader has reported anything that happened before the Pod was first seen.
     var actions: [Action] = hasLost && last != nil ? [.report(pod, .lost)] : []
-    if pod.stage == .stopped || pod.stage == .rejected {
+    if pod.hasEnded {
       return last?.pod.stage == pod.stage ? actions : actions + [.release(pod)]
     }
     guard let last else { return [] }
@@ -152,7 +155,7 @@ struct PodTracker: Sendable {
     var pods: [ManagedPod] = []
     for (uid, tracked) in podsByUID
     where tracked.pod.stage == .starting && tracked.pod.isSidecarRunning
-      && !tracked.pod.isBeingDeleted
+      && !tracked.pod.isBeingDeleted && tracked.pod.condition != .deferred
     {
       let isExplained = tracked.reported != nil && tracked.absences == 0
       let interval = isExplained ? Self.recheckInterval : Self.waitingThreshold
@@ -182,7 +185,10 @@ struct PodTracker: Sendable {
     case .waiter, .absent, .claimant: reason = .waiting
     }
     tracked.absences = 0
-    return exchange(&tracked.reported, with: reason) == reason ? nil : reason
+    let isOld = tracked.since - tracked.reportedAt >= PodEventReporter.repeatInterval
+    guard exchange(&tracked.reported, with: reason) != reason || isOld else { return nil }
+    tracked.reportedAt = tracked.since
+    return reason
   }
 
   /// The Pods that have the holder label or may get it. Empty during a list, when a Pod whose label

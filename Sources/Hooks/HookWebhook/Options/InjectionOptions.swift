@@ -51,7 +51,8 @@ struct InjectionOptions: ParsableArguments, Sendable {
     help: """
       The sidecar's CPU limit, and in a Guaranteed Pod its request too (default: \
       \(defaults.defaultCPULimit) if all containers have a CPU limit, or 50m under a CPU quota; \
-      otherwise none).
+      otherwise none). For standbys and several permits, the default is lowered to keep the request \
+      within a tenth of the Pod's, or 25m.
       """)
   private var cpuLimit: String?
 

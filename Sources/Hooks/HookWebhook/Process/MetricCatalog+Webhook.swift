@@ -17,6 +17,10 @@ extension MetricCatalog {
       "With Leases, 0 if sidecars get no tokens, or none that the API server accepts.",
     "locks_with_delayed_failover": "Locks whose holder and witness are both silent.",
     "controller_wakes_total": "Times that a controller was made to create its missing Pods again.",
+    "key_running_pods": "Running applications of a key that a Pod or a Job wants.",
+    "key_controllers_lacking_pods":
+      "Controllers that lack Pods, by their last admission's outcome.",
+    "key_unguarded_pods": "Pods that have the hook's annotations but no sidecar.",
     "webhook_replicas_share_node": "1 if all replicas are on one node, and another could run one.",
     "at_least_semaphore_queue": "Free permits of a semaphore.",
     "at_least_semaphore_inflight": "Permits of a semaphore that Pods hold.",

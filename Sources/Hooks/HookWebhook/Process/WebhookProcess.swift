@@ -102,7 +102,7 @@ package struct WebhookProcess {
       queuedCount: { reaper?.queue.current?.waitingCount(in: $0) },
       resourcePolicies: { namespace in
         reaper?.policyCaches.flatMap { $0.policies(in: namespace) } ?? []
-      })
+      }, hasUnguardedPods: reaper?.hasUnguardedPods)
 
     let storeChecks =
       api.map { [$0.monitor.healthCheck] } ?? stores.map { storeCheck($0, time).healthCheck }

@@ -122,6 +122,7 @@ struct QueueAdmission: Sendable {
     throw PodRefusal(
       .throttled,
       "the queue is full: at most \(Self.maximumPerNamespace) Jobs and Pods of a namespace can wait. "
-        + "List them with: kubectl get jobs,pods --selector \(identity.queueLabel)=waiting")
+        + "List them with: kubectl get jobs,pods --selector \(identity.queueLabel)=waiting",
+      isTemporary: true)
   }
 }

@@ -24,8 +24,8 @@ final class QueueController: Sendable {
     var scheduler: KeyScheduler
     /// The revision of the entries at the last step, unless that changed something.
     var revision: Int?
-    /// The waiting entries that have had their Event.
-    var reported: Set<String> = []
+    /// When each waiting entry last had its Event, in Unix milliseconds.
+    var reported: [String: Int] = [:]
   }
 
   private static let storeTimeout = Duration.seconds(5)
@@ -162,18 +162,22 @@ final class QueueController: Sendable {
     }
   }
 
-  /// Tells each waiting entry once who holds its key.
+  /// Tells each waiting entry who holds its key.
   private func report(
     _ entries: [String: QueueEntry], behind holders: [Holder], _ state: inout KeyState
   ) {
-    state.reported = state.reported.filter { entries[$0] != nil }
-    for (uid, entry) in entries
-    where !state.reported.contains(uid) && state.scheduler.isWaiting(entry)
-      && entry.queuedAt >= startedAt - Int(Self.reportedAge.inMilliseconds)
-    {
+    state.reported = state.reported.filter { entries[$0.key] != nil }
+    let now = time.unixMilliseconds
+    for (uid, entry) in entries where state.scheduler.isWaiting(entry) {
+      let isInherited = entry.queuedAt < startedAt - Int(Self.reportedAge.inMilliseconds)
+      if let last = state.reported[uid] ?? (isInherited ? startedAt : nil),
+        .milliseconds(now - last) < PodEventReporter.repeatInterval
+      {
+        continue
+      }
       guard effects.report(PodEventReporter.queued(entry, for: store.resource, behind: holders))
       else { return }
-      state.reported.insert(uid)
+      state.reported[uid] = now
     }
   }
 }

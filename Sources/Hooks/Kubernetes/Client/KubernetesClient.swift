@@ -15,6 +15,8 @@ package final class KubernetesClient: Sendable {
   static let idleTimeout = Duration.seconds(30)
   /// The default timeout for a request that is not a watch.
   private static let requestTimeout = Duration.seconds(30)
+  private static let metadataListType =
+    "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json"
 
   private let configuration: KubernetesConfiguration
   private let connections: KubernetesConnectionPool
@@ -58,8 +60,7 @@ package final class KubernetesClient: Sendable {
     let body = try await perform(
       Request(
         target: ObjectSelector.pods(namespace: namespace, label: label).target(),
-        accept: "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json",
-        maximumResponseBytes: 8 << 20, timeout: timeout))
+        accept: Self.metadataListType, maximumResponseBytes: 8 << 20, timeout: timeout))
     let pods = try ObjectPage(parsing: body).items
     return Set(pods.compactMap { try? $0.field("metadata", "labels", name)?.string })
   }
@@ -174,10 +175,11 @@ package final class KubernetesClient: Sendable {
         continueToken.map { selector.target(("limit", String(size)), ("continue", $0)) }
         ?? selector.target(("limit", String(size)))
       let limit = size > 1 ? Self.pageBytes : WatchEvent.maximumBytes
+      var request = Request(target: target, maximumResponseBytes: limit)
+      if selector.isMetadataOnly { request.accept = Self.metadataListType }
       let page: ObjectPage
       do throws(KubernetesError) {
-        page = try ObjectPage(
-          parsing: await perform(Request(target: target, maximumResponseBytes: limit)))
+        page = try ObjectPage(parsing: await perform(request))
       } catch {
         guard error.kind == .tooLarge, size > 1 else { throw error }
         // Retry from the same position with a smaller page.

@@ -96,10 +96,10 @@ package struct PodPlanner {
     let unknown = try await CommandResolver(annotated: annotations.imageCommands, pod: pod)
       .resolve(&plan.containers, lookUp: lookUp)
     if let first = unknown.first(where: { !$0.isTimeout }) ?? unknown.first {
-      let retry = first.isTimeout ? " for now: retry, or" : ":"
+      let separator = first.isTimeout ? " for now: wait, or" : ":"
       let names = unknown.map(\.name)
       let problem =
-        "the command of \(Self.list(names)) is unknown\(retry) set command, or an annotation "
+        "the command of \(Self.list(names)) is unknown\(separator) set command, or an annotation "
         + "(container \(first.name): \(first.reason))"
       let advice = CommandAdvice(
         annotation: identity.imageCommandsAnnotation, annotated: annotations.imageCommands,
@@ -137,7 +137,7 @@ package struct PodPlanner {
       guard try entry.container.node.field("imagePullPolicy")?.string != "Always" else {
         throw PodRefusal(
           .cannotFence,
-          "container \(name) has imagePullPolicy Always, but its registry is unavailable: retry, "
+          "container \(name) has imagePullPolicy Always, but its registry is unavailable: wait, "
             + "or use IfNotPresent to run the last known digest (\(reason))", isTemporary: true)
       }
       return "container \(name) uses the last known digest of its image, which may be outdated: "
@@ -357,8 +357,10 @@ package struct PodPlanner {
 
   /// Gives the sidecar resources and a user that the Pod's namespace accepts.
   private func fitNamespace(_ plan: inout PodPlan) throws {
+    let allowsReplicas = annotations.length > 1 || annotations.standby == .ready
     plan.resources = try SidecarResources(
-      template, pod: pod, containers: plan.containers.map(\.container))
+      template, pod: pod, containers: plan.containers.map(\.container),
+      isScalable: allowsReplicas && pod.restartPolicy() == "Always")
     plan.warnings += plan.resources.warnings
     let application = plan.containers.first { $0.isSupervised && $0.container.list == .containers }
     plan.security = try SidecarSecurity(pod: pod, application: application?.container)

@@ -15,6 +15,8 @@ struct ResourceUsage {
   private(set) var applications: [Amounts] = []
   /// The most that the containers need at one time.
   private(set) var total = Amounts()
+  /// What the containers need that keep running.
+  private(set) var running = Amounts()
   /// What the Pod's runtime class adds.
   let overhead: Double
   private let allRules: [ResourcePolicy.Rule]
@@ -27,7 +29,6 @@ struct ResourceUsage {
     allRules = rules.filter { $0.resource == resource }
     podLevel = try Self.amounts(of: resource, in: pod.spec)
     overhead = try pod.spec?.field("overhead", resource)?.amount(of: resource) ?? 0
-    var running = Amounts()
     for container in containers {
       var own = try Self.amounts(of: resource, in: container.node)
       own.request = own.request ?? own.limit ?? amounts(.defaultRequest).max()

@@ -23,6 +23,9 @@ struct SidecarResources {
   /// What one policy leaves for the sidecar.
   private typealias Room = (amount: Double, source: String)
 
+  /// A request that is small beside any application's, and still enough as a limit.
+  private static let smallCPU = Quantity.amount("25m", of: "cpu")
+
   private var values: [Value] = []
   /// The Pod-level values that must grow, because a LimitRange makes the sidecar request more than
   /// they have to spare.
@@ -31,13 +34,19 @@ struct SidecarResources {
   private(set) var warnings: [String] = []
   /// The number of sidecars that share the remaining room: this one, and those of later hooks.
   private var shares = 1.0
+  private var isScalable = false
 
   init() {}
 
-  /// - Parameter containers: The Pod's containers, excluding the hook's own.
+  /// - Parameters:
+  ///   - containers: The Pod's containers, excluding the hook's own.
+  ///   - isScalable: Whether an autoscaler could add replicas. The CPU request then stays small, although
+  ///     a low limit slows the sidecar's start.
   init(
-    _ template: SidecarTemplate, pod: PodManifest, containers: [PodManifest.Container]
+    _ template: SidecarTemplate, pod: PodManifest, containers: [PodManifest.Container],
+    isScalable: Bool
   ) throws(JSONError) {
+    self.isScalable = isScalable
     let hooks = (pod.annotations?.members ?? []).count {
       HookIdentity.isGuardAnnotation($0.key) && $0.value.isString("true")
     }
@@ -87,7 +96,13 @@ struct SidecarResources {
       let isMinimal = hasQuota && usage.resource == "cpu" && !needs.prefersLimit
       var limit = isMinimal ? needs.request : needs.limit
       limit = min(limit, limitRoom.amount, ratio.map { $0 * highestRequest } ?? .infinity)
-      limit = max(min(max(limit, needs.lowestLimit), usage.podLevel.limit ?? .infinity), minimum)
+      limit = max(limit, needs.lowestLimit)
+      if let ratio, isScalable, usage.resource == "cpu", !needs.prefersLimit {
+        // The limit raises the request, and an autoscaler divides by the requests of all containers.
+        let tenth = ((usage.running.request ?? 0) / 10).rounded(.down)
+        limit = min(limit, (ratio * max(tenth, Self.smallCPU, needs.request)).rounded(.down))
+      }
+      limit = max(min(limit, usage.podLevel.limit ?? .infinity), minimum)
       request = max(min(request, limit), ratio.map { (limit / $0).rounded(.up) } ?? 0)
       add(Value(field: "limits", resource: usage.resource, amount: limit), within: limitRoom)
     }

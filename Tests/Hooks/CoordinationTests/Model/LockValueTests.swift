@@ -69,10 +69,10 @@ import Testing
     #expect(
       StoreError(.contended, key: key, quorum: 2, members: 3).description
         == "team/a: no client won a majority (concurrent requests, or a stale lock that"
-        + " will expire); try again")
+        + " will expire)")
     #expect(
       StoreError(.contended, key: key, quorum: 2, members: 3, failures: [failures[1]])
-        .description.hasSuffix("; try again; no response from r2:6379: refused"))
+        .description.hasSuffix("will expire); no response from r2:6379: refused"))
     #expect(
       StoreError(.cancelled, key: key, quorum: 2, members: 3).description
         == "team/a: cancelled before the store responded")

@@ -181,7 +181,7 @@ import Testing
     try await waitForFollowers(1)
     clock.advance(by: .seconds(10))
     let error = try #require(await follower.value.error)
-    #expect(error.isBusy && error.description.contains("try again"))
+    #expect(error.isBusy && error.description.contains("used up the timeout"))
     #expect(await caller(deadline: clock.now - .seconds(1)).value.error?.isBusy == true)
     store.state.update { $0.isOpen = true }
     #expect(await leader.value.token != nil)

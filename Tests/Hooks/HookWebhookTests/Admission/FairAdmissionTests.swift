@@ -30,7 +30,9 @@ import Testing
       #expect(verdict.outcome == .throttled)
       let status = try JSONValue(parsing: verdict.response.encoded(uid: "u"))["response"]?["status"]
       #expect(status?["code"] == 429 && status?["details"]?["retryAfterSeconds"] == 1)
-      #expect(status?["message"]?.string?.hasPrefix("demo has too many store requests") == true)
+      #expect(
+        status?["message"]?.string?.hasPrefix("try again: demo has too many store requests") == true
+      )
     }
     _ = try await webhook.admit(Pods.pod(), fields)
   }

@@ -118,7 +118,8 @@ import Testing
   @Test func timeoutIsATemporaryRefusal() async throws {
     let fixture = fixture()
     let pod = Pods.withoutCommand(["image": "slow"])
-    try await fixture.expectRefusal(of: pod, .cannotFence, mentioning: "container app", "retry")
+    try await fixture.expectRefusal(
+      of: pod, .cannotFence, mentioning: "container app", "try again: ")
     #expect(try await fixture.warnings(forTemplate: pod).first?.contains("may refuse") == true)
   }
 

@@ -35,6 +35,21 @@ import Testing
     #expect(try await resources(spec(Self.guaranteed, Self.guaranteed)) == Self.limited)
   }
 
+  /// An autoscaler divides the Pod's use by the requests of all its containers.
+  @Test(arguments: [("100m", "25m"), ("500m", "50m"), ("8", "250m")])
+  func requestIsSmallIfReplicasCanBeAdded(application: String, sidecar: String) async throws {
+    var spec = spec(["limits": ["cpu": .string(application), "memory": "1Gi"]])
+    func request(length: String) async throws -> String? {
+      let admitted = try await PermitAdmissionFixture().admit(
+        Pods.permitPod(length: length, spec: spec))
+      return admitted.sidecar["resources"]?["requests"]?["cpu"]?.string
+    }
+    #expect(try await request(length: "3") == sidecar)
+    #expect(try await request(length: "1") == "250m")
+    spec["restartPolicy"] = "Never"
+    #expect(try await request(length: "3") == "250m")
+  }
+
   @Test func requestsMayBeLeftToDefaultToTheLimits() async throws {
     let limits: JSONValue = ["limits": ["cpu": 2, "memory": "1Gi"]]
     #expect(try await resources(spec(limits)) == Self.limited)

@@ -21,14 +21,14 @@ package enum SemaphoreError: Error, Sendable, CustomStringConvertible {
       let advice =
         seconds.map { "if it has crashed, the lock expires in \($0) s" }
         ?? "the lock has no TTL: delete it if its holder has crashed"
-      return "\(key): \(holder) holds the lock around the semaphore; try again (\(advice))"
+      return "\(key): \(holder) holds the lock around the semaphore (\(advice))"
     case .foreignLock(let key, let holder):
       let pod = holder.displayName.isEmpty ? "a Pod" : "Pod \(holder.displayName)"
       return
         "\(key): \(pod) holds a lock of exactly-one-pod-hook under this name; give the two hooks"
         + " different stores or a different --key-prefix"
     case .busy(let key):
-      return "\(key): earlier requests for the semaphore used up the timeout; try again"
+      return "\(key): earlier requests for the semaphore used up the timeout"
     }
   }
 }

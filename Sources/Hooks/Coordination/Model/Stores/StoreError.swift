@@ -66,7 +66,7 @@ package struct StoreError: Error, Sendable, CustomStringConvertible {
         + " again when its unused Leases have been deleted"
     case .contended:
       return subject + "no client won a majority (concurrent requests, or a stale lock that"
-        + " will expire); try again" + (details.isEmpty ? "" : "; no response from \(details)")
+        + " will expire)" + (details.isEmpty ? "" : "; no response from \(details)")
     case .ownerUnknown:
       return subject + "the lock may be held, but only a minority of the members confirms it; no"
         + " response from \(details)"

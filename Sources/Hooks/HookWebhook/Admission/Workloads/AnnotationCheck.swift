@@ -7,6 +7,8 @@ import PodContract
 struct AnnotationCheck {
   let identity: HookIdentity
   let kind: WorkloadKind
+  /// Whether new Pods wait for the workload's unguarded ones, which needs the reaper.
+  let canDefer: Bool
 
   /// The maximum number of unknown annotations to report.
   private static let unknownLimit = 3
@@ -22,11 +24,19 @@ struct AnnotationCheck {
       "unknown annotation \($0) is ignored; check its spelling"
     }
     let advice = "set \(identity.guardAnnotation): \"true\" on the Pod template"
+    let oldKey = old.flatMap(guardedKey)
+    if oldKey != nil, guardedKey(of: workload) == nil,
+      kind == .daemonSet || replicas(of: workload) > 1
+    {
+      warnings.append(
+        "without the guard, all replicas run their application at once, and no Pod gets the holder "
+          + "label; to run one unguarded Pod instead, undo this and use the script `guard off`")
+    }
     switch value(identity.guardAnnotation, in: annotations) {
     case "false": break
     case "true":
       // A workload's status omits terminating Pods, so it cannot show that none is left.
-      if let old, guardedKey(of: old) != guardedKey(of: workload) {
+      if old != nil, oldKey != guardedKey(of: workload), oldKey != nil || !canDefer {
         warnings.append(
           "existing Pods are not guarded by this key, and can overlap with new Pods until they "
             + "have terminated; ignore this warning if the workload has no Pods left")
@@ -45,6 +55,25 @@ struct AnnotationCheck {
       }
     }
     return warnings.map { $0.truncated(toBytes: PodAdmission.maximumWarningBytes) }
+  }
+
+  /// Returns why an update that adds the guard must be refused, if it would start unguarded Pods.
+  ///
+  /// The Deployment controller scales before it rolls out, so the old ReplicaSet gets the new replicas.
+  ///
+  /// - Parameter capacity: How many Pods of the key may run.
+  func refusal(of workload: JSONNode, replacing old: JSONNode, capacity: Int) -> String? {
+    let before = replicas(of: old)
+    let after = replicas(of: workload)
+    guard kind == .deployment, guardedKey(of: old) == nil, before > 0, after > max(before, capacity)
+    else { return nil }
+    return
+      "Kubernetes would scale the unguarded Pods from \(before) to \(after) before it replaces "
+      + "them: add the annotations with replicas: \(before), and raise that in a second update"
+  }
+
+  private func replicas(of workload: JSONNode) -> Int {
+    (try? workload.field("spec", "replicas"))?.integer ?? 1
   }
 
   private func templateAnnotations(of workload: JSONNode) -> JSONNode? {

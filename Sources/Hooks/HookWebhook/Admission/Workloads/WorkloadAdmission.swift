@@ -6,7 +6,7 @@ import PodInjection
 /// Reviews a Deployment or other workload that has the hook's annotations, so that its owner
 /// learns of problems from `kubectl apply` instead of from a rollout that hangs.
 ///
-/// It queues Jobs, and refuses a workload only if the queue is full. It also changes a Deployment
+/// It queues Jobs, and refuses a workload only if the queue is full or unguarded Pods would be added. It also changes a Deployment
 /// strategy that cannot work. Every rollout begins with an update of the Deployment, so this
 /// also covers a Deployment that was scaled through its `scale` subresource in the meantime.
 struct WorkloadAdmission: Sendable {
@@ -24,8 +24,9 @@ struct WorkloadAdmission: Sendable {
     {
       return response
     }
-    let mistakes = AnnotationCheck(identity: identity, kind: kind)
-      .warnings(for: workload, replacing: request.oldObject)
+    let check = AnnotationCheck(
+      identity: identity, kind: kind, canDefer: pods.hasUnguardedPods != nil)
+    let mistakes = check.warnings(for: workload, replacing: request.oldObject)
     let merged = kind == .deployment ? try? Self.mergedStrategy(of: request) : nil
     guard let spec = try? workload.field("spec"),
       let template = try? kind.template(in: spec),
@@ -33,6 +34,14 @@ struct WorkloadAdmission: Sendable {
       (try? annotations.field(identity.guardAnnotation))?.string == "true"
     else { return AdmissionResponse(patch: merged.map(Self.patch), warnings: mistakes) }
     // Invalid annotations are reported as a refusal below.
+    let capacity = try? PodAnnotations(
+      reading: annotations, in: request.namespace, of: identity, by: pods.claims.annotationRules
+    ).length
+    if let capacity, let old = request.oldObject,
+      let message = check.refusal(of: workload, replacing: old, capacity: capacity)
+    {
+      return .denied(message)
+    }
     var response =
       (try? reviewRollout(
         kind, in: request.namespace, spec: spec, annotations: annotations, merged: merged))

@@ -37,6 +37,27 @@ package struct ControllerClient: Sendable {
     }
   }
 
+  /// Returns the unfinished Pods of a controller's workload that lack a label. That includes
+  /// terminating Pods, and those of other revisions.
+  ///
+  /// - Returns: Nothing if ``get(_:)`` would return nil, or for a Job without a CronJob.
+  /// - Throws: `KubernetesError` if the controller or the Pods cannot be read.
+  package func pods(
+    ofWorkload reference: ControllerReference, lacking label: String
+  ) async throws(KubernetesError) -> [KubernetesPod] {
+    guard reference.kind != "Job" || reference.mayBeScheduledJob,
+      let labels = try await get(reference)?.workloadLabels
+    else { return [] }
+    let selector = (labels + ["!\(label)"]).joined(separator: ",")
+    var pods: [KubernetesPod] = []
+    _ = try await client.list(.unfinishedPods(namespace: reference.namespace, label: selector)) {
+      node throws(KubernetesError) in
+      let pod = try KubernetesPod(decoding: node)
+      if (try? pod.controller())?.workload == reference.workload { pods.append(pod) }
+    }
+    return pods
+  }
+
   /// Changes an annotation, so that the controller tries at once to create its Pods, whatever its
   /// backoff. Does nothing if ``get(_:)`` would return nil.
   ///

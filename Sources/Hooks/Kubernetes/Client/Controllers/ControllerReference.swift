@@ -10,6 +10,26 @@ package struct ControllerReference: Sendable, Hashable {
     self.name = name
   }
 
+  /// Parses an owner in the form `Kind/name`.
+  package init(_ owner: String, in namespace: String) {
+    let parts = owner.split(separator: "/", maxSplits: 1).map(String.init)
+    self.init(kind: parts.first ?? "", namespace: namespace, name: parts.dropFirst().first ?? "")
+  }
+
+  /// A value that all ReplicaSets of a Deployment share, and all Jobs of a CronJob. Their names end in
+  /// a hash or a time. Other controllers stand for themselves.
+  package var workload: Self {
+    guard kind == "ReplicaSet" || mayBeScheduledJob, let end = name.lastIndex(of: "-") else {
+      return self
+    }
+    return Self(kind: kind, namespace: namespace, name: String(name[..<end]))
+  }
+
+  /// Whether it has the name that a CronJob gives to a Job, which ends in minutes since 1970.
+  var mayBeScheduledJob: Bool {
+    kind == "Job" && name.reversed().prefix { $0.isASCII && $0.isNumber }.count == 8
+  }
+
   /// The object's path, or nil if its kind is not built in.
   var path: String? {
     guard let kind = BuiltInKind(rawValue: kind), BuiltInKind.podControllers.contains(kind),

@@ -114,8 +114,9 @@ import Testing
     let refusal = try await verdict.response.denial
     #expect(refusal?.code == 500)
     #expect(
-      refusal?.message.contains("at-least holds the lock around the semaphore; try again") == true)
+      refusal?.message.contains("at-least holds the lock around the semaphore (") == true)
     #expect(refusal?.message.contains(" in 51 s") == true)
+    #expect(refusal?.message.hasPrefix("try again: ") == true)
   }
 
   /// A Pod that turns out to be unreadable after the permit was taken must not keep it.

@@ -16,17 +16,22 @@ struct AnnotationCheckTests {
     return ["annotations": values]
   }
 
-  private static func workload(_ annotations: [String: String]) -> JSONValue {
-    ["spec": ["template": ["metadata": metadata(annotations)]]]
+  private static func workload(_ annotations: [String: String], replicas: Int = 1) -> JSONValue {
+    [
+      "spec": [
+        "replicas": .number(String(replicas)), "template": ["metadata": metadata(annotations)],
+      ]
+    ]
   }
 
   private func warnings(
     _ workload: JSONValue, old: JSONValue? = nil, kind: WorkloadKind = .deployment,
-    variant: String? = nil
+    variant: String? = nil, canDefer: Bool = true
   ) throws -> [String] {
-    try AnnotationCheck(identity: .exactlyOne(variant: variant), kind: kind).warnings(
-      for: JSONDocument(parsing: workload.encoded).root,
-      replacing: old.map { try JSONDocument(parsing: $0.encoded).root })
+    try AnnotationCheck(identity: .exactlyOne(variant: variant), kind: kind, canDefer: canDefer)
+      .warnings(
+        for: JSONDocument(parsing: workload.encoded).root,
+        replacing: old.map { try JSONDocument(parsing: $0.encoded).root })
   }
 
   @Test(arguments: [
@@ -81,7 +86,37 @@ struct AnnotationCheckTests {
       var old = Self.workload(before)
       old["status"] = status
       let found = try warnings(Self.workload(Self.guarded), old: old)
-      #expect(found.count == (before != Self.guarded ? 1 : 0))
+      #expect(found.count == (before == renamed ? 1 : 0))
+      let withoutReaper = try warnings(Self.workload(Self.guarded), old: old, canDefer: false)
+      #expect(withoutReaper.count == (before != Self.guarded ? 1 : 0))
     }
+  }
+
+  @Test(arguments: [[:], [optIn: "false"]], [WorkloadKind.deployment, .statefulSet, .daemonSet])
+  func removingTheGuardFromSeveralReplicasGetsAWarning(after: [String: String], kind: WorkloadKind)
+    throws
+  {
+    let old = Self.workload(Self.guarded, replicas: 2)
+    let found = try warnings(Self.workload(after, replicas: 2), old: old, kind: kind)
+    #expect(found.first?.hasPrefix("without the guard, all replicas run") == true)
+    let single = try warnings(Self.workload(after), old: old, kind: kind)
+    #expect(single.isEmpty == (kind != .daemonSet))
+  }
+
+  @Test(arguments: [
+    (1, 2, 1, true), (2, 4, 3, true), (2, 3, 3, false), (0, 2, 1, false), (2, 2, 1, false),
+  ])
+  func addingTheGuardMustNotAddUnguardedPods(
+    before: Int, after: Int, capacity: Int, isRefused: Bool
+  ) throws {
+    func refusal(_ kind: WorkloadKind, from annotations: [String: String]) throws -> String? {
+      try AnnotationCheck(identity: .exactlyOne(variant: nil), kind: kind, canDefer: true).refusal(
+        of: JSONDocument(parsing: Self.workload(Self.guarded, replicas: after).encoded).root,
+        replacing: JSONDocument(parsing: Self.workload(annotations, replicas: before).encoded).root,
+        capacity: capacity)
+    }
+    #expect((try refusal(.deployment, from: [:]) != nil) == isRefused)
+    #expect(try refusal(.deployment, from: Self.guarded) == nil)
+    #expect(try refusal(.statefulSet, from: [:]) == nil)
   }
 }

@@ -33,7 +33,7 @@ struct WebhookReplica: Sendable {
     let metrics = ReaperMetrics()
     let waker = ControllerWaker(
       client: client, identity: identity, rules: claims.annotationRules, store: store,
-      time: process, logger: logger)
+      issuer: identity.serviceName, time: process, logger: logger)
     let queue = QueueCache(
       client: api.makeClient(for: process), identity: identity, limits: nil, time: process,
       logger: logger)
@@ -43,7 +43,8 @@ struct WebhookReplica: Sendable {
         try await client.podLabels(identity.lockIDLabel, among: $1, in: $0, timeout: $2)
       }, metrics: metrics, time: process, logger: logger)
     let reaper = PodReaper(
-      client: client, identity: identity, store: store, storePorts: [], replica: process.name,
+      client: client, listClient: client, identity: identity, store: store, storePorts: [],
+      replica: process.name,
       issuer: identity.serviceName, waker: waker, collector: collector, queue: queue, limits: nil,
       isTrusted: { _ in true }, metrics: metrics,
       time: process, logger: logger)

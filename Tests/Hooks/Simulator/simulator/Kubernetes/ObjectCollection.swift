@@ -116,7 +116,7 @@ final class ObjectCollection: @unchecked Sendable {
   }
 }
 
-/// A label selector of the form `name`, `name=value` or `name in (a,b)`. An empty one matches everything.
+/// A label selector of the form `name`, `!name`, `name=value` or `name in (a,b)`. An empty one matches everything.
 struct LabelSelector {
   private let words: [String]
 
@@ -124,6 +124,9 @@ struct LabelSelector {
 
   func matches(_ object: JSONValue) -> Bool {
     guard let name = words.first else { return true }
+    if name.hasPrefix("!") {
+      return object[path: "metadata", "labels", String(name.dropFirst())] == nil
+    }
     guard let value = object[path: "metadata", "labels", name]?.string else { return false }
     return words.count == 1 || words.dropFirst().contains(value)
   }

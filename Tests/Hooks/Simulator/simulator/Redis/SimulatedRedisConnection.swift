@@ -101,8 +101,15 @@ final class SimulatedRedisConnection: RedisConnection, @unchecked Sendable {
 
   // MARK: Commands
 
+  private static let scan = RedisScript(
+    name: "scan", source: "return redis.call('SCAN', '0', 'MATCH', ARGV[1], 'TYPE', ARGV[2])")
+
   func send(_ command: RESPCommand, timeout: Duration) async throws(RedisError) -> RESPValue {
-    preconditionFailure("the model runs only scripts, not \(command)")
+    precondition(command.name == "SCAN", "the model runs only scripts and SCAN, not \(command)")
+    // Each argument is a line after that of its length.
+    let words = String(buffer: command.encoded).split(separator: "\r\n").map(String.init)
+    return try await evaluate(
+      Self.scan, keys: [], arguments: [.string(words[8]), .string(words[16])], timeout: timeout)
   }
 
   func evaluate(

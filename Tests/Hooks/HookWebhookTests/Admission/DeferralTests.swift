@@ -1,0 +1,63 @@
+import JSON
+import Kubernetes
+import PodContract
+import PodInjection
+import Testing
+
+@testable import HookTestSupport
+@testable import HookWebhook
+
+@Suite("Admission: workloads that still have unguarded Pods")
+struct DeferralTests {
+  private static let pod = Pods.pod(owner: "ReplicaSet/web-1")
+
+  private func fixture(_ hasUnguardedPods: @escaping @Sendable () throws -> Bool)
+    -> AdmissionFixture
+  {
+    var fixture = AdmissionFixture()
+    fixture.hook.hasUnguardedPods = { _, _ in try hasUnguardedPods() }
+    return fixture
+  }
+
+  private func condition(of admitted: Admitted, _ fixture: AdmissionFixture) -> String? {
+    admitted.pod["metadata"]?["labels"]?[fixture.identity.conditionLabel]?.string
+  }
+
+  @Test func podIsDeferredWithoutAClaimAlthoughItsPolicyIsDeny() async throws {
+    let fixture = fixture { true }
+    let admitted = try await fixture.admit(Self.pod)
+    #expect(admitted.verdict.outcome == .waiting)
+    #expect(condition(of: admitted, fixture) == "deferred")
+    #expect(fixture.store.calls == [])
+  }
+
+  @Test func podIsDeferredIfTheOthersCannotBeListed() async throws {
+    let fixture = fixture { throw CancellationError() }
+    #expect(condition(of: try await fixture.admit(Self.pod), fixture) == "deferred")
+  }
+
+  @Test func podOfAGuardedWorkloadGetsItsClaim() async throws {
+    let fixture = fixture { false }
+    let admitted = try await fixture.admit(Self.pod)
+    #expect(admitted.verdict.outcome == .granted)
+    #expect(condition(of: admitted, fixture) == nil)
+  }
+
+  @Test func labelThatAnotherWebhookHasRemovedIsSetAgain() async throws {
+    let fixture = fixture { true }
+    var changed = try await fixture.admit(Self.pod).pod
+    changed["metadata"]?["labels"]?[fixture.identity.conditionLabel] = nil
+    #expect(condition(of: try await fixture.admit(changed), fixture) == "deferred")
+  }
+
+  @Test(arguments: [
+    ("ReplicaSet/web-5d4f", "ReplicaSet/web-77c9", true),
+    ("ReplicaSet/web-5d4f", "ReplicaSet/web-canary-5d4f", false),
+    ("StatefulSet/db-a", "StatefulSet/db-b", false),
+    ("Job/backup-29979370", "Job/backup-29979371", true), ("Job/shard-1", "Job/shard-2", false),
+  ])
+  func revisionsShareAWorkload(left: String, right: String, isSame: Bool) {
+    let workloads = Set([left, right].map { ControllerReference($0, in: "demo").workload })
+    #expect((workloads.count == 1) == isSame)
+  }
+}
