@@ -125,7 +125,7 @@ class HostileClients:
         self.patch("replace", "/webhooks/0/clientConfig/service/name", "missing")
         message = eventually(lambda: self.api.request("POST", f"{PODS}?dryRun=All", self.pod("a"))[1].get("message"),
                              "a guarded Pod is refused")
-        self.case.assertRegex(message, 'failed calling webhook "fail-closed.*only at its secret path')
+        self.case.assertRegex(message, 'failed calling webhook "fail-closed.*try again: the first call to the webhook failed')
         self.case.assertNotIn(before[0], message)
         self.patch("replace", "/webhooks/0/clientConfig/service/name", HOOK)
 

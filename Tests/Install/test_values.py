@@ -3,6 +3,7 @@
 import json
 import os
 import pathlib
+import re
 import subprocess
 import tempfile
 import unittest
@@ -90,7 +91,8 @@ class Values(unittest.TestCase):
 
     def template(self, kind=None, **values):
         """Returns the objects that Helm renders, including the Jobs of `helm uninstall`."""
-        result = subprocess.run(["helm", "template", "cluster/charts/hippocampus", "--values=-"], cwd=ROOT,
+        result = subprocess.run(["helm", "template", "cluster/charts/hippocampus", "--values=-",
+                                 "--api-versions=hippocampus/uninstall"], cwd=ROOT,
                                 input=json.dumps(values), capture_output=True, text=True)
         self.assertEqual(result.returncode, 0, result.stderr)
         found = [item for item in yaml.load_all(result.stdout, yaml.CSafeLoader) if item and kind in (None, item["kind"])]
@@ -113,7 +115,7 @@ class Values(unittest.TestCase):
 
     def test_common_metadata_changes_nothing_else(self):
         values = {"networkPolicy": {"enabled": True}, "podMonitor": {"enabled": True},
-                  "prometheusRule": {"enabled": True}}
+                  "prometheusRule": {"enabled": True, "runbookURL": "https://docs.example/"}}
         objects = self.template(commonLabels={"cost": 20261226}, commonAnnotations={"note": "a: b\n---\nc"}, **values)
         for item in objects:
             for part in filter(None, (item, item.get("spec", {}).get("template"))):
@@ -161,10 +163,31 @@ class Values(unittest.TestCase):
         self.assertEqual(policy["spec"]["ingress"],
                          [{"ports": [{"port": port, "protocol": "TCP"}]} for port in (9443, 9444)])
 
+    def test_one_page_lists_every_account_right_and_policy(self):
+        def general(name):
+            return re.sub(r"-\d+$", "-N", re.sub(r"^.*-pod-hook", "HOOK", name))
+
+        objects = self.template(readPullSecrets=True)
+        sections = {part.partition("\n")[0]: [[cell.strip().replace("`", "") for cell in line.split("|")[1:-1]]
+                                              for line in part.splitlines() if line.startswith("| `")]
+                    for part in (ROOT / "docs/reference/rights.md").read_text().split("\n## ")}
+        for heading, kind in (("Service accounts", "ServiceAccount"), ("Admission policies", "ValidatingAdmissionPolicy")):
+            self.assertEqual({row[0] for row in sections[heading]},
+                             {general(item["metadata"]["name"]) for item in objects if item["kind"] == kind})
+        for heading, kind in (("Rights in the cluster", "ClusterRole"), ("Rights in the hook's namespace", "Role")):
+            roles = {item["metadata"]["name"]: item["rules"] for item in objects if item["kind"] == kind}
+            granted = {(general(subject["name"]), resource, verb)
+                       for binding in objects if binding["kind"] == f"{kind}Binding" for subject in binding["subjects"]
+                       for rule in roles[binding["roleRef"]["name"]] for resource in rule["resources"] for verb in rule["verbs"]}
+            self.assertEqual(granted, {(account, resource, verb) for account, resources, verbs, _ in sections[heading]
+                                       for resource in resources.split(", ") for verb in verbs.split(", ")})
+
     def test_the_rules_are_the_tested_alerts(self):
-        for rule in self.template("PrometheusRule", prometheusRule={"enabled": True, "labels": {"release": "a"}}):
+        values = {"enabled": True, "labels": {"release": "a"}, "runbookURL": "https://docs.example/help/"}
+        for rule in self.template("PrometheusRule", prometheusRule=values):
             source = ROOT / "cluster/applications" / rule["metadata"]["name"] / "observability/alerts.yaml"
-            self.assertEqual(rule["spec"], yaml.safe_load(source.read_text()))
+            linked = re.sub(r"runbook_url: \S+#", "runbook_url: https://docs.example/help/#", source.read_text())
+            self.assertEqual(rule["spec"], yaml.safe_load(linked))
             self.assertEqual(rule["metadata"]["labels"]["release"], "a")
 
     def test_prometheus_finds_each_sidecar_that_has_a_port(self):

@@ -118,14 +118,21 @@ class Rollouts(WorkloadCase):
             with self.subTest(content["kind"]):
                 self.assertIn("the Pods will not be guarded", self.dry_run(content)[1])
 
-    def test_guarding_a_deployment_that_has_pods_gets_a_warning(self):
+    def test_guarding_a_deployment_that_has_pods_gets_no_warning_about_them(self):
         guarded = self.guarded()
         content = workload("Deployment", guarded["metadata"]["name"], {})
         self.assertEqual(self.apply(content), "")
         poll(lambda: self.stored(content)["status"].get("replicas"), "the Deployment has a Pod")
         warnings = self.kubectl("apply", "--dry-run=server", "-f", "-", content=guarded)
-        self.assertIn("existing Pods are not guarded by this key", warnings)
+        self.assertNotIn("existing Pods", warnings)
         self.assertIn("move the annotations", self.patch(content, {"metadata": {"annotations": hook_annotations(LOCK, "key")}}))
+
+    def test_removing_the_guard_from_several_replicas_gets_a_warning(self):
+        for kind in ("Deployment", "StatefulSet"):
+            name = self.unique("unguarded")
+            self.apply(workload(kind, name, hook_annotations(LOCK, name, standby="ready"), replicas=2))
+            warnings = self.kubectl("apply", "--dry-run=server", "-f", "-", content=workload(kind, name, {}, replicas=2))
+            self.assertIn("without the guard, all replicas run", warnings)
 
     def test_an_invalid_strategy_is_still_rejected(self):
         content = self.guarded(strategy={"rollingUpdate": {"maxSurge": 0, "maxUnavailable": 0}})

@@ -18,7 +18,7 @@ HELD, FOREIGN = f"{PREFIX}/held", "example.test/foreign"
 def job_commands(cluster):
     """Grants the Jobs' rights, and returns each Job's command line by name, with its service account's token."""
     rendered = cluster.run("helm", "template", "cluster/charts/hippocampus", "--kube-version=1.30.0",
-                           "--show-only=templates/uninstall.yaml").stdout
+                           "--api-versions=hippocampus/uninstall", "--show-only=templates/uninstall.yaml").stdout
     objects = list(filter(None, yaml.safe_load_all(rendered)))
     cluster.kubectl("create", "--validate=false", "--filename=-", content={
         "apiVersion": "v1", "kind": "List", "items": [item for item in objects if item["kind"] != "Job"]})

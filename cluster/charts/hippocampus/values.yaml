@@ -112,6 +112,8 @@ podMonitor:
 prometheusRule:
   enabled: false
   labels: {}
+  # Where your pager can open docs/troubleshooting.md. Each alert links to its section there.
+  runbookURL: ""
 
 # The remaining values apply to each hook's webhook.
 replicas: 2

@@ -11,7 +11,7 @@ from .tools import ROOT, Failure, bullets, describe, get, kubectl, switch
 # The variables that decide where a lock is. templates/checks.yaml has the same list for `helm upgrade`.
 STORE_VARIABLES = ("LOCK_MODE", "KEY_PREFIX", "REDIS_ADDRESSES", "QUEUE_REDIS_ADDRESS", "ETCD_ADDRESSES")
 NEXT_STEPS = """
-To guard a workload, scale it to zero, add these annotations to its Pod template, and scale it up:
+To guard a workload, add these annotations to its Pod template:
 
 {annotations}
 

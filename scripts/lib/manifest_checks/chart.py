@@ -11,7 +11,7 @@ VARIANTS = ("replicas=2", "certificates=cert-manager,store.type=redis,store.addr
             "store.type=etcd,store.addresses={etcd.example:2379},store.queueAddress=redis.example:6379,"
             "readPullSecrets=true,ports.webhook=10250,"
             "networkPolicy.enabled=true,registries.caConfigMap=ca,commonAnnotations.a=b,"
-            "podMonitor.enabled=true,prometheusRule.enabled=true")
+            "podMonitor.enabled=true,prometheusRule.enabled=true,prometheusRule.runbookURL=https://docs.example/")
 
 
 def variants() -> dict:
@@ -21,7 +21,8 @@ def variants() -> dict:
     """
     found = {}
     for values in VARIANTS:
-        done = subprocess.run(["helm", "template", DIRECTORY, "--kube-version=1.30.0", f"--set={values}"],
+        done = subprocess.run(["helm", "template", DIRECTORY, "--kube-version=1.30.0", f"--set={values}",
+                               "--api-versions=hippocampus/uninstall"],
                               capture_output=True, text=True, timeout=60, check=False)
         if done.returncode != 0:
             raise RenderError(f"helm template: {done.stderr.strip()}")

@@ -11,6 +11,8 @@ _WORDS = {"and", "or", "unless", "bool", "offset", "inf", "nan", "group_left", "
 # Labels that Prometheus or exporter-merger adds to every series, and the name that Prometheus gives
 # to a conflicting `namespace` label.
 TARGET_LABELS = {"namespace", "pod", "instance", "job", "merger_url", "exported_namespace"}
+# Those of Prometheus and the API server, with their labels.
+FOREIGN_METRICS = {"ALERTS": {"alertname"}, "apiserver_admission_webhook_rejection_count": {"name"}}
 
 
 def selectors(expression: str) -> list:
@@ -29,6 +31,7 @@ def groupings(expression: str) -> set:
 def problems(expression: str, metrics: dict) -> list:
     """`metrics` maps each known metric to its labels."""
     found = []
+    metrics = metrics | FOREIGN_METRICS
     known = TARGET_LABELS | {"le"}
     for name, labels in selectors(expression):
         base = name if name in metrics else re.sub(r"_(bucket|sum|count)$", "", name)

@@ -4,6 +4,8 @@ import pathlib
 import re
 
 PAGE = "docs/troubleshooting.md"
+# The chart replaces this with prometheusRule.runbookURL.
+URL = f"https://github.com/OWNER/REPOSITORY/blob/main/{PAGE}"
 
 
 def sections() -> dict:
@@ -13,5 +15,5 @@ def sections() -> dict:
         heading = section.partition("\n")[0]
         anchor = re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-")
         names = " ".join([heading, *re.findall(r"^Alerts?: .*", section, re.MULTILINE)])
-        found |= dict.fromkeys(re.findall(r"`((?:[A-Z]+[a-z]+){2,})`", names), f"{PAGE}#{anchor}")
+        found |= dict.fromkeys(re.findall(r"`((?:[A-Z]+[a-z]+){2,})`", names), f"{URL}#{anchor}")
     return found

@@ -1,4 +1,49 @@
 # Generated from cluster/charts/hippocampus by `make hook-manifests`. Do not edit.
+# While `guard off` is in force, a GitOps tool must not put the old manifest back. Kubernetes would first scale the
+# unguarded Pods to its replicas, and then replace them with Pods that a broken hook refuses.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: at-least-semaphore-pod-hook-guard-off
+  labels:
+    app.kubernetes.io/name: at-least-semaphore-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    objectSelector:
+      matchExpressions:
+        - {key: hippocampus.kaidotio.github.io/guard, operator: Exists}
+    resourceRules:
+      - apiGroups: [apps, batch]
+        apiVersions: [v1]
+        operations: [UPDATE]
+        resources: [cronjobs, deployments, statefulsets]
+        scope: "*"
+  variables:
+    - name: spec
+      expression: dyn(object).spec
+    - name: job
+      expression: "has(variables.spec.jobTemplate) ? variables.spec.jobTemplate.spec : variables.spec"
+    - name: position
+      expression: object.metadata.?labels[?'hippocampus.kaidotio.github.io/guard'].orValue('on')
+    - name: isStopped
+      expression: >-
+        [variables.spec, dyn(oldObject).spec].map(spec, spec.?replicas.orValue(1) == 0 || spec.?suspend.orValue(false))
+  validations:
+    # `guard on` first stops the workload, and then removes the label.
+    - expression: >-
+        variables.isStopped[0] || (variables.position == 'on' && variables.isStopped[1]) ||
+        (variables.position == 'off' && variables.spec.?replicas.orValue(1) == 1 &&
+        variables.spec.?strategy.?type.orValue('Recreate') == 'Recreate' &&
+        variables.spec.?concurrencyPolicy.orValue('Forbid') == 'Forbid' && variables.job.?parallelism.orValue(1) <= 1 &&
+        variables.job.template.?metadata.?annotations[?'at-least-semaphore-pod-hook.kaidotio.github.io/at-least-semaphore-pod'].orValue('') != 'true')
+      message: >-
+        the guard of this workload is turned off, so it can have only one Pod at a time, without the guard: to go back,
+        run `scripts/deploy/guard on`
+      reason: Forbidden
+---
 # A safety net: rejects a guarded Pod that has no sidecar, for example because another webhook
 # removed it or this webhook's configuration is missing, or that has a container without its
 # supervisor. Also rejects a new image for a container whose command the webhook took from the old
@@ -94,8 +139,8 @@ spec:
         ((has(c.command) ? c.command : []) + (has(c.args) ? c.args : [])).exists(word,
         word.contains('/.hippocampus/at-least-semaphore-pod-sidecar/pod-supervisor')))))
       message: >-
-        a container of this Pod is not supervised, because another webhook added or changed it after the
-        last successful call to at-least-semaphore-pod-hook: retry, or name the container in the annotation
+        try again: a container of this Pod is not supervised, because another webhook added or changed it after the
+        last successful call to at-least-semaphore-pod-hook. If that lasts, name the container in the annotation
         at-least-semaphore-pod-hook.kaidotio.github.io/unguarded-containers
       reason: Forbidden
     # For the same reason, a mesh's proxy may have come without the sidecar's exemption from the mesh.
@@ -106,8 +151,8 @@ spec:
         ('at-least-semaphore-pod-hook.kaidotio.github.io/bypassed-proxies' in object.metadata.annotations &&
         object.metadata.annotations['at-least-semaphore-pod-hook.kaidotio.github.io/bypassed-proxies'].contains(c.name)))
       message: >-
-        this Pod's sidecar is not exempt from its service mesh, because the mesh's proxy was added after the
-        last successful call to at-least-semaphore-pod-hook: retry
+        try again: this Pod's sidecar is not exempt from its service mesh, because the mesh's proxy was added after the
+        last successful call to at-least-semaphore-pod-hook
       reason: Forbidden
 ---
 # RBAC cannot limit `patch` to the webhook's labels and gate. Without this policy, the webhook's service account could
@@ -203,6 +248,7 @@ spec:
         apiVersions: [v1]
         operations: [UPDATE]
         resources: [daemonsets, jobs, replicasets, replicationcontrollers, statefulsets]
+        scope: "*"
   matchConditions:
     # In any namespace, so that the policy still applies if an overlay moves the webhook.
     - name: by-the-webhook
@@ -263,6 +309,7 @@ spec:
         apiVersions: [v1]
         operations: [UPDATE]
         resources: [mutatingwebhookconfigurations]
+        scope: "*"
   matchConditions:
     # In any namespace, so that the policy still applies if an overlay moves the webhook.
     - name: by-the-webhook

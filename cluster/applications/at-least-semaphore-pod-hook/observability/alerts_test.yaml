@@ -8,6 +8,8 @@ tests:
     input_series:
       - series: hippocampus_build_info{namespace="at-least-semaphore-pod-hook",pod="webhook-1",instance="10.1.0.1:8080",component="at-least-semaphore-pod-hook",version="v1"}
         values: 1x60
+      - series: process_ready{namespace="at-least-semaphore-pod-hook",pod="webhook-1",instance="10.1.0.1:8080"}
+        values: 1x60
       - series: admissions_total{namespace="at-least-semaphore-pod-hook",pod="webhook-1",instance="10.1.0.1:8080",outcome="granted",allowed="true"}
         values: 0+1x60
       - series: admissions_total{namespace="at-least-semaphore-pod-hook",pod="webhook-1",instance="10.1.0.1:8080",outcome="exhausted",allowed="false"}
@@ -41,6 +43,8 @@ tests:
     input_series:
       - series: hippocampus_build_info{namespace="at-least-semaphore-pod-hook",pod="webhook-1",instance="10.1.0.1:8080",component="at-least-semaphore-pod-hook",version="v1"}
         values: 1x20 stale
+      - series: process_ready{namespace="at-least-semaphore-pod-hook",pod="webhook-1",instance="10.1.0.1:8080"}
+        values: 1x20 stale
       - series: hippocampus_build_info{namespace="at-least-semaphore-pod-hook",pod="other-1",instance="10.1.0.9:8080",component="exactly-one-pod-hook",version="v1"}
         values: 1x60
     promql_expr_test:
@@ -54,6 +58,8 @@ tests:
     interval: 1m
     input_series:
       - series: hippocampus_build_info{namespace="at-least-semaphore-pod-hook",pod="webhook-1",instance="10.1.0.1:8080",component="at-least-semaphore-pod-hook",version="v1"}
+        values: 1x60
+      - series: process_ready{namespace="at-least-semaphore-pod-hook",pod="webhook-1",instance="10.1.0.1:8080"}
         values: 1x60
       - series: lock_store_errors_total{namespace="at-least-semaphore-pod-hook",pod="webhook-1",instance="10.1.0.1:8080",node="permits:6379"}
         values: 0x10 0+12x20
@@ -75,6 +81,12 @@ tests:
   - name: Pods of one namespace are cut off
     interval: 1m
     input_series:
+      - series: hippocampus_build_info{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",component="at-least-semaphore-pod-hook",version="v1"}
+        values: 1x30
+      - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+        values: 1x30
+      - series: reaper_leading{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+        values: 1x30
       - series: permit_held{namespace="shop",pod="renderer-1",instance="10.0.0.1:65530"}
         values: 1x30
       - series: permit_held{namespace="bank",pod="importer-1",instance="10.0.0.2:65530"}
@@ -99,7 +111,11 @@ tests:
     input_series:
       - series: hippocampus_build_info{namespace="at-least-semaphore-pod-hook",pod="webhook-1",instance="10.1.0.1:8080",component="at-least-semaphore-pod-hook",version="v1"}
         values: 1x60
+      - series: process_ready{namespace="at-least-semaphore-pod-hook",pod="webhook-1",instance="10.1.0.1:8080"}
+        values: 1x60
       - series: hippocampus_build_info{namespace="at-least-semaphore-pod-hook",pod="webhook-2",instance="10.1.0.2:8080",component="at-least-semaphore-pod-hook",version="v1"}
+        values: 1x60
+      - series: process_ready{namespace="at-least-semaphore-pod-hook",pod="webhook-2",instance="10.1.0.2:8080"}
         values: 1x60
       - series: at_least_semaphore_over_length_seconds_total{namespace="at-least-semaphore-pod-hook",pod="webhook-1",instance="10.1.0.1:8080",exported_namespace="shop",key="licence"}
         values: 0x20 480x40
@@ -109,7 +125,7 @@ tests:
       - expr: ALERTS
         eval_time: 23m
         exp_samples:
-          - labels: ALERTS{alertname="AtLeastSemaphoreOverLength",alertstate="firing",exported_namespace="shop",key="licence",severity="warning"}
+          - labels: ALERTS{alertname="AtLeastSemaphoreOverLength",alertstate="firing",namespace="shop",key="licence",severity="warning"}
             value: 1
       - expr: ALERTS
         eval_time: 1h
@@ -118,6 +134,8 @@ tests:
     interval: 1m
     input_series:
       - series: hippocampus_build_info{namespace="at-least-semaphore-pod-hook",pod="webhook-1",instance="10.1.0.1:8080",component="at-least-semaphore-pod-hook",version="v1"}
+        values: 1x60
+      - series: process_ready{namespace="at-least-semaphore-pod-hook",pod="webhook-1",instance="10.1.0.1:8080"}
         values: 1x60
       - series: certificate_expiry_timestamp_seconds{namespace="at-least-semaphore-pod-hook",pod="webhook-1",instance="10.1.0.1:8080"}
         values: 172800x30
@@ -128,28 +146,130 @@ tests:
           - labels: ALERTS{alertname="AtLeastSemaphoreCertificateExpires",alertstate="firing",namespace="at-least-semaphore-pod-hook",severity="warning"}
             value: 1
 
-  - name: one of two Pods is not ready for half an hour, the other for a moment, and a Pod of another component never
+  - name: the webhook is unready for a moment, and later for good
+    interval: 1m
+    input_series:
+      - series: hippocampus_build_info{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",component="at-least-semaphore-pod-hook",version="v1"}
+        values: 1x40
+      - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+        values: 1x5 0x1 1x12 0x20
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertstate="firing"}[20m])
+        eval_time: 20m
+      - expr: ALERTS
+        eval_time: 30m
+        exp_samples:
+          - labels: ALERTS{alertname="AtLeastSemaphoreWebhookGone",alertstate="firing",namespace="hippocampus",severity="critical"}
+            value: 1
+
+  - name: an outage of the webhook pages only the platform team, although sidecars cannot reach it
+    interval: 1m
+    input_series:
+      - series: hippocampus_build_info{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",component="at-least-semaphore-pod-hook",version="v1"}
+        values: 1x10 stale
+      - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+        values: 1x10 stale
+      - series: reaper_leading{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+        values: 1x10 stale
+      - series: permit_held{namespace="shop",pod="writer-1",instance="10.0.0.1:65530"}
+        values: 1x40
+      - series: lock_store_errors_total{namespace="shop",pod="writer-1",instance="10.0.0.1:65530",node="webhook"}
+        values: 0x10 0+60x30
+      - series: lock_store_duration_seconds_count{namespace="shop",pod="writer-1",instance="10.0.0.1:65530",node="webhook"}
+        values: 0+20x10 200x30
+    promql_expr_test:
+      - expr: ALERTS
+        eval_time: 35m
+        exp_samples:
+          - labels: ALERTS{alertname="AtLeastSemaphoreWebhookGone",alertstate="firing",namespace="hippocampus",severity="critical"}
+            value: 1
+
+  - name: an outage of the store pages only the platform team, although Pods are refused
     interval: 1m
     input_series:
       - series: hippocampus_build_info{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",component="at-least-semaphore-pod-hook",version="v1"}
         values: 1x40
       - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x10 0x30
-      - series: hippocampus_build_info{namespace="hippocampus",pod="ours-2",instance="10.2.0.2:8080",component="at-least-semaphore-pod-hook",version="v1"}
+      - series: reaper_leading{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x40
-      - series: process_ready{namespace="hippocampus",pod="ours-2",instance="10.2.0.2:8080"}
-        values: 1x10 0x3 1x27
-      - series: hippocampus_build_info{namespace="hippocampus",pod="other-1",instance="10.2.0.3:8080",component="another",version="v1"}
+      - series: lock_store_errors_total{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",node="store"}
+        values: 0x10 0+12x30
+      - series: key_controllers_lacking_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="ledger",outcome="store_unavailable"}
+        values: _x10 1x30
+      - series: permit_held{namespace="shop",pod="writer-1",instance="10.0.0.1:65530"}
         values: 1x40
-      - series: process_ready{namespace="hippocampus",pod="other-1",instance="10.2.0.3:8080"}
-        values: "0x40"
+      - series: lock_store_errors_total{namespace="shop",pod="writer-1",instance="10.0.0.1:65530",node="webhook"}
+        values: 0x10 0+60x30
+      - series: lock_store_duration_seconds_count{namespace="shop",pod="writer-1",instance="10.0.0.1:65530",node="webhook"}
+        values: 0+20x10 200x30
     promql_expr_test:
-      - expr: ALERTS{alertname="AtLeastSemaphoreNotReady",alertstate="firing"}
-        eval_time: 15m
-      - expr: ALERTS{alertname="AtLeastSemaphoreNotReady"}
-        eval_time: 17m
+      - expr: ALERTS
+        eval_time: 35m
         exp_samples:
-          - labels: ALERTS{alertname="AtLeastSemaphoreNotReady",alertstate="firing",namespace="hippocampus",pod="ours-1",severity="warning"}
+          - labels: ALERTS{alertname="AtLeastSemaphoreStoreAway",alertstate="firing",namespace="hippocampus",node="store",severity="critical"}
+            value: 1
+
+  - name: a call fails now and then, and later a firewall blocks all, which pages only the platform team
+    interval: 1m
+    input_series:
+      - series: hippocampus_build_info{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",component="at-least-semaphore-pod-hook",version="v1"}
+        values: 1x40
+      - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+        values: 1x40
+      - series: reaper_leading{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+        values: 1x40
+      - series: admissions_total{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",outcome="granted",allowed="true"}
+        values: 0+1x20 20x20
+      - series: key_controllers_lacking_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="ledger",outcome="not_called"}
+        values: _x21 1x19
+      - series: apiserver_admission_webhook_rejection_count{name="fail-closed.at-least-semaphore-pod-hook.kaidotio.github.io"}
+        values: 0+1x40
+    promql_expr_test:
+      - expr: count_over_time(ALERTS[20m])
+        eval_time: 20m
+      - expr: max_over_time(ALERTS{alertstate="firing"}[40m])
+        eval_time: 40m
+        exp_samples:
+          - labels: '{alertname="AtLeastSemaphoreWebhookUnreachable",alertstate="firing",namespace="hippocampus",severity="critical"}'
+            value: 1
+
+  - name: keys with a failover, a refused second replica, a refused only Pod, a refused update, a crash and no sidecar
+    interval: 1m
+    input_series:
+      - series: hippocampus_build_info{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",component="at-least-semaphore-pod-hook",version="v1"}
+        values: 1x20
+      - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+        values: 1x20
+      - series: reaper_leading{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+        values: 1x20
+      - series: key_running_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="failover"}
+        values: 1x10 0x2 1x7
+      - series: key_running_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="replicas"}
+        values: 1x20
+      - series: key_controllers_lacking_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="replicas",outcome="exhausted"}
+        values: 1x20
+      - series: key_controllers_lacking_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="refused",outcome="cannot_fence"}
+        values: 1x20
+      - series: key_running_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="update"}
+        values: 1x20
+      - series: key_controllers_lacking_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="update",outcome="cannot_fence"}
+        values: 1x20
+      - series: key_running_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="crash"}
+        values: 0x20
+      - series: key_unguarded_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="restored"}
+        values: 2x20
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 13m
+        exp_samples:
+          - labels: ALERTS{alertname="AtLeastSemaphoreNothingRuns",alertstate="firing",namespace="shop",key="refused",severity="critical"}
+            value: 1
+          - labels: ALERTS{alertname="AtLeastSemaphoreNothingRuns",alertstate="firing",namespace="shop",key="crash",severity="critical"}
+            value: 1
+          - labels: ALERTS{alertname="AtLeastSemaphorePodsRefused",alertstate="firing",namespace="shop",key="update",severity="warning"}
+            value: 1
+          - labels: ALERTS{alertname="AtLeastSemaphorePodsUnguarded",alertstate="firing",namespace="shop",key="restored",severity="warning"}
             value: 1
 
   - name: the webhook that looks after Pods changes, then none does any more; the other hook's is none of ours
@@ -157,9 +277,13 @@ tests:
     input_series:
       - series: hippocampus_build_info{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",component="at-least-semaphore-pod-hook",version="v1"}
         values: 1x60
+      - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+        values: 1x60
       - series: reaper_leading{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x10 0x50
       - series: hippocampus_build_info{namespace="hippocampus",pod="ours-2",instance="10.2.0.2:8080",component="at-least-semaphore-pod-hook",version="v1"}
+        values: 1x60
+      - series: process_ready{namespace="hippocampus",pod="ours-2",instance="10.2.0.2:8080"}
         values: 1x60
       - series: reaper_leading{namespace="hippocampus",pod="ours-2",instance="10.2.0.2:8080"}
         values: 0x12 1x17 0x30
@@ -181,6 +305,8 @@ tests:
     input_series:
       - series: hippocampus_build_info{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",component="at-least-semaphore-pod-hook",version="v1"}
         values: 1x60
+      - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+        values: 1x60
       - series: reaper_leading{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x60
       - series: reaper_watch_failures_total{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
@@ -199,6 +325,8 @@ tests:
     input_series:
       - series: hippocampus_build_info{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",component="at-least-semaphore-pod-hook",version="v1"}
         values: 1x40
+      - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+        values: 1x40
       - series: reaper_label_failures_total{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 0x5 1x15 1+60x20
     promql_expr_test:
@@ -214,6 +342,8 @@ tests:
     interval: 1m
     input_series:
       - series: hippocampus_build_info{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",component="at-least-semaphore-pod-hook",version="v1"}
+        values: 1x50
+      - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x50
       - series: webhook_replicas_share_node{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x10 0x10 1x30

@@ -5,6 +5,13 @@ variables:
 rows:
   - title: Webhooks in the selected namespaces
     panels:
+      - title: Keys in trouble
+        about: Keys for which nothing runs, controllers that lack Pods, and annotated Pods without a sidecar.
+        unit: short
+        queries:
+          "nothing runs: {{exported_namespace}}/{{key}}": count by (exported_namespace, key) (key_running_pods{namespace=~"$namespace"} == 0 and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
+          "{{outcome}}: {{exported_namespace}}/{{key}}": max by (exported_namespace, key, outcome) (key_controllers_lacking_pods{namespace=~"$namespace"} and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
+          "no sidecar: {{exported_namespace}}/{{key}}": max by (exported_namespace, key) (key_unguarded_pods{namespace=~"$namespace"} and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
       - title: Decisions
         about: Admissions by outcome. `exhausted` is a normal refusal, and `store_unavailable` is an error.
         unit: reqps
@@ -19,6 +26,11 @@ rows:
           malformed: sum(rate(admission_malformed_requests_total{namespace=~"$namespace"}[$__rate_interval]) and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
           "store API {{outcome}}": sum by (outcome) (rate(store_api_requests_total{namespace=~"$namespace",outcome!="ok"}[$__rate_interval]) and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
           "{{node}}": sum by (node) (rate(lock_store_errors_total{namespace=~"$namespace"}[$__rate_interval]) and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
+      - title: Image lookups
+        about: Lookups of a container's command in its registry. `stale` means that a saved command was used.
+        unit: short
+        queries:
+          "{{outcome}}": sum by (outcome) (increase(image_lookups_total{namespace=~"$namespace"}[$__rate_interval]) and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
       - title: Latency
         about: Time to decide on a guarded Pod, including the wait for the semaphore's internal lock. The API server's timeout is 5 s.
         unit: s
@@ -30,13 +42,6 @@ rows:
         unit: short
         queries:
           "{{pod}}": sum by (pod) (rate(process_cpu_seconds_total{namespace=~"$namespace"}[$__rate_interval]) and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
-      - title: Ready
-        about: Ready and unready processes, as reported by `/readyz`.
-        unit: short
-        stack: true
-        queries:
-          ready: sum(process_ready{namespace=~"$namespace"} and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
-          not ready: count((process_ready{namespace=~"$namespace"} and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"}) == 0)
   - title: Permits of the selected applications
     panels:
       - title: Permits in use
@@ -70,11 +75,6 @@ rows:
         unit: short
         queries:
           "{{cause}}": sum by (cause) (increase(reaper_released_total{namespace=~"$namespace"}[$__rate_interval]) and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
-      - title: Watched Pods
-        about: Guarded Pods that the leading webhook replica watches.
-        unit: short
-        queries:
-          Pods: sum(reaper_pods{namespace=~"$namespace"} and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
       - title: Cleanup leader
         about: Webhook replicas that lead the cleanup, which should be one, and failed watches of the API server.
         unit: short

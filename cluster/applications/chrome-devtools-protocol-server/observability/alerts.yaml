@@ -15,7 +15,7 @@ groups:
           description: >-
             Clients may be unable to get a browser. Check the Pods: kubectl -n {{ $labels.namespace }} get
             pods
-          runbook: docs/troubleshooting.md#chromiumgone
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#chromiumgone
 
       - alert: ChromiumDoesNotStart
         # A failed start counts as a crash and is retried within about a minute.
@@ -31,7 +31,7 @@ groups:
           description: >-
             Clients get status 503. Common causes are a node that blocks the sandbox, a full data directory
             and a low memory limit.
-          runbook: docs/troubleshooting.md#no-browser-is-available
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#no-browser-is-available
 
       - alert: ChromiumFull
         expr: |
@@ -47,7 +47,7 @@ groups:
           description: >-
             Clients are queued or refused with status 429. Add replicas, or check whether sessions last
             longer than usual.
-          runbook: docs/troubleshooting.md#all-sessions-are-in-use-and-the-queue-is-full
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#all-sessions-are-in-use-and-the-queue-is-full
 
       - alert: ChromiumCrashes
         expr: |
@@ -63,7 +63,7 @@ groups:
           description: >-
             Clients lose their sessions. Compare memory usage with the Pods' limit. Raise the limit or lower
             --concurrency.
-          runbook: docs/troubleshooting.md#a-browser-ended-unexpectedly
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#a-browser-ended-unexpectedly
 
       - alert: ChromiumLeaks
         expr: |
@@ -75,7 +75,7 @@ groups:
           summary: "Browser processes in {{ $labels.namespace }}/{{ $labels.pod }} that cannot be killed: {{ $value }}"
           description: >-
             They hold memory that new sessions need. Delete the Pod. If that hangs, restart its node.
-          runbook: docs/troubleshooting.md#could-not-kill-some-browser-processes
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#could-not-kill-some-browser-processes
 
       - alert: ChromiumNotReady
         expr: |
@@ -87,4 +87,4 @@ groups:
           summary: chrome-devtools-protocol-server in {{ $labels.namespace }}/{{ $labels.pod }} is not ready
           description: >-
             The Pod has no browser that responds. Its /readyz endpoint reports the reason.
-          runbook: docs/troubleshooting.md#chromiumnotready
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#chromiumnotready

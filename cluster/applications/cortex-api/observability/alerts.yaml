@@ -15,7 +15,7 @@ groups:
           description: >-
             Clients cannot reach their models. Check the Pods:
             kubectl -n {{ $labels.namespace }} get pods
-          runbook: docs/troubleshooting.md#cortexgone
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#cortexgone
 
       - alert: CortexErrors
         # Counts failed responses, including mid-stream failures, and requests that never reached a
@@ -42,7 +42,7 @@ groups:
           description: >-
             Clients get errors or truncated responses. The dashboard shows whether a provider causes
             this. Otherwise, the gateway's log has the reason.
-          runbook: docs/troubleshooting.md#cortexerrors
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#cortexerrors
 
       - alert: CortexProviderAway
         expr: |
@@ -58,7 +58,7 @@ groups:
           description: >-
             Other providers take over, if there are any. Check the outcome on the dashboard: 401 is an
             invalid API key, 429 a rate limit, and not_connected a network problem.
-          runbook: docs/troubleshooting.md#the-provider-cannot-be-reached
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#the-provider-cannot-be-reached
 
       - alert: CortexBudgetsNotShared
         expr: |
@@ -71,4 +71,4 @@ groups:
           summary: cortex-api in {{ $labels.namespace }} is not sharing budgets
           description: >-
             Redis is unavailable, so each replica counts budgets alone. Restore Redis.
-          runbook: docs/troubleshooting.md#the-budget-store-is-unavailable-each-replica-counts-alone
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#the-budget-store-is-unavailable-each-replica-counts-alone

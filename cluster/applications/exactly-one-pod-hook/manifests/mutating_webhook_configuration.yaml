@@ -54,7 +54,8 @@ webhooks:
     sideEffects: NoneOnDryRun
     timeoutSeconds: 5
   # Queues Jobs, changes a Deployment strategy that can never finish, and warns about workloads that
-  # cannot roll out or whose Pods will be refused. It rejects only a Job for which the queue has no room.
+  # cannot roll out or whose Pods will be refused. It rejects only a Job for which the queue has no room,
+  # and an update that adds both the guard and replicas, which Kubernetes would start unguarded.
   - name: workloads.exactly-one-pod-hook.kaidotio.github.io
     admissionReviewVersions:
       - v1
@@ -91,14 +92,17 @@ webhooks:
       - name: not-an-excluded-namespace
         expression: "!(request.namespace in ['kube-system', 'exactly-one-pod-hook'])"
       # Also matches annotations that are misspelled or in the wrong place, to warn about them, and
-      # their removal from a Deployment, whose strategy may have to change back.
+      # their removal.
       - name: annotated
         expression: >-
           (has(object.spec.jobTemplate) ? [object, object.spec.jobTemplate, object.spec.jobTemplate.spec.template]
-          : oldObject == null || !has(object.spec.strategy) ? [object, object.spec.template]
+          : oldObject == null ? [object, object.spec.template]
           : [object, object.spec.template, oldObject.spec.template])
           .exists(t, has(t.metadata) && has(t.metadata.annotations) &&
           t.metadata.annotations.exists(name, name.startsWith('exactly-one-pod-hook.')))
+      # The policy for the off switch has the better advice for these.
+      - name: guard-not-off
+        expression: "!has(object.metadata.labels) || !('hippocampus.kaidotio.github.io/guard' in object.metadata.labels)"
       # Controllers update metadata, such as finalizers. That matters only if it adds our annotations.
       - name: changed
         expression: >-

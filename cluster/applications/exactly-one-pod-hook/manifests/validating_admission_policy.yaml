@@ -17,10 +17,12 @@ spec:
         apiVersions: [v1]
         operations: [DELETE]
         resources: [pods]
+        scope: "*"
       - apiGroups: [""]
         apiVersions: [v1]
         operations: [UPDATE]
         resources: [pods/status]
+        scope: "*"
   matchConditions:
     # In any namespace, so that the policy still applies if an overlay moves the webhook.
     - name: by-the-webhook
@@ -81,10 +83,12 @@ spec:
         apiVersions: [v1]
         operations: [DELETE]
         resources: [pods]
+        scope: "*"
       - apiGroups: [""]
         apiVersions: [v1]
         operations: [UPDATE]
         resources: [pods/status]
+        scope: "*"
   matchConditions:
     - name: by-the-webhook
       expression: request.userInfo.username.matches('^system:serviceaccount:[^:]+:exactly-one-pod-hook$')
@@ -94,6 +98,51 @@ spec:
         params.spec.?taints.orValue([]).exists(taint,
         taint.key == 'node.kubernetes.io/unreachable' && taint.effect == 'NoExecute')
       message: exactly-one-pod-hook may evict only Pods on unreachable nodes
+      reason: Forbidden
+---
+# While `guard off` is in force, a GitOps tool must not put the old manifest back. Kubernetes would first scale the
+# unguarded Pods to its replicas, and then replace them with Pods that a broken hook refuses.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: exactly-one-pod-hook-guard-off
+  labels:
+    app.kubernetes.io/name: exactly-one-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    objectSelector:
+      matchExpressions:
+        - {key: hippocampus.kaidotio.github.io/guard, operator: Exists}
+    resourceRules:
+      - apiGroups: [apps, batch]
+        apiVersions: [v1]
+        operations: [UPDATE]
+        resources: [cronjobs, deployments, statefulsets]
+        scope: "*"
+  variables:
+    - name: spec
+      expression: dyn(object).spec
+    - name: job
+      expression: "has(variables.spec.jobTemplate) ? variables.spec.jobTemplate.spec : variables.spec"
+    - name: position
+      expression: object.metadata.?labels[?'hippocampus.kaidotio.github.io/guard'].orValue('on')
+    - name: isStopped
+      expression: >-
+        [variables.spec, dyn(oldObject).spec].map(spec, spec.?replicas.orValue(1) == 0 || spec.?suspend.orValue(false))
+  validations:
+    # `guard on` first stops the workload, and then removes the label.
+    - expression: >-
+        variables.isStopped[0] || (variables.position == 'on' && variables.isStopped[1]) ||
+        (variables.position == 'off' && variables.spec.?replicas.orValue(1) == 1 &&
+        variables.spec.?strategy.?type.orValue('Recreate') == 'Recreate' &&
+        variables.spec.?concurrencyPolicy.orValue('Forbid') == 'Forbid' && variables.job.?parallelism.orValue(1) <= 1 &&
+        variables.job.template.?metadata.?annotations[?'exactly-one-pod-hook.kaidotio.github.io/exactly-one-pod'].orValue('') != 'true')
+      message: >-
+        the guard of this workload is turned off, so it can have only one Pod at a time, without the guard: to go back,
+        run `scripts/deploy/guard on`
       reason: Forbidden
 ---
 # A safety net: rejects a guarded Pod that has no sidecar, for example because another webhook
@@ -191,8 +240,8 @@ spec:
         ((has(c.command) ? c.command : []) + (has(c.args) ? c.args : [])).exists(word,
         word.contains('/.hippocampus/exactly-one-pod-sidecar/pod-supervisor')))))
       message: >-
-        a container of this Pod is not supervised, because another webhook added or changed it after the
-        last successful call to exactly-one-pod-hook: retry, or name the container in the annotation
+        try again: a container of this Pod is not supervised, because another webhook added or changed it after the
+        last successful call to exactly-one-pod-hook. If that lasts, name the container in the annotation
         exactly-one-pod-hook.kaidotio.github.io/unguarded-containers
       reason: Forbidden
     # For the same reason, a mesh's proxy may have come without the sidecar's exemption from the mesh.
@@ -203,8 +252,8 @@ spec:
         ('exactly-one-pod-hook.kaidotio.github.io/bypassed-proxies' in object.metadata.annotations &&
         object.metadata.annotations['exactly-one-pod-hook.kaidotio.github.io/bypassed-proxies'].contains(c.name)))
       message: >-
-        this Pod's sidecar is not exempt from its service mesh, because the mesh's proxy was added after the
-        last successful call to exactly-one-pod-hook: retry
+        try again: this Pod's sidecar is not exempt from its service mesh, because the mesh's proxy was added after the
+        last successful call to exactly-one-pod-hook
       reason: Forbidden
 ---
 # RBAC cannot limit `patch` to the webhook's labels and gate. Without this policy, the webhook's service account could
@@ -300,6 +349,7 @@ spec:
         apiVersions: [v1]
         operations: [UPDATE]
         resources: [daemonsets, jobs, replicasets, replicationcontrollers, statefulsets]
+        scope: "*"
   matchConditions:
     # In any namespace, so that the policy still applies if an overlay moves the webhook.
     - name: by-the-webhook
@@ -360,6 +410,7 @@ spec:
         apiVersions: [v1]
         operations: [UPDATE]
         resources: [mutatingwebhookconfigurations]
+        scope: "*"
   matchConditions:
     # In any namespace, so that the policy still applies if an overlay moves the webhook.
     - name: by-the-webhook

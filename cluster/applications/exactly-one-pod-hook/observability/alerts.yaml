@@ -1,4 +1,7 @@
 # Prometheus alerting rules. See docs/how-to/monitoring.md for setup and prerequisites.
+#
+# The label `namespace` is that of the team that can act. Alerts for an application's namespace stay silent while the
+# webhooks or their store are down, so that one cause pages one team.
 groups:
   - name: exactly-one-pod-hook
     rules:
@@ -6,16 +9,33 @@ groups:
         expr: |
           count by (namespace) (last_over_time(hippocampus_build_info{component="exactly-one-pod-hook"}[1d]))
           unless
-          count by (namespace) (hippocampus_build_info{component="exactly-one-pod-hook"})
+          count by (namespace) (process_ready == 1 and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
+          unless on (namespace) ALERTS{alertname="ExactlyOneStoreAway"}
         for: 3m
         labels:
           severity: critical
         annotations:
-          summary: All webhooks of exactly-one-pod-hook in {{ $labels.namespace }} are down
+          summary: No webhook of exactly-one-pod-hook in {{ $labels.namespace }} is ready
           description: >-
-            No guarded Pod can be created. With Leases, running applications are stopped too. Run:
-            kubectl -n {{ $labels.namespace }} get pods
-          runbook: docs/troubleshooting.md#the-api-server-reports-failed-calling-webhook
+            Holders keep running, but no guarded Pod can be created, and with Leases no waiting Pod can take over.
+            Run: kubectl -n {{ $labels.namespace }} get pods
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#no-webhook-is-ready
+
+      - alert: ExactlyOneWebhookUnreachable
+        # The API server has refused Pods for lack of a response, and the ready webhooks have seen none.
+        expr: |
+          count by (namespace) (process_ready == 1 and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
+          and on () increase(apiserver_admission_webhook_rejection_count{name="fail-closed.exactly-one-pod-hook.kaidotio.github.io"}[3m]) > 0
+          unless sum by (namespace) (increase(admissions_total[3m]) and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}) > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: The API server cannot call the webhooks in {{ $labels.namespace }}, although they are ready
+          description: >-
+            Holders keep running, but no guarded Pod can be created. Events have the API server's error. Run:
+            kubectl get events --all-namespaces --field-selector reason=FailedCreate
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#the-api-server-reports-failed-calling-webhook
 
       - alert: ExactlyOneStoreAway
         # At least half of the members return only errors. The webhook checks them
@@ -34,15 +54,17 @@ groups:
         annotations:
           summary: The webhooks in {{ $labels.namespace }} cannot reach a majority of the lock store
           description: >-
-            No guarded Pod can start, and running applications are stopped as their locks expire, with Leases after
-            about twelve minutes. Restore the servers with their data. With Leases, check the API server and the webhook's permissions.
-          runbook: docs/troubleshooting.md#the-store-is-unavailable
+            No guarded Pod can start. With Leases, holders that have a witness keep running for about twelve minutes:
+            check the API server and the webhook's permissions. With Redis or etcd, holders are stopped as their locks
+            expire: restore the servers with their data.
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#the-store-is-unavailable
 
       - alert: ExactlyOneStoreMemberAway
         expr: |
           sum by (namespace, node) (increase(lock_store_errors_total[3m]) and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}) > 0
           unless
           sum by (namespace, node) (increase(lock_store_duration_seconds_count[3m]) and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}) > 0
+          unless on (namespace) ALERTS{alertname="ExactlyOneStoreAway"}
         for: 15m
         labels:
           severity: warning
@@ -51,24 +73,83 @@ groups:
           description: >-
             If the store loses its majority, all guarded applications are stopped. Restore this server. One Redis
             server of three may start empty while the other two are healthy.
-          runbook: docs/troubleshooting.md#the-store-is-degraded
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#the-store-is-degraded
+
+      - alert: ExactlyOneNothingRuns
+        expr: |
+          max by (namespace, key) (label_replace(
+            ((key_running_pods or key_controllers_lacking_pods) and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
+            unless on (exported_namespace, key) (key_running_pods > 0 and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}),
+            "namespace", "$1", "exported_namespace", "(.*)"
+          ))
+          and on () (reaper_leading == 1 and on (instance) process_ready == 1 and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
+          unless on () ALERTS{alertname="ExactlyOneWebhookUnreachable"}
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: No application runs for the key {{ $labels.key }} in {{ $labels.namespace }}
+          description: >-
+            A workload wants a lock, but its Pods are refused, cannot start or are waiting. Events say why. Run:
+            kubectl -n {{ $labels.namespace }} events
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#nothing-runs-for-a-key
+
+      - alert: ExactlyOnePodsRefused
+        # If nothing runs for the key, ExactlyOneNothingRuns fires instead.
+        expr: |
+          max by (namespace, key) (label_replace(
+            (key_controllers_lacking_pods{outcome!~"taken|exhausted|granted|waiting|reinvoked"} and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
+            and on (exported_namespace, key) (key_running_pods > 0 and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}),
+            "namespace", "$1", "exported_namespace", "(.*)"
+          ))
+          and on () (reaper_leading == 1 and on (instance) process_ready == 1 and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
+          unless on () ALERTS{alertname="ExactlyOneWebhookUnreachable"}
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Pods with the key {{ $labels.key }} cannot be created in {{ $labels.namespace }}
+          description: >-
+            An application runs for this key, but a controller's further Pods are refused for another reason than that. Run:
+            kubectl -n {{ $labels.namespace }} get events --field-selector reason=FailedCreate
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#a-deployment-or-job-has-no-pod
+
+      - alert: ExactlyOnePodsUnguarded
+        expr: |
+          max by (namespace, key) (label_replace(
+            key_unguarded_pods and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"},
+            "namespace", "$1", "exported_namespace", "(.*)"
+          ))
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: Pods with the key {{ $labels.key }} in {{ $labels.namespace }} have no sidecar ({{ $value }} affected)
+          description: >-
+            They run without a lock, probably because they started before the hook. Restart their workloads. To list them, run:
+            kubectl -n {{ $labels.namespace }} get events --field-selector reason=NotGuarded
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#an-annotated-pod-has-no-sidecar
 
       - alert: ExactlyOnePodsCutOff
+        # With Leases, sidecars also fail while the API server is too slow for the webhook.
         expr: |
           count by (namespace) (
             sum by (namespace, pod) (increase(lock_store_errors_total[5m]) and on (instance) lock_held) > 0
             unless
             sum by (namespace, pod) (increase(lock_store_duration_seconds_count[5m]) and on (instance) lock_held) > 0
           )
+          and on () (reaper_leading == 1 and on (instance) process_ready == 1 and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
+          unless on () ALERTS{alertname="ExactlyOneWebhookUnreachable"}
+          unless on () (increase(lock_store_errors_total{node="leases"}[5m]) > 0 and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
         for: 2m
         labels:
-          severity: critical
+          severity: warning
         annotations:
           summary: Guarded Pods in {{ $labels.namespace }} cannot reach the store ({{ $value }} affected)
           description: >-
-            Their applications are stopped or cannot start. If ExactlyOneStoreAway is firing too, start there.
-            Otherwise, check the namespace's NetworkPolicies, DNS and service mesh.
-          runbook: docs/troubleshooting.md#a-sidecar-cannot-reach-the-store
+            They cannot acquire a lock. A holder is stopped too, unless it renews its Lease at the API server. The
+            webhooks work, so check the namespace's NetworkPolicies, DNS and service mesh.
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#a-sidecar-cannot-reach-the-store
 
       - alert: ExactlyOneLocksLost
         # A sidecar that crashes loses its counters, so restarts count too.
@@ -87,7 +168,7 @@ groups:
             Each loss stops the application, and the sidecar logs "lock lost" with the reason. If the Pod has no
             LockLost events, the sidecar is crashing. Run:
             kubectl -n {{ $labels.namespace }} describe pod {{ $labels.pod }}
-          runbook: docs/troubleshooting.md#lock-lost
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#lock-lost
 
       - alert: ExactlyOneCertificateExpires
         expr: |
@@ -98,23 +179,10 @@ groups:
         annotations:
           summary: The certificate of the webhook in {{ $labels.namespace }} expires in {{ $value | humanizeDuration }}
           description: >-
-            Once it expires, no guarded Pod can be created. With Leases, running applications are stopped too. Read
+            Once it expires, no guarded Pod can be created. With Leases, holders are stopped within a day. Read
             the webhook's log to see why renewal fails. With cert-manager, run:
             kubectl -n {{ $labels.namespace }} describe certificate
-          runbook: docs/troubleshooting.md#the-webhooks-certificate-is-about-to-expire
-
-      - alert: ExactlyOneNotReady
-        expr: |
-          min by (namespace, pod) (process_ready and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}) == 0
-        for: 5m
-        labels:
-          severity: warning
-        annotations:
-          summary: The webhook {{ $labels.namespace }}/{{ $labels.pod }} is not ready
-          description: >-
-            If no other replica is ready, no guarded Pod can be created. The log has the reason. Run:
-            kubectl -n {{ $labels.namespace }} logs {{ $labels.pod }}
-          runbook: docs/troubleshooting.md#a-webhook-is-not-ready
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#the-webhooks-certificate-is-about-to-expire
 
       - alert: ExactlyOneRenewalsNeedWebhook
         expr: |
@@ -127,14 +195,17 @@ groups:
           description: >-
             Sidecars get no tokens for renewals at the API server, so an outage of the webhooks would stop their
             applications. The webhook's log says which policy or right is missing.
-          runbook: docs/troubleshooting.md#holders-cannot-renew-or-release-without-the-webhook
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#holders-cannot-renew-or-release-without-the-webhook
 
       - alert: ExactlyOneReaperAway
         # No replica is the leader, or the leader cannot reach the API server.
         expr: |
-          max by (namespace) (reaper_leading and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}) == 0
-          or
-          sum by (namespace) (increase(reaper_watch_failures_total[15m]) and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}) >= 5
+          (
+            max by (namespace) (reaper_leading and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}) == 0
+            or
+            sum by (namespace) (increase(reaper_watch_failures_total[3m]) and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}) > 0
+          )
+          unless on (namespace) ALERTS{alertname="ExactlyOneStoreAway"}
         for: 10m
         labels:
           severity: warning
@@ -143,7 +214,7 @@ groups:
           description: >-
             The locks of killed Pods stay held until they expire, and holder labels are not updated. Check the API
             server, the store and the webhook's permission to watch Pods.
-          runbook: docs/troubleshooting.md#pods-could-not-be-watched
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#pods-could-not-be-watched
 
       - alert: ExactlyOneHolderLabelFailing
         expr: |
@@ -157,7 +228,7 @@ groups:
             A Service that selects the label may send traffic to a standby, or to no Pod. The log has the key and
             the API server's response. Run:
             kubectl -n {{ $labels.namespace }} logs -l app.kubernetes.io/name=exactly-one-pod-hook --tail=-1
-          runbook: docs/troubleshooting.md#could-not-update-the-holder-label
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#could-not-update-the-holder-label
 
       - alert: ExactlyOneReplicasShareNode
         expr: |
@@ -170,7 +241,7 @@ groups:
           description: >-
             If that node fails, no guarded Pod is replaced until the webhooks have moved. To spread them, run:
             kubectl -n {{ $labels.namespace }} rollout restart deployment/exactly-one-pod-hook
-          runbook: docs/troubleshooting.md#the-webhooks-replicas-share-a-node
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#the-webhooks-replicas-share-a-node
 
       - alert: ExactlyOneFailoverDelayed
         # After an outage of the API server, a replica can miss the heartbeats of another for a moment.
@@ -185,11 +256,13 @@ groups:
             No other Pod runs for these keys until the outage tolerance is over. If a holder's node is off, give it
             the taint node.kubernetes.io/out-of-service:NoExecute. To see the keys and nodes, run:
             kubectl -n {{ $labels.namespace }} exec deployment/exactly-one-pod-hook -- /exactly-one-pod-hook status
-          runbook: docs/troubleshooting.md#failover-is-delayed
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#failover-is-delayed
 
       - alert: ExactlyOneLocksWithoutWitness
         expr: |
           count by (namespace) (lock_witnessed == 0 and on (instance) lock_held == 1)
+          and on () (reaper_leading == 1 and on (instance) process_ready == 1 and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
+          unless on () ALERTS{alertname="ExactlyOneWebhookUnreachable"}
         for: 15m
         labels:
           severity: warning
@@ -198,4 +271,4 @@ groups:
           description: >-
             An outage of the API server would stop their applications. They need a webhook replica on another node
             and in another zone, and must reach its Pod address.
-          runbook: docs/troubleshooting.md#a-lock-has-no-witness
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#a-lock-has-no-witness

@@ -8,6 +8,8 @@ tests:
     input_series:
       - series: hippocampus_build_info{namespace="exactly-one-pod-hook",pod="webhook-1",instance="10.1.0.1:8080",component="exactly-one-pod-hook",version="v1"}
         values: 1x60
+      - series: process_ready{namespace="exactly-one-pod-hook",pod="webhook-1",instance="10.1.0.1:8080"}
+        values: 1x60
       - series: admissions_total{namespace="exactly-one-pod-hook",pod="webhook-1",instance="10.1.0.1:8080",outcome="granted",allowed="true"}
         values: 0+1x60
       - series: admissions_total{namespace="exactly-one-pod-hook",pod="webhook-1",instance="10.1.0.1:8080",outcome="taken",allowed="false"}
@@ -49,7 +51,11 @@ tests:
     input_series:
       - series: hippocampus_build_info{namespace="exactly-one-pod-hook",pod="webhook-1",instance="10.1.0.1:8080",component="exactly-one-pod-hook",version="v1"}
         values: 1x10 stale
+      - series: process_ready{namespace="exactly-one-pod-hook",pod="webhook-1",instance="10.1.0.1:8080"}
+        values: 1x10 stale
       - series: hippocampus_build_info{namespace="exactly-one-pod-hook",pod="webhook-2",instance="10.1.0.2:8080",component="exactly-one-pod-hook",version="v1"}
+        values: 1x20 stale
+      - series: process_ready{namespace="exactly-one-pod-hook",pod="webhook-2",instance="10.1.0.2:8080"}
         values: 1x20 stale
       - series: hippocampus_build_info{namespace="exactly-one-pod-hook",pod="other-1",instance="10.1.0.9:8080",component="at-least-semaphore-pod-hook",version="v1"}
         values: 1x60
@@ -68,6 +74,8 @@ tests:
     interval: 1m
     input_series:
       - series: hippocampus_build_info{namespace="exactly-one-pod-hook",pod="webhook-1",instance="10.1.0.1:8080",component="exactly-one-pod-hook",version="v1"}
+        values: 1x60
+      - series: process_ready{namespace="exactly-one-pod-hook",pod="webhook-1",instance="10.1.0.1:8080"}
         values: 1x60
       - series: lock_store_errors_total{namespace="exactly-one-pod-hook",pod="webhook-1",instance="10.1.0.1:8080",node="redis-0:6379"}
         values: 0+12x60
@@ -96,6 +104,12 @@ tests:
   - name: a network policy cuts two Pods off, and a third goes on
     interval: 1m
     input_series:
+      - series: hippocampus_build_info{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",component="exactly-one-pod-hook",version="v1"}
+        values: 1x30
+      - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+        values: 1x30
+      - series: reaper_leading{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+        values: 1x30
       - series: lock_held{namespace="shop",pod="writer-1",instance="10.0.0.1:65531"}
         values: 1x10 0x20
       - series: lock_held{namespace="shop",pod="writer-2",instance="10.0.0.2:65531"}
@@ -120,7 +134,7 @@ tests:
       - expr: ALERTS{alertname="ExactlyOnePodsCutOff"}
         eval_time: 20m
         exp_samples:
-          - labels: ALERTS{alertname="ExactlyOnePodsCutOff",alertstate="firing",namespace="shop",severity="critical"}
+          - labels: ALERTS{alertname="ExactlyOnePodsCutOff",alertstate="firing",namespace="shop",severity="warning"}
             value: 1
 
   - name: a sidecar that restarts every five minutes, and a Pod whose losses have different reasons
@@ -152,6 +166,8 @@ tests:
     input_series:
       - series: hippocampus_build_info{namespace="exactly-one-pod-hook",pod="webhook-1",instance="10.1.0.1:8080",component="exactly-one-pod-hook",version="v1"}
         values: 1x60
+      - series: process_ready{namespace="exactly-one-pod-hook",pod="webhook-1",instance="10.1.0.1:8080"}
+        values: 1x60
       - series: certificate_expiry_timestamp_seconds{namespace="exactly-one-pod-hook",pod="webhook-1",instance="10.1.0.1:8080"}
         values: 172800x30
     promql_expr_test:
@@ -161,28 +177,134 @@ tests:
           - labels: ALERTS{alertname="ExactlyOneCertificateExpires",alertstate="firing",namespace="exactly-one-pod-hook",severity="warning"}
             value: 1
 
-  - name: one of two Pods is not ready for half an hour, the other for a moment, and a Pod of another component never
+  - name: the webhook is unready for a moment, and later for good
+    interval: 1m
+    input_series:
+      - series: hippocampus_build_info{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",component="exactly-one-pod-hook",version="v1"}
+        values: 1x40
+      - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+        values: 1x5 0x1 1x12 0x20
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertstate="firing"}[20m])
+        eval_time: 20m
+      - expr: ALERTS
+        eval_time: 30m
+        exp_samples:
+          - labels: ALERTS{alertname="ExactlyOneWebhookGone",alertstate="firing",namespace="hippocampus",severity="critical"}
+            value: 1
+
+  - name: an outage of the webhook pages only the platform team, although sidecars cannot reach it
+    interval: 1m
+    input_series:
+      - series: hippocampus_build_info{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",component="exactly-one-pod-hook",version="v1"}
+        values: 1x10 stale
+      - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+        values: 1x10 stale
+      - series: reaper_leading{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+        values: 1x10 stale
+      - series: lock_held{namespace="shop",pod="writer-1",instance="10.0.0.1:65531"}
+        values: 1x40
+      - series: lock_store_errors_total{namespace="shop",pod="writer-1",instance="10.0.0.1:65531",node="webhook"}
+        values: 0x10 0+60x30
+      - series: lock_store_duration_seconds_count{namespace="shop",pod="writer-1",instance="10.0.0.1:65531",node="webhook"}
+        values: 0+20x10 200x30
+      - series: lock_witnessed{namespace="shop",pod="writer-1",instance="10.0.0.1:65531"}
+        values: 1x10 0x30
+    promql_expr_test:
+      - expr: ALERTS
+        eval_time: 35m
+        exp_samples:
+          - labels: ALERTS{alertname="ExactlyOneWebhookGone",alertstate="firing",namespace="hippocampus",severity="critical"}
+            value: 1
+
+  - name: an outage of the store pages only the platform team, although Pods are refused
     interval: 1m
     input_series:
       - series: hippocampus_build_info{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",component="exactly-one-pod-hook",version="v1"}
         values: 1x40
       - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x10 0x30
-      - series: hippocampus_build_info{namespace="hippocampus",pod="ours-2",instance="10.2.0.2:8080",component="exactly-one-pod-hook",version="v1"}
+      - series: reaper_leading{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x40
-      - series: process_ready{namespace="hippocampus",pod="ours-2",instance="10.2.0.2:8080"}
-        values: 1x10 0x3 1x27
-      - series: hippocampus_build_info{namespace="hippocampus",pod="other-1",instance="10.2.0.3:8080",component="another",version="v1"}
+      - series: lock_store_errors_total{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",node="store"}
+        values: 0x10 0+12x30
+      - series: key_controllers_lacking_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="ledger",outcome="store_unavailable"}
+        values: _x10 1x30
+      - series: lock_held{namespace="shop",pod="writer-1",instance="10.0.0.1:65531"}
         values: 1x40
-      - series: process_ready{namespace="hippocampus",pod="other-1",instance="10.2.0.3:8080"}
-        values: "0x40"
+      - series: lock_store_errors_total{namespace="shop",pod="writer-1",instance="10.0.0.1:65531",node="webhook"}
+        values: 0x10 0+60x30
+      - series: lock_store_duration_seconds_count{namespace="shop",pod="writer-1",instance="10.0.0.1:65531",node="webhook"}
+        values: 0+20x10 200x30
+      - series: lock_witnessed{namespace="shop",pod="writer-1",instance="10.0.0.1:65531"}
+        values: 1x10 0x30
     promql_expr_test:
-      - expr: ALERTS{alertname="ExactlyOneNotReady",alertstate="firing"}
-        eval_time: 15m
-      - expr: ALERTS{alertname="ExactlyOneNotReady"}
-        eval_time: 17m
+      - expr: ALERTS
+        eval_time: 35m
         exp_samples:
-          - labels: ALERTS{alertname="ExactlyOneNotReady",alertstate="firing",namespace="hippocampus",pod="ours-1",severity="warning"}
+          - labels: ALERTS{alertname="ExactlyOneStoreAway",alertstate="firing",namespace="hippocampus",severity="critical"}
+            value: 1
+
+  - name: a call fails now and then, and later a firewall blocks all, which pages only the platform team
+    interval: 1m
+    input_series:
+      - series: hippocampus_build_info{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",component="exactly-one-pod-hook",version="v1"}
+        values: 1x40
+      - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+        values: 1x40
+      - series: reaper_leading{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+        values: 1x40
+      - series: admissions_total{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",outcome="granted",allowed="true"}
+        values: 0+1x20 20x20
+      - series: key_controllers_lacking_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="ledger",outcome="not_called"}
+        values: _x21 1x19
+      - series: apiserver_admission_webhook_rejection_count{name="fail-closed.exactly-one-pod-hook.kaidotio.github.io"}
+        values: 0+1x40
+    promql_expr_test:
+      - expr: count_over_time(ALERTS[20m])
+        eval_time: 20m
+      - expr: max_over_time(ALERTS{alertstate="firing"}[40m])
+        eval_time: 40m
+        exp_samples:
+          - labels: '{alertname="ExactlyOneWebhookUnreachable",alertstate="firing",namespace="hippocampus",severity="critical"}'
+            value: 1
+
+  - name: keys with a failover, a refused second replica, a refused only Pod, a refused update, a crash and no sidecar
+    interval: 1m
+    input_series:
+      - series: hippocampus_build_info{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",component="exactly-one-pod-hook",version="v1"}
+        values: 1x20
+      - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+        values: 1x20
+      - series: reaper_leading{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+        values: 1x20
+      - series: key_running_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="failover"}
+        values: 1x10 0x2 1x7
+      - series: key_running_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="replicas"}
+        values: 1x20
+      - series: key_controllers_lacking_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="replicas",outcome="taken"}
+        values: 1x20
+      - series: key_controllers_lacking_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="refused",outcome="cannot_fence"}
+        values: 1x20
+      - series: key_running_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="update"}
+        values: 1x20
+      - series: key_controllers_lacking_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="update",outcome="cannot_fence"}
+        values: 1x20
+      - series: key_running_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="crash"}
+        values: 0x20
+      - series: key_unguarded_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="restored"}
+        values: 2x20
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 13m
+        exp_samples:
+          - labels: ALERTS{alertname="ExactlyOneNothingRuns",alertstate="firing",namespace="shop",key="refused",severity="critical"}
+            value: 1
+          - labels: ALERTS{alertname="ExactlyOneNothingRuns",alertstate="firing",namespace="shop",key="crash",severity="critical"}
+            value: 1
+          - labels: ALERTS{alertname="ExactlyOnePodsRefused",alertstate="firing",namespace="shop",key="update",severity="warning"}
+            value: 1
+          - labels: ALERTS{alertname="ExactlyOnePodsUnguarded",alertstate="firing",namespace="shop",key="restored",severity="critical"}
             value: 1
 
   - name: the webhook that looks after Pods changes, then none does any more; the other hook's is none of ours
@@ -190,9 +312,13 @@ tests:
     input_series:
       - series: hippocampus_build_info{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",component="exactly-one-pod-hook",version="v1"}
         values: 1x60
+      - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+        values: 1x60
       - series: reaper_leading{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x10 0x50
       - series: hippocampus_build_info{namespace="hippocampus",pod="ours-2",instance="10.2.0.2:8080",component="exactly-one-pod-hook",version="v1"}
+        values: 1x60
+      - series: process_ready{namespace="hippocampus",pod="ours-2",instance="10.2.0.2:8080"}
         values: 1x60
       - series: reaper_leading{namespace="hippocampus",pod="ours-2",instance="10.2.0.2:8080"}
         values: 0x12 1x17 0x30
@@ -214,6 +340,8 @@ tests:
     input_series:
       - series: hippocampus_build_info{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",component="exactly-one-pod-hook",version="v1"}
         values: 1x60
+      - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+        values: 1x60
       - series: reaper_leading{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x60
       - series: reaper_watch_failures_total{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
@@ -232,6 +360,8 @@ tests:
     input_series:
       - series: hippocampus_build_info{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",component="exactly-one-pod-hook",version="v1"}
         values: 1x40
+      - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+        values: 1x40
       - series: sidecar_tokens_available{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 0 1x19 0x20
     promql_expr_test:
@@ -247,6 +377,8 @@ tests:
     interval: 1m
     input_series:
       - series: hippocampus_build_info{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",component="exactly-one-pod-hook",version="v1"}
+        values: 1x40
+      - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x40
       - series: reaper_label_failures_total{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 0x5 1x15 1+60x20
@@ -264,6 +396,8 @@ tests:
     input_series:
       - series: hippocampus_build_info{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",component="exactly-one-pod-hook",version="v1"}
         values: 1x50
+      - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+        values: 1x50
       - series: webhook_replicas_share_node{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x10 0x10 1x30
     promql_expr_test:
@@ -280,6 +414,8 @@ tests:
     input_series:
       - series: hippocampus_build_info{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",component="exactly-one-pod-hook",version="v1"}
         values: 1x40
+      - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+        values: 1x40
       - series: locks_with_delayed_failover{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 0x4 3 0x14 1x20
     promql_expr_test:
@@ -294,6 +430,12 @@ tests:
   - name: a holder has no witness, and a standby needs none
     interval: 1m
     input_series:
+      - series: hippocampus_build_info{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",component="exactly-one-pod-hook",version="v1"}
+        values: 1x30
+      - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+        values: 1x30
+      - series: reaper_leading{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+        values: 1x30
       - series: lock_held{namespace="team-a",pod="holder",instance="10.3.0.1:65531"}
         values: 1x30
       - series: lock_witnessed{namespace="team-a",pod="holder",instance="10.3.0.1:65531"}

@@ -5,6 +5,13 @@ variables:
 rows:
   - title: Webhooks in the selected namespaces
     panels:
+      - title: Keys in trouble
+        about: Keys for which nothing runs, controllers that lack Pods, and annotated Pods without a sidecar.
+        unit: short
+        queries:
+          "nothing runs: {{exported_namespace}}/{{key}}": count by (exported_namespace, key) (key_running_pods{namespace=~"$namespace"} == 0 and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
+          "{{outcome}}: {{exported_namespace}}/{{key}}": max by (exported_namespace, key, outcome) (key_controllers_lacking_pods{namespace=~"$namespace"} and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
+          "no sidecar: {{exported_namespace}}/{{key}}": max by (exported_namespace, key) (key_unguarded_pods{namespace=~"$namespace"} and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
       - title: Decisions
         about: Admissions by outcome. `taken` is a normal refusal, and `store_unavailable` is an error.
         unit: reqps
@@ -19,6 +26,11 @@ rows:
           malformed: sum(rate(admission_malformed_requests_total{namespace=~"$namespace"}[$__rate_interval]) and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
           "store API {{outcome}}": sum by (outcome) (rate(store_api_requests_total{namespace=~"$namespace",outcome!="ok"}[$__rate_interval]) and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
           "{{node}}": sum by (node) (rate(lock_store_errors_total{namespace=~"$namespace"}[$__rate_interval]) and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
+      - title: Image lookups
+        about: Lookups of a container's command in its registry. `stale` means that a saved command was used.
+        unit: short
+        queries:
+          "{{outcome}}": sum by (outcome) (increase(image_lookups_total{namespace=~"$namespace"}[$__rate_interval]) and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
       - title: Latency
         about: Time to decide on a guarded Pod. The API server's timeout is 5 s.
         unit: s
@@ -30,13 +42,6 @@ rows:
         unit: short
         queries:
           "{{pod}}": sum by (pod) (rate(process_cpu_seconds_total{namespace=~"$namespace"}[$__rate_interval]) and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
-      - title: Ready
-        about: Ready and unready processes, as reported by `/readyz`.
-        unit: short
-        stack: true
-        queries:
-          ready: sum(process_ready{namespace=~"$namespace"} and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
-          not ready: count((process_ready{namespace=~"$namespace"} and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}) == 0)
   - title: Locks of the selected applications
     panels:
       - title: Pods
@@ -52,10 +57,12 @@ rows:
         queries:
           "{{namespace}}": histogram_quantile(0.01, sum by (le, namespace) (rate(lock_time_left_seconds_bucket{namespace=~"$applications"}[$__rate_interval])))
       - title: Sidecar failures
-        about: Failed renewals, lost locks and sidecar restarts.
+        about: Failed renewals, renewals that bypassed the webhook, locks that were lost or given up, and sidecar restarts.
         unit: short
         queries:
           failed renewals: sum(increase(lock_renewal_failures_total{namespace=~"$applications"}[$__rate_interval]))
+          direct renewals: sum(increase(lock_direct_renewals_total{namespace=~"$applications"}[$__rate_interval]))
+          given up: sum(increase(lock_given_up_total{namespace=~"$applications"}[$__rate_interval]))
           "lost: {{reason}}": sum by (reason) (increase(lock_lost_total{namespace=~"$applications"}[$__rate_interval]))
           restarts: sum(changes(process_start_time_seconds{namespace=~"$applications"}[$__rate_interval]) and on (instance) lock_held)
       - title: Store latency
@@ -66,15 +73,11 @@ rows:
   - title: Cleanup of stopped Pods
     panels:
       - title: Locks released by the webhook
-        about: Locks that their sidecar could not release, by cause.
+        about: Locks that their sidecar could not release, by cause, and Pods that were evicted from dead nodes.
         unit: short
         queries:
           "{{cause}}": sum by (cause) (increase(reaper_released_total{namespace=~"$namespace"}[$__rate_interval]) and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
-      - title: Watched Pods
-        about: Guarded Pods that the leading webhook replica watches.
-        unit: short
-        queries:
-          Pods: sum(reaper_pods{namespace=~"$namespace"} and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
+          evicted: sum(increase(reaper_evicted_total{namespace=~"$namespace"}[$__rate_interval]) and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
       - title: Cleanup leader
         about: Webhook replicas that lead the cleanup, which should be one, and failed watches of the API server.
         unit: short

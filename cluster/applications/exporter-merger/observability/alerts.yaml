@@ -13,4 +13,4 @@ groups:
           description: >-
             Alerts that depend on these metrics cannot fire. The log of exporter-merger gives the reason.
             Check the exporter at that URL.
-          runbook: docs/troubleshooting.md#scrape-failed-source-omitted
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#scrape-failed-source-omitted

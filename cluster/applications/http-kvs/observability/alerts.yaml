@@ -15,7 +15,7 @@ groups:
           description: >-
             Clients may be unable to read or write values. Check the Pods: kubectl -n {{ $labels.namespace
             }} get pods
-          runbook: docs/troubleshooting.md#httpkvsgone
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#httpkvsgone
 
       - alert: HttpKvsStoreAway
         # Without its store, the Pod is unready and receives no requests, so errors stop but nothing
@@ -32,7 +32,7 @@ groups:
           description: >-
             No request has succeeded for five minutes. The log has the cause. Check the S3 server and its
             credentials, or the volume.
-          runbook: docs/troubleshooting.md#the-store-is-not-responding
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#the-store-is-not-responding
 
       - alert: HttpKvsErrors
         expr: |
@@ -48,7 +48,7 @@ groups:
           description: >-
             Reads or writes are failing. The dashboard shows the kind of store error, and the log has the
             reason.
-          runbook: docs/troubleshooting.md#httpkvserrors
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#httpkvserrors
 
       - alert: HttpKvsStoreFull
         expr: |
@@ -61,7 +61,7 @@ groups:
           description: >-
             Writes fail with status 507, but reads still work. Enlarge the volume or the bucket's quota, or
             delete values.
-          runbook: docs/troubleshooting.md#the-store-is-full
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#the-store-is-full
 
       - alert: HttpKvsValueDamaged
         expr: |
@@ -74,7 +74,7 @@ groups:
           description: >-
             Reading the value fails with status 500. The log names the key. Check the disk's health, then
             restore the value.
-          runbook: docs/troubleshooting.md#the-value-is-corrupt
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#the-value-is-corrupt
 
       - alert: HttpKvsCacheFailing
         expr: |
@@ -86,7 +86,7 @@ groups:
           summary: The local cache of {{ $labels.namespace }}/{{ $labels.pod }} is failing
           description: >-
             Values are read from the bucket, which is slower. Check the volume and its permissions.
-          runbook: docs/troubleshooting.md#the-cache-failed
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#the-cache-failed
 
       - alert: HttpKvsNotReady
         expr: |
@@ -98,4 +98,4 @@ groups:
           summary: The http-kvs Pod {{ $labels.namespace }}/{{ $labels.pod }} is not ready
           description: >-
             The Pod receives no requests. Its log and /readyz on the monitor port give the reason.
-          runbook: docs/troubleshooting.md#httpkvsnotready
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#httpkvsnotready

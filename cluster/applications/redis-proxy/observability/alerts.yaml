@@ -23,7 +23,7 @@ groups:
           description: >-
             Their applications cannot write to Redis, and may be unable to read. Check that Redis has a
             primary and that these Pods can reach it.
-          runbook: docs/troubleshooting.md#cannot-connect-to-the-server
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#cannot-connect-to-the-server
 
       - alert: RedisProxyCommandsFail
         expr: |
@@ -40,7 +40,7 @@ groups:
           description: >-
             Connections to Redis are lost or cannot be opened, so applications get errors. Check whether
             Redis is restarting or has reached maxclients.
-          runbook: docs/troubleshooting.md#redisproxycommandsfail
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#redisproxycommandsfail
 
       - alert: RedisProxyReplicasAway
         expr: |
@@ -54,7 +54,7 @@ groups:
           description: >-
             Reads still succeed, but the primary has more load. Check that the replicas are running and
             connected to the primary.
-          runbook: docs/troubleshooting.md#redisproxyreplicasaway
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#redisproxyreplicasaway
 
       - alert: RedisProxyFull
         expr: |
@@ -67,4 +67,4 @@ groups:
           description: >-
             Clients get "max number of clients reached". Check whether the application leaks connections. If
             it does not, raise --max-connections.
-          runbook: docs/troubleshooting.md#err-max-number-of-clients-reached
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#err-max-number-of-clients-reached

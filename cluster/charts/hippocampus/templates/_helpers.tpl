@@ -98,6 +98,12 @@ annotations: {{- . | nindent 2 }}
 {{- end }}
 {{- end }}
 
+{{/* The annotations that keep Argo CD and Flux from deleting an object, as a YAML map. */}}
+{{- define "hippocampus.noPrune" -}}
+argocd.argoproj.io/sync-options: Prune=false,Delete=false
+kustomize.toolkit.fluxcd.io/prune: disabled
+{{- end }}
+
 {{- define "hippocampus.image" -}}
 {{- $tagInRegistry := regexFind "/.*:.*" .Values.image.registry | splitList ":" | last }}
 {{- $registry := trimSuffix (print ":" $tagInRegistry) .Values.image.registry }}

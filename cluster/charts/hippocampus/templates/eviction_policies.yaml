@@ -17,10 +17,12 @@ spec:
         apiVersions: [v1]
         operations: [DELETE]
         resources: [pods]
+        scope: "*"
       - apiGroups: [""]
         apiVersions: [v1]
         operations: [UPDATE]
         resources: [pods/status]
+        scope: "*"
   matchConditions:
     # In any namespace, so that the policy still applies if an overlay moves the webhook.
     - name: by-the-webhook
@@ -78,10 +80,12 @@ spec:
         apiVersions: [v1]
         operations: [DELETE]
         resources: [pods]
+        scope: "*"
       - apiGroups: [""]
         apiVersions: [v1]
         operations: [UPDATE]
         resources: [pods/status]
+        scope: "*"
   matchConditions:
     - name: by-the-webhook
       expression: request.userInfo.username.matches('^system:serviceaccount:[^:]+:{{ .name }}$')

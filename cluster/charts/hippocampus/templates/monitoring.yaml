@@ -67,6 +67,8 @@ metadata:
   name: {{ .name }}
   namespace: {{ .name }}
   {{- include "hippocampus.metadata" (list . .Values.prometheusRule) | nindent 2 }}
-spec: {{- .Files.Get (printf "alerts/%s.yaml" .name) | fromYaml | toYaml | nindent 2 }}
+{{- $url := required "set prometheusRule.runbookURL to an address at which your pager can open docs/troubleshooting.md" .Values.prometheusRule.runbookURL }}
+{{- $rules := .Files.Get (printf "alerts/%s.yaml" .name) }}
+spec: {{- replace "https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md" $url $rules | fromYaml | toYaml | nindent 2 }}
 {{- end }}
 {{- end }}

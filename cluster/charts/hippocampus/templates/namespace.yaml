@@ -12,5 +12,6 @@ metadata:
   annotations:
     # The finalizer of a held Lease would block the namespace's deletion.
     helm.sh/resource-policy: keep
+    {{- include "hippocampus.noPrune" . | nindent 4 }}
 {{- end }}
 {{- end }}

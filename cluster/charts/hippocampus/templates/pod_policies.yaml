@@ -92,8 +92,8 @@ spec:
         ((has(c.command) ? c.command : []) + (has(c.args) ? c.args : [])).exists(word,
         word.contains('/.hippocampus/{{ .guard }}-sidecar/pod-supervisor')))))
       message: >-
-        a container of this Pod is not supervised, because another webhook added or changed it after the
-        last successful call to {{ .name }}: retry, or name the container in the annotation
+        try again: a container of this Pod is not supervised, because another webhook added or changed it after the
+        last successful call to {{ .name }}. If that lasts, name the container in the annotation
         {{ .name }}.kaidotio.github.io/unguarded-containers
       reason: Forbidden
     # For the same reason, a mesh's proxy may have come without the sidecar's exemption from the mesh.
@@ -104,8 +104,8 @@ spec:
         ('{{ .name }}.kaidotio.github.io/bypassed-proxies' in object.metadata.annotations &&
         object.metadata.annotations['{{ .name }}.kaidotio.github.io/bypassed-proxies'].contains(c.name)))
       message: >-
-        this Pod's sidecar is not exempt from its service mesh, because the mesh's proxy was added after the
-        last successful call to {{ .name }}: retry
+        try again: this Pod's sidecar is not exempt from its service mesh, because the mesh's proxy was added after the
+        last successful call to {{ .name }}
       reason: Forbidden
 ---
 # RBAC cannot limit `patch` to the webhook's labels and gate. Without this policy, the webhook's service account could

@@ -15,6 +15,7 @@ spec:
         apiVersions: [v1]
         operations: [CREATE]
         resources: [secrets]
+        scope: "*"
   matchConditions:
     - name: by-the-webhook
       expression: request.userInfo.username == 'system:serviceaccount:{{ .name }}:{{ .name }}'

@@ -1,11 +1,16 @@
 {{- include "hippocampus.forEachHook" (list . "hippocampus.service") }}
 {{- define "hippocampus.service" -}}
+{{- $service := deepCopy (.Values.service | default dict) }}
+{{- if eq .Values.store.type "kubernetes" }}
+  {{- /* Running sidecars know only its ClusterIP, so a prune could not be reverted. */}}
+  {{- $_ := set $service "annotations" (merge ($service.annotations | default dict) (include "hippocampus.noPrune" . | fromYaml)) }}
+{{- end -}}
 apiVersion: v1
 kind: Service
 metadata:
   name: {{ .name }}
   namespace: {{ .name }}
-  {{- include "hippocampus.metadata" (list . .Values.service) | nindent 2 }}
+  {{- include "hippocampus.metadata" (list . $service) | nindent 2 }}
 spec:
   type: ClusterIP
   selector: {{- include "hippocampus.selector" . | nindent 4 }}

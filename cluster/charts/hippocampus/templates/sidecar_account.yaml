@@ -69,6 +69,7 @@ spec:
         apiVersions: [v1]
         operations: [UPDATE]
         resources: [leases]
+        scope: "*"
   matchConditions:
     - name: by-a-sidecar
       expression: request.userInfo.username.startsWith('system:serviceaccount:{{ .name }}:{{ .name }}-sidecar')

@@ -1,5 +1,10 @@
-{{- /* Helm hooks. `make install` and the Kustomize bases leave them out. */}}
+{{- /*
+Helm hooks, which any other tool would apply as ordinary objects. So only a Helm that can see a cluster renders
+them. To read them, run `helm template --api-versions hippocampus/uninstall`.
+*/}}
+{{- if or (lookup "v1" "Namespace" "" "kube-system") (.Capabilities.APIVersions.Has "hippocampus/uninstall") }}
 {{- include "hippocampus.forEachHook" (list . "hippocampus.uninstall") }}
+{{- end }}
 {{- include "hippocampus.forEachRemovedHook" (list . "hippocampus.uninstall.removed") }}
 
 {{- define "hippocampus.uninstall" -}}
@@ -37,11 +42,11 @@ annotations:
   helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 {{- end }}
 
-{{- /* A Job and its rights. For the event pre-delete it checks; otherwise it removes finalizers. */}}
+{{- /* For the event pre-delete, a Job that checks as the webhook. Otherwise one that removes finalizers, with its rights. */}}
 {{- define "hippocampus.uninstall.job" -}}
 {{- $name := print .name "-" .event }}
 {{- $checks := eq .event "pre-delete" }}
-{{- $role := $checks | ternary "ClusterRole" "Role" -}}
+{{- if not $checks }}
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -51,25 +56,12 @@ metadata:
 automountServiceAccountToken: false
 ---
 apiVersion: rbac.authorization.k8s.io/v1
-kind: {{ $role }}
+kind: Role
 metadata:
   name: {{ $name }}
-  {{- if not $checks }}
   namespace: {{ .name }}
-  {{- end }}
   {{- include "hippocampus.uninstall.metadata" . | nindent 2 }}
 rules:
-  {{- if $checks }}
-  - apiGroups: [""]
-    resources: [pods, replicationcontrollers]
-    verbs: [list]
-  - apiGroups: [apps]
-    resources: [daemonsets, deployments, replicasets, statefulsets]
-    verbs: [list]
-  - apiGroups: [batch]
-    resources: [cronjobs, jobs]
-    verbs: [list]
-  {{- else }}
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     verbs: [list, patch]
@@ -77,24 +69,22 @@ rules:
   - apiGroups: [apps]
     resources: [deployments]
     verbs: [list]
-  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
-kind: {{ $role }}Binding
+kind: RoleBinding
 metadata:
   name: {{ $name }}
-  {{- if not $checks }}
   namespace: {{ .name }}
-  {{- end }}
   {{- include "hippocampus.uninstall.metadata" . | nindent 2 }}
 roleRef:
   apiGroup: rbac.authorization.k8s.io
-  kind: {{ $role }}
+  kind: Role
   name: {{ $name }}
 subjects:
   - kind: ServiceAccount
     name: {{ $name }}
     namespace: {{ .name }}
+{{- end }}
 {{- if .Values.networkPolicy.enabled }}
 ---
 # Part of the Helm hook, because the Job can run after the release's objects are gone.
@@ -139,7 +129,7 @@ spec:
       {{- end }}
     spec:
       restartPolicy: Never
-      serviceAccountName: {{ $name }}
+      serviceAccountName: {{ $checks | ternary .name $name }}
       automountServiceAccountToken: false
       enableServiceLinks: false
       {{- range $field := list "nodeSelector" "tolerations" }}

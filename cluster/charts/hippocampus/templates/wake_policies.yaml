@@ -15,6 +15,7 @@ spec:
         apiVersions: [v1]
         operations: [UPDATE]
         resources: [daemonsets, jobs, replicasets, replicationcontrollers, statefulsets]
+        scope: "*"
   matchConditions:
     # In any namespace, so that the policy still applies if an overlay moves the webhook.
     - name: by-the-webhook

@@ -16,6 +16,7 @@ spec:
         apiVersions: [v1]
         operations: [UPDATE]
         resources: [mutatingwebhookconfigurations]
+        scope: "*"
   matchConditions:
     # In any namespace, so that the policy still applies if an overlay moves the webhook.
     - name: by-the-webhook

@@ -7,3 +7,7 @@ metadata:
     app.kubernetes.io/part-of: hippocampus
     istio-injection: enabled
     pod-security.kubernetes.io/enforce: restricted
+  annotations:
+    # It has the store, which running Pods still need after a prune.
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
