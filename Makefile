@@ -176,7 +176,7 @@ man: ## Write manual pages into .build/man
 
 .PHONY: e2e
 e2e: $(if $(PROGRAMS),,$(E2E_BUILDS)) ## Test on two real kubelets; STORE=leases|redis|etcd, ONLY=… names scenarios
-	@scripts/setup/tools kubectl openssl gcc busybox redis-server redis-8-server etcd-3.5 etcdctl crane curl docker-registry helm \
+	@scripts/setup/tools kubectl openssl gcc busybox redis-server redis-8-server etcd-3.5 etcdctl crane curl docker-registry helm promtool \
 	  $$(docker info >/dev/null 2>&1 && echo kind || echo $(NAMESPACE_CLUSTER))
 	@"$$(scripts/setup/python-environment)" -B Tests/Hooks/EndToEnd/run.py --programs '$(or $(PROGRAMS),$(DIST))' \
 	  --manifests '$(or $(MANIFESTS),.)' --store '$(or $(STORE),leases)' $(if $(SEED),--seed '$(SEED)') $(ONLY)

@@ -112,8 +112,7 @@ class Operations(unittest.TestCase):
         }, OPERATIONS, substitutions={
             # Tests/Install runs these without a dry run.
             "--wait": "--dry-run=server",
-            "-f .build/install.yaml": "-f .build/install.yaml --dry-run=client",
-            "NAMESPACE patch deployment NAME": "default patch deployment blue"})
+            "-f .build/install.yaml": "-f .build/install.yaml --dry-run=client"})
 
     def test_manifests(self):
         run_pages(self, "cluster/manifests/README.md", OPERATIONS + """

@@ -42,7 +42,7 @@ class Readme(unittest.TestCase):
     def test_every_page_with_commands_is_tested(self):
         """A test or a scenario of `make e2e` must name the page, or each `##` section that has commands."""
         files = [*(ROOT / "Tests").rglob("test_*.py"), *(ROOT / "Tests").rglob("soak_*.py"),
-                 ROOT / "Tests/Hooks/EndToEnd/scenarios/documents.py"]
+                 *(ROOT / "Tests/Hooks/EndToEnd/scenarios").glob("*.py")]
         tests = "".join(path.read_text(encoding="utf-8") for path in files)
         pages = {str(page.relative_to(ROOT)) for folder in FOLDERS
                  for page in (folder.glob("*.md") if folder == ROOT else folder.rglob("*.md"))}

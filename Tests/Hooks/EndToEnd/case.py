@@ -95,6 +95,7 @@ class Case:
         self._deadline = self.started + scenario.limit
         self._files = {}
         self._notes = []
+        self._expected_alerts = set()
 
     def set_up(self):
         self.folder.mkdir()
@@ -223,6 +224,23 @@ class Case:
         runs = history.of(name, "app")
         require(len(runs) == 1 and runs[0].end > now, f"the healthy application was stopped ({len(runs)} runs)")
         require(history.pods == [name], f"expected only {name} to run, found {history.pods}")
+
+    # Alerts
+
+    def expect_alert(self, name, timeout=60, **labels):
+        """Waits until an alert with these labels has fired in this scenario."""
+        wanted = {"alertname": name, **labels}.items()
+        self._expected_alerts.add(name)
+        self.wait(f"the alert {name}", lambda: any(
+            wanted <= alert.items() for alert in self.cluster.prometheus.fired(self.started, self.namespace)), timeout, 5)
+        self.note(f"{name} has fired")
+
+    def check_alerts(self):
+        """Fails if a critical alert has fired that was not expected. Returns the figures."""
+        fired = self.cluster.prometheus.fired(self.started, self.namespace)
+        wrong = [alert for alert in fired if alert["severity"] == "critical" and alert["alertname"] not in self._expected_alerts]
+        require(not wrong, f"unexpected critical alerts: {wrong}")
+        return f"; alerts: {', '.join(sorted({alert['alertname'] for alert in fired}))}" if fired else ""
 
     # Steps that many scenarios share
 

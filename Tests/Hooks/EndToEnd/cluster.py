@@ -50,6 +50,8 @@ class Cluster(abc.ABC):
     registry: str
     #: The `installation.Installation` of both hooks.
     hooks = None
+    #: The `monitoring.Prometheus` that scrapes them.
+    prometheus = None
 
     def __init__(self, state):
         #: The folder that holds everything about this cluster.
@@ -75,6 +77,10 @@ class Cluster(abc.ABC):
     def client_command(self):
         """Returns the words that let the command after them reach the API server."""
         return []
+
+    @abc.abstractmethod
+    def pod_network_command(self):
+        """Returns the words that let the command after them reach Pod addresses."""
 
     @abc.abstractmethod
     def stop_kubelet(self, node):

@@ -3,6 +3,7 @@
 import contextlib
 import hashlib
 import json
+import os
 
 import registry
 from cluster import Cluster
@@ -53,6 +54,10 @@ class KindCluster(Cluster):
 
     def node_command(self, node):
         return ["docker", "exec", node]
+
+    def pod_network_command(self):
+        pid = run("docker", "inspect", "--format={{.State.Pid}}", f"{self.name}-control-plane").stdout.strip()
+        return ["sudo", "nsenter", f"--target={pid}", "--net", f"--setuid={os.getuid()}"]
 
     def stop_kubelet(self, node):
         self.on_node(node, "systemctl", "stop", "kubelet")

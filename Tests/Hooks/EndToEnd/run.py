@@ -26,6 +26,7 @@ import scenarios  # noqa: F401
 from case import SCENARIOS, Case
 from commands import ROOT, CommandError, wait_until
 from heartbeats import Failure
+from monitoring import Prometheus
 from workloads import KINDS, SELECTOR
 
 LOGS = ROOT / ".build/log/e2e"
@@ -82,7 +83,7 @@ class Runner:
         case = Case(self.cluster, scenario, self.options.seed)
         try:
             case.set_up()
-            figures = scenario.function(case)
+            figures = scenario.function(case) + case.check_alerts()
         except (Failure, CommandError, TimeoutError, subprocess.TimeoutExpired) as error:
             self._report_failure(scenario, case, str(error))
         except Exception:
@@ -131,7 +132,7 @@ def main():
         sys.exit(f"no scenario is selected that runs with STORE={options.store}")
 
     started = time.monotonic()
-    with environment.cluster(options) as cluster:
+    with environment.cluster(options) as cluster, Prometheus(cluster).running() as cluster.prometheus:
         print(f"{len(selected)} scenarios, seed {options.seed}", flush=True)
         runner = Runner(cluster, options)
         runner.run_all(selected)

@@ -61,6 +61,9 @@ class NamespaceCluster(Cluster):
     def client_command(self):
         return self._enter_control_plane("--net")
 
+    def pod_network_command(self):
+        return self.client_command()
+
     def node_command(self, node):
         return [*self._enter_control_plane("--pid", "--mount"),
                 "nsenter", f"--target={Switch(self.state, node).pid()}", *isolation.NAMESPACES]

@@ -1,5 +1,6 @@
 """A holder keeps its lock in a Lease as long as it has a route to either the webhook or the API server."""
 
+import contextlib
 import json
 import signal
 import subprocess
@@ -54,9 +55,8 @@ def replicas_are_spread(case):
     return "on different nodes after 4 of 4 rollouts"
 
 
-@scenario(alone=True, store="leases", limit=540)
-def webhooks_gone(case):
-    """The sidecar of one holder also crashes in that time."""
+@contextlib.contextmanager
+def without_webhooks(case):
     def scale(replicas):
         with case.cluster.hooks.on_first_node():
             for hook in HOOKS:
@@ -65,17 +65,30 @@ def webhooks_gone(case):
             if replicas:
                 case.cluster.hooks.wait_until_ready()
 
+    try:
+        scale(0)
+        yield
+    finally:
+        scale(2)
+
+
+def expect_webhook_alerts(case, timeout=60):
+    for name in ("ExactlyOneWebhookGone", "AtLeastSemaphoreWebhookGone"):
+        case.expect_alert(name, timeout)
+
+
+@scenario(alone=True, store="leases", limit=540)
+def webhooks_gone(case):
+    """The sidecar of one holder also crashes in that time."""
     case.start_pair()
     start_permit_pair(case)
     case.create("crashed", application(key="crashed"), annotations=lock("crashed", expiration=60))
     case.wait_for_heartbeat("crashed", key="crashed")
-    try:
-        scale(0)
+    with without_webhooks(case):
         case.sleep(100)
         case.kill_sidecar("crashed")
         case.sleep(200)
-    finally:
-        scale(2)
+    expect_webhook_alerts(case)
     case.sleep(2 * EXPIRATION)
     for name in ("crashed", "permit"):
         case.require_undisturbed(name, key=name)

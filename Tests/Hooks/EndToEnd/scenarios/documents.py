@@ -22,10 +22,26 @@ PLACEHOLDERS = {
 page_scenario = scenario(limit=TIMEOUT + 120, store="leases")
 
 
-def follow(case, page):
-    """Runs the commands of a page in the scenario's namespace, compares their output, and returns its lines."""
+def environment(case):
+    """Returns the variables with which kubectl uses the scenario's namespace."""
     kubeconfig = shutil.copy(case.cluster.kubeconfig, case.cluster.state / f"{case.namespace}.kubeconfig")
     run("kubectl", f"--kubeconfig={kubeconfig}", "config", "set-context", "--current", f"--namespace={case.namespace}")
+    return {"KUBECONFIG": str(kubeconfig), "KUBECACHEDIR": str(case.cluster.state / "kubectl")}
+
+
+def run_command(case, page, start, substitutions):
+    """Runs the command of a page that begins with `start`, and returns the `subprocess.CompletedProcess`."""
+    text = next(command.text for command in pages.commands(page) if command.text.startswith(start))
+    for old, new in substitutions.items():
+        text = text.replace(old, new)
+    case.note(text.partition("\n")[0])
+    variables = [f"{name}={value}" for name, value in environment(case).items()]
+    return run(*case.cluster.client_command(), "env", f"--chdir={ROOT}", *variables, "sh", "-ec", text,
+               check=False, timeout=TIMEOUT)
+
+
+def follow(case, page):
+    """Runs the commands of a page in the scenario's namespace, compares their output, and returns its lines."""
     # These Pods lack the label by which the runner waits for the Pods of earlier scenarios.
     case.cleanup.callback(case.kubectl, "delete", "cronjobs,jobs,deployments", "--all", "--cascade=foreground")
     commands = list(pages.commands(page))
@@ -33,8 +49,7 @@ def follow(case, page):
     steps = [pages.shell_step(number, command, {"default/": f"{case.namespace}/"})
              for number, command in enumerate(commands)]
     status, _, *outputs = pages.run_shell(
-        "\n".join(["set -eu", *steps]), case.cluster.client_command(),
-        {"KUBECONFIG": str(kubeconfig), "KUBECACHEDIR": str(case.cluster.state / "kubectl")}, TIMEOUT)
+        "\n".join(["set -eu", *steps]), case.cluster.client_command(), environment(case), TIMEOUT)
     outputs = [output.replace(case.namespace, "default") for output in outputs]
     (case.folder / "transcript.txt").write_text(
         "".join(f"$ {command.text}\n{output}" for command, output in zip(commands, outputs, strict=False)))

@@ -21,6 +21,7 @@ from workloads import (
     stateful_set,
 )
 
+from .availability import expect_webhook_alerts
 from .evictions import EXPIRATION, fault, move_leader_to_holder_node, start
 from .witness import kill_replicas, killed_afterwards, wait_for_witnesses
 
@@ -120,6 +121,7 @@ def remove_webhooks(case, by_force):
         case.wait("the webhooks to end", lambda: not any(map(case.cluster.hooks.webhooks, HOOKS)))
         case.kubectl("delete", "pods", "--all", "--wait=false")
         case.sleep(180)
+        expect_webhook_alerts(case)
     finally:
         with case.cluster.hooks.on_first_node():
             scale(2)

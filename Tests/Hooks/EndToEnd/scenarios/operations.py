@@ -59,8 +59,8 @@ def semaphore_commands(case):
 
 @scenario()
 def reaper(case):
-    """A Pod that is never scheduled has no sidecar, and its claim would last for two minutes."""
-    case.create("unscheduled", annotations=lock(policy="deny"), node="nowhere")
+    """A Pod that no scheduler looks at has no sidecar, and its claim would last for two minutes."""
+    case.create("unscheduled", annotations=lock(policy="deny"), schedulerName="none")
     case.start_standby("standby")
     case.sleep(3)
     require(not case.history().runs, "the standby ran although another Pod had claimed the lock")

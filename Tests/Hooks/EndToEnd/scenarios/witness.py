@@ -83,6 +83,8 @@ def api_server_down_for_ten_minutes(case):
                 case.cluster.processes(pod, name)[0].signal(number)
         case.sleep(killed + OUTAGE - time.time())
     seconds = time.time() - killed
+    for name in ("ExactlyOneStoreAway", "AtLeastSemaphoreStoreAway"):
+        case.expect_alert(name)
     case.cluster.hooks.wait_for_routing()
     case.wait("the Job to complete", lambda: has_condition(case.get("job", KEY), "Complete"), timeout=180)
     case.sleep(30)
@@ -153,6 +155,7 @@ def holder_and_witness_die(case):
         kill_replicas(case, [witness])
         case.wait("status to report it", lambda: f"Failover is delayed: {case.namespace}/" in status(case), timeout=90)
         reported = time.time() - killed
+        case.expect_alert("ExactlyOneFailoverDelayed", timeout=120)
         case.sleep(max(0, killed + FAILOVER_LIMIT + 10 - time.time()))
         require(case.history(keys[0]).pods == keys, "the standby ran before the outage tolerance was over")
         tainted = case.note("mark the node as out of service")
