@@ -48,10 +48,14 @@ nav:
       - docs/tutorials/coding-client.md
   - How-to guides:
       - docs/how-to/install.md
+      - docs/how-to/gitops.md
       - docs/how-to/managed-clusters.md
       - docs/how-to/private-images.md
       - cluster/manifests/README.md
       - docs/how-to/verify.md
+      - docs/how-to/adopt.md
+      - docs/how-to/inspect.md
+      - docs/how-to/turn-off.md
       - docs/how-to/upgrade.md
       - docs/how-to/stores.md
       - docs/how-to/redis.md
@@ -86,6 +90,7 @@ nav:
       - docs/reference/exporter-merger.md
       - docs/reference/chrome-devtools-protocol-server.md
       - docs/reference/network.md
+      - docs/reference/rights.md
   - Benchmarks:
       - Benchmarks/RESULTS.md
       - Benchmarks/CLUSTER.md

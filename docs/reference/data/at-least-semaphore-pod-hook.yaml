@@ -18,6 +18,8 @@ tables:
     columns: [Reason, Meaning]
     rows:
       WaitingForPermit: "The Pod or Job is waiting for a permit. The Event names the holders."
+      WaitingForUnguardedPods: "The workload still has Pods without the sidecar. The Event names them."
+      NotGuarded: "The Pod has the annotations but no sidecar."
       StoreUnreachable: "The sidecar runs, but has not reached the store."
       SidecarCAObsolete: "The sidecar trusts none of the webhook's present CAs. Delete the Pod."
       PermitAcquired: "The application can start."

@@ -20,6 +20,8 @@ tables:
     columns: [Reason, Meaning]
     rows:
       WaitingForLock: "The Pod or Job is waiting for the lock. The Event names the holder."
+      WaitingForUnguardedPods: "The workload still has Pods without the sidecar. The Event names them."
+      NotGuarded: "The Pod has the annotations but no sidecar."
       StoreUnreachable: "The sidecar runs, but has not reached the store."
       SidecarCAObsolete: "The sidecar trusts none of the webhook's present CAs. Delete the Pod."
       LockAcquired: "The application can start."

@@ -12,7 +12,7 @@ tables:
       lock-id: "The `ID` in the sidecar's probe paths."
       queue: "`waiting` on a Job that the webhook has suspended or a Pod that it has gated, and `admitted` afterwards. The scheduling gate has the same name."
       holder: "`\"true\"` on a holder with `standby: ready`. Use it only in Service selectors."
-      condition: "`failing` while the application cannot run, or `unreachable` just before the Pod is evicted from a dead node."
+      condition: "`deferred` while the Pod waits for its workload's unguarded Pods, `failing` while the application cannot run, or `unreachable` just before the Pod is evicted from a dead node."
   Endpoints:
     columns: [Path, Served by, Response]
     rows:
@@ -41,6 +41,9 @@ metrics:
   store_api_requests_total{operation,outcome}: "Requests from sidecars to the webhook, with Leases. The outcome is `ok`, `invalid`, `unauthenticated`, `forbidden`, `throttled` or `unavailable` (the API server failed)."
   sidecar_tokens_available: "With Leases, 0 if sidecars get no tokens from the webhook, or none that the API server accepts."
   controller_wakes_total: "Times that the webhook made a controller try again to create its missing Pods."
+  key_running_pods{namespace,key}: "Running applications of each key that a Pod or a queued Job wants. Only the leader reports it."
+  key_controllers_lacking_pods{namespace,key,outcome}: "Controllers that lack guarded Pods, by the outcome of their last admission. It is `not_called` if this replica has seen none."
+  key_unguarded_pods{namespace,key}: "Pods that have the hook's annotations but no sidecar. Only the leader reports it. It looks for new ones at least every 15 minutes."
   webhook_replicas_share_node: "1 if all replicas are on one node, and another node could run one."
   reaper_leading: "1 on the webhook replica that runs the reaper, which releases the locks and permits of stopped Pods."
   reaper_pods: "Guarded Pods that this replica watches."
