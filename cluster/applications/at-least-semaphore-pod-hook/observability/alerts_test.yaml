@@ -130,6 +130,25 @@ tests:
       - expr: ALERTS
         eval_time: 1h
 
+  - name: all etcd members fail for a moment, and only one is used afterwards
+    interval: 30s
+    input_series:
+      - series: hippocampus_build_info{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",component="at-least-semaphore-pod-hook",version="v1"}
+        values: 1x40
+      - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+        values: 1x40
+      - series: lock_store_errors_total{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",node="etcd-0:2379"}
+        values: 0x10 5 9x29
+      - series: lock_store_errors_total{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",node="etcd-1:2379"}
+        values: 0x10 5 9x29
+      - series: lock_store_errors_total{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",node="etcd-2:2379"}
+        values: 0x10 5 9x29
+      - series: lock_store_duration_seconds_count{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",node="etcd-0:2379"}
+        values: 0+10x40
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertstate="firing"}[20m])
+        eval_time: 20m
+
   - name: a certificate that was not renewed
     interval: 1m
     input_series:

@@ -161,6 +161,44 @@ tests:
           - labels: ALERTS{alertname="ExactlyOneLocksLost",alertstate="firing",namespace="bank",pod="ledger-1",severity="warning"}
             value: 1
 
+  - name: all etcd members fail for a moment, and only one is used afterwards
+    interval: 30s
+    input_series:
+      - series: hippocampus_build_info{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",component="exactly-one-pod-hook",version="v1"}
+        values: 1x40
+      - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+        values: 1x40
+      - series: lock_store_errors_total{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",node="etcd-0:2379"}
+        values: 0x10 5 9x29
+      - series: lock_store_errors_total{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",node="etcd-1:2379"}
+        values: 0x10 5 9x29
+      - series: lock_store_errors_total{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",node="etcd-2:2379"}
+        values: 0x10 5 9x29
+      - series: lock_store_duration_seconds_count{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",node="etcd-0:2379"}
+        values: 0+10x40
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertstate="firing"}[20m])
+        eval_time: 20m
+
+  - name: a holder that renews at the API server is not cut off
+    interval: 1m
+    input_series:
+      - series: hippocampus_build_info{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",component="exactly-one-pod-hook",version="v1"}
+        values: 1x20
+      - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+        values: 1x20
+      - series: reaper_leading{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+        values: 1x20
+      - series: lock_held{namespace="shop",pod="writer-1",instance="10.0.0.1:65531"}
+        values: 1x20
+      - series: lock_store_errors_total{namespace="shop",pod="writer-1",instance="10.0.0.1:65531",node="webhook"}
+        values: 0+7x20
+      - series: lock_renewed_total{namespace="shop",pod="writer-1",instance="10.0.0.1:65531"}
+        values: 0+7x20
+    promql_expr_test:
+      - expr: count_over_time(ALERTS[20m])
+        eval_time: 20m
+
   - name: a certificate that was not renewed
     interval: 1m
     input_series:

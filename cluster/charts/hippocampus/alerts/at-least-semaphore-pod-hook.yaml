@@ -41,10 +41,11 @@ groups:
       - alert: AtLeastSemaphoreStoreAway
         # The webhook checks the store periodically, so this fires even when no Pods are created.
         expr: |
-          sum by (namespace, node) (increase(lock_store_errors_total[3m]) and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"}) > 0
+          sum by (namespace, node) (increase(lock_store_errors_total[2m]) and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"}) > 0
           unless
-          sum by (namespace, node) (increase(lock_store_duration_seconds_count[3m]) and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"}) > 0
-        for: 2m
+          sum by (namespace, node) (increase(lock_store_duration_seconds_count[2m]) and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"}) > 0
+        # Longer than the range: after a brief outage, the etcd members that are not in use show only errors.
+        for: 3m
         labels:
           severity: critical
         annotations:

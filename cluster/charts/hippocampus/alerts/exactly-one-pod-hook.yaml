@@ -43,13 +43,14 @@ groups:
         # periodically, so this fires even when no Pods are created.
         expr: |
           2 * count by (namespace) (
-            sum by (namespace, node) (increase(lock_store_errors_total[3m]) and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}) > 0
+            sum by (namespace, node) (increase(lock_store_errors_total[2m]) and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}) > 0
             unless
-            sum by (namespace, node) (increase(lock_store_duration_seconds_count[3m]) and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}) > 0
+            sum by (namespace, node) (increase(lock_store_duration_seconds_count[2m]) and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}) > 0
           )
           >=
           count by (namespace) (sum by (namespace, node) (lock_store_errors_total and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}))
-        for: 1m
+        # Longer than the range: after a brief outage, the etcd members that are not in use show only errors.
+        for: 3m
         labels:
           severity: critical
         annotations:
@@ -138,6 +139,8 @@ groups:
             sum by (namespace, pod) (increase(lock_store_errors_total[5m]) and on (instance) lock_held) > 0
             unless
             sum by (namespace, pod) (increase(lock_store_duration_seconds_count[5m]) and on (instance) lock_held) > 0
+            unless
+            sum by (namespace, pod) (increase(lock_renewed_total[5m])) > 0
           )
           and on () (reaper_leading == 1 and on (instance) process_ready == 1 and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
           unless on () ALERTS{alertname="ExactlyOneWebhookUnreachable"}
@@ -148,8 +151,8 @@ groups:
         annotations:
           summary: Guarded Pods in {{ $labels.namespace }} cannot reach the store ({{ $value }} affected)
           description: >-
-            They cannot acquire a lock. A holder is stopped too, unless it renews its Lease at the API server. The
-            webhooks work, so check the namespace's NetworkPolicies, DNS and service mesh.
+            They can neither acquire nor renew a lock, so their applications do not run. The webhooks work, so
+            check the namespace's NetworkPolicies, DNS and service mesh.
           runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#a-sidecar-cannot-reach-the-store
 
       - alert: ExactlyOneLocksLost
