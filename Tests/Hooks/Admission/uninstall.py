@@ -15,28 +15,25 @@ HELD, FOREIGN = f"{PREFIX}/held", "example.test/foreign"
 
 
 @functools.cache
-def job_commands(cluster):
-    """Grants the Jobs' rights, and returns each Job's command line by name, with its service account's token."""
+def job_pods(cluster):
+    """Grants the Jobs' own rights, and returns the spec of each Job's Pod by name."""
     rendered = cluster.run("helm", "template", "cluster/charts/hippocampus", "--kube-version=1.30.0",
                            "--api-versions=hippocampus/uninstall", "--show-only=templates/uninstall.yaml").stdout
     objects = list(filter(None, yaml.safe_load_all(rendered)))
     cluster.kubectl("create", "--validate=false", "--filename=-", content={
         "apiVersion": "v1", "kind": "List", "items": [item for item in objects if item["kind"] != "Job"]})
-
-    def command(item):
-        hook, spec = item["metadata"]["namespace"], item["spec"]["template"]["spec"]
-        kubeconfig = cluster.kubeconfig(hook, spec["serviceAccountName"])
-        return [PROGRAMS / hook, *spec["containers"][0]["args"], "--kubeconfig", kubeconfig]
-
-    return {item["metadata"]["name"]: command(item) for item in objects if item["kind"] == "Job"}
+    return {item["metadata"]["name"]: item["spec"]["template"]["spec"] for item in objects if item["kind"] == "Job"}
 
 
 class UninstallCase(Case):
-    def setUp(self):
-        self.commands = job_commands(self.cluster)
+    def command(self, hook, event):
+        """Returns a Job's command line, with its service account's token."""
+        spec = job_pods(self.cluster)[f"{hook}-{event}"]
+        kubeconfig = self.cluster.kubeconfig(hook, spec["serviceAccountName"])
+        return [PROGRAMS / hook, *spec["containers"][0]["args"], "--kubeconfig", kubeconfig]
 
     def run_job(self, hook, event):
-        return subprocess.run(self.commands[f"{hook}-{event}"], capture_output=True, text=True,
+        return subprocess.run(self.command(hook, event), capture_output=True, text=True,
                               timeout=TIMEOUT, check=False)
 
     def wait_for_success(self, hook, event):
@@ -78,7 +75,7 @@ class Check(UninstallCase, ChartCase):
                          (0, [f"Job {self.namespace_a}/queued stays queued, and will not start without the hook."]))
 
     def test_the_check_fails_if_it_cannot_list_workloads(self):
-        command = [word for word in self.commands[f"{LOCK}-post-delete"] if word != "--remove-finalizers"]
+        command = [word for word in self.command(LOCK, "post-delete") if word != "--remove-finalizers"]
         done = subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT, check=False)
         self.assertEqual(done.returncode, 1, done.stderr)
         self.assertIn("403", done.stderr)

@@ -84,9 +84,9 @@ subjects:
   - kind: ServiceAccount
     name: {{ $name }}
     namespace: {{ .name }}
+---
 {{- end }}
 {{- if .Values.networkPolicy.enabled }}
----
 # Part of the Helm hook, because the Job can run after the release's objects are gone.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -101,8 +101,8 @@ spec:
       app.kubernetes.io/component: uninstall
   policyTypes: [Ingress, Egress]
   egress: {{- include "hippocampus.egress" . | nindent 4 }}
-{{- end }}
 ---
+{{- end }}
 apiVersion: batch/v1
 kind: Job
 metadata:
