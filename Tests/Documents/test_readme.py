@@ -48,7 +48,7 @@ class Readme(unittest.TestCase):
                  for page in (folder.glob("*.md") if folder == ROOT else folder.rglob("*.md"))}
         forgotten = []
         for page in sorted(pages):
-            names = re.findall(f'"({re.escape(page)}(?:#[^"]+)?)"', tests)
+            names = re.findall(f'(?<!f)"({re.escape(page)}(?:#[^"]+)?)"', tests)
             tested = {command.line for name in names for command in commands(name)}
             forgotten += [f"{page}:{command.line}" for command in commands(page) if command.line not in tested]
         self.assertEqual(forgotten, [])
