@@ -114,6 +114,11 @@ class GitOps(unittest.TestCase):
         self.sync([deployment])
         self.addCleanup(self.kubectl, [deployment], "delete")
         wait_for_pods([(True, False), (True, True)])
+        # The command is killed after its first line, with the workload stopped.
+        self.succeed("bash", "-c", "coproc scripts/deploy/guard off deployment/ledger; read -ru $COPROC; pkill -P $COPROC_PID; "
+                                   "kill $COPROC_PID; wait")
+        self.assertIn("is turned off", self.kubectl([deployment], "apply", *SERVER_SIDE).stdout)
+        wait_for_pods([])
         self.succeed("scripts/deploy/guard", "off", "deployment/ledger")
         wait_for_pods([(False, True)])
         self.assertIn("is turned off", self.kubectl([deployment], "apply", *SERVER_SIDE).stdout)

@@ -64,7 +64,7 @@ struct UnguardedPodMonitor: Sendable {
           pod.reference, reason: "NotGuarded", action: "Check", severity: .warning,
           note:
             "This Pod has the annotations of \(identity.serviceName) but no sidecar, so it runs "
-            + "whoever holds its key. \(advice)"))
+            + "without holding its key. \(advice)"))
     }
     return keys
   }

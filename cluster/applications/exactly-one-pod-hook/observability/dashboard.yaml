@@ -5,7 +5,7 @@ variables:
 rows:
   - title: Webhooks in the selected namespaces
     panels:
-      - title: Keys in trouble
+      - title: Idle keys, missing Pods and unguarded Pods
         about: Keys for which nothing runs, controllers that lack Pods, and annotated Pods without a sidecar.
         unit: short
         queries:

@@ -6,9 +6,10 @@ import PodInjection
 /// Reviews a Deployment or other workload that has the hook's annotations, so that its owner
 /// learns of problems from `kubectl apply` instead of from a rollout that hangs.
 ///
-/// It queues Jobs, and refuses a workload only if the queue is full or unguarded Pods would be added. It also changes a Deployment
-/// strategy that cannot work. Every rollout begins with an update of the Deployment, so this
-/// also covers a Deployment that was scaled through its `scale` subresource in the meantime.
+/// It queues Jobs, and refuses a workload only if the queue is full or unguarded Pods would be
+/// added. It also changes a Deployment strategy that cannot work. Every rollout begins with an
+/// update of the Deployment, so this also covers a Deployment that was scaled through its `scale`
+/// subresource in the meantime.
 struct WorkloadAdmission: Sendable {
   let pods: PodAdmission
 
