@@ -105,7 +105,7 @@ let cortex: [Target] = [
   library(
     "Cortex/WebTools",
     ["Agent", "ChromeDevTools", "Gzip", "ServiceKit", .cryptoExtras, .subprocess]),
-  library("Cortex/Providers", ["LLMProtocols", "OTLP", "WebSocket"]),
+  library("Cortex/Providers", ["CloudCredentials", "LLMProtocols", "OTLP", "WebSocket"]),
   library("Cortex/Accounting", ["Providers", "Redis", .heap]),
   library("Cortex/Streaming", ["Accounting", "HTTPServer"]),
   library("Cortex/AgentService", ["Streaming", "WebTools"]),

@@ -24,7 +24,7 @@ package final class Accountant: Sendable {
   /// What one model call has reserved, or is about to.
   struct Reservations {
     var tokens: TokenReservation
-    var money: SpendLimiter.Hold?
+    var money: SpendLimiter.Hold
   }
 
   /// `nil` without a keys file.
@@ -36,45 +36,59 @@ package final class Accountant: Sendable {
   let tokens: TokenLimiter
   let spend: SpendLimiter
   let metrics = UsageMetrics()
+  private let table: ReloadingFile<PriceTable>?
+  private let catalog: CatalogSource?
 
   /// - Parameters:
   ///   - options: The limits and the prices file.
+  ///   - catalog: Has the prices that the file lacks.
   ///   - stores: Where budgets and spend are kept.
   ///   - providers: Knows which upstreams, and so which prices, a model can have.
   ///   - holdFor: How long a reservation lasts if it is never settled.
   ///   - logger: Reports outages of the stores, and missing prices.
   /// - Throws: If the keys or the prices file is invalid.
   package init(
-    _ options: UserOptions, stores: BudgetStores, providers: ProviderSet, holdFor: Duration,
-    logger: Logger
+    _ options: UserOptions, catalog: CatalogSource? = nil, stores: BudgetStores,
+    providers: ProviderSet, holdFor: Duration, logger: Logger
   ) throws(FatalError) {
-    let prices = try options.pricesFile.map { path throws(FatalError) in
+    let table = try options.pricesFile.map { path throws(FatalError) in
       try ReloadingFile(
         "prices file", path: path, limit: PriceTable.maximumBytes, logger: logger,
-        parse: { try PriceTable(parsing: $0) })
+        parse: { try PriceTable(parsing: $0, hasCatalog: catalog != nil) })
     }
+    self.table = table
+    self.catalog = catalog
     keys = try options.keysFile.map { path throws(FatalError) in
-      try KeyRing(path: path, hasPrices: prices != nil, logger: logger)
+      try KeyRing(path: path, hasPrices: options.hasPrices, logger: logger)
     }
     let settlements = DeferredSettlements(store: stores.tokens, logger: logger)
     tokens = TokenLimiter(
       store: stores.tokens, settlements: settlements,
       limit: TokenLimit(tokens: options.tokensPerInterval, interval: options.interval),
       holdFor: holdFor, logger: logger)
+    let prices: @Sendable () -> PriceList? = {
+      guard table != nil || catalog != nil else { return nil }
+      let loaded = catalog?.catalog
+      return PriceList(
+        table: table?.value, catalog: loaded, isCatalogPending: catalog != nil && loaded == nil)
+    }
     spend = SpendLimiter(
-      options, holdFor: holdFor, prices: { prices?.value },
-      upstreams: { model throws(APIError) in
-        try providers.candidates(for: model).map { ($0.name, $0.upstreamName(of: model)) }
-      }, store: stores.money, logger: logger)
+      options, holdFor: holdFor, prices: prices, providers: providers, store: stores.money,
+      logger: logger)
     spendReport = SpendReport(limiter: spend, ledger: stores.ledger, keys: keys)
-    var services = [ServiceRunner.Entry(settlements, name: "settlements")]
-    if let prices { services += [.init(prices), .init(spend.settlements, name: "spend")] }
+    var services: [ServiceRunner.Entry] = [
+      .init(settlements, name: "settlements"), .init(spend.settlements, name: "spend"),
+    ]
+    if let table { services.append(.init(table)) }
+    if let catalog { services.append(.init(catalog, name: "model catalog")) }
     if let keys { services.append(.init(keys.file)) }
     self.services = services
   }
 
-  /// Whether requests are priced, which requires their model to be known.
-  package var hasPrices: Bool { spend.currency != nil }
+  /// Each source of prices, and why its latest version is not in use.
+  package var priceSources: [(name: String, failure: String?)] {
+    [catalog.map { ("catalog", $0.failure) }, table.map { ("file", $0.failure) }].compactMap { $0 }
+  }
 
   /// Counts a request against the requests per minute of the caller's API key.
   ///
@@ -98,19 +112,17 @@ package final class Accountant: Sendable {
   ///   - call: The request.
   ///   - caller: Whose budgets to charge.
   ///   - cost: The estimated prompt, and the most that the request may generate.
-  ///   - serviceTier: The tier whose prices apply if no provider responds.
   ///   - start: When the request arrived, as an instant of `SystemTime`.
   /// - Throws: `CancellationError`, or `APIError` if the budget in money refuses the request: with
   ///   status 402 if it is spent, 403 if the model has no price, or 429 if the rest is reserved.
   package func admit(
-    _ call: ProviderCall, of caller: Caller, cost: RequestCost, serviceTier: String? = nil,
-    start: Duration
+    _ call: ProviderCall, of caller: Caller, cost: RequestCost, start: Duration
   ) async throws -> Admission {
     let (admission, reserved) = try await reserve(
-      reservations(for: caller, model: call.model, cost), for: caller)
+      reservations(for: caller, model: call.model, cost))
     let record = UsageRecord(
       endpoint: call.endpoint, model: call.model ?? "", user: caller.name, start: start,
-      promptTokens: cost.promptTokens, serviceTier: serviceTier)
+      promptTokens: cost.promptTokens)
     let tracker = reserved.map {
       UsageTracker(record, of: caller, reservations: $0, accountant: self)
     }
@@ -125,24 +137,25 @@ package final class Accountant: Sendable {
   {
     Reservations(
       tokens: tokens.reservation(for: caller, cost),
-      money: try spend.hold(
-        for: caller, model: model, expected: cost.maximum, choices: cost.choices))
+      money: try spend.hold(for: caller, model: model, cost))
   }
 
   /// Asks both budgets at once, so that their commands share one round trip to Redis.
   ///
   /// - Returns: The decision of the token budget, and the reservations unless it has refused.
-  func reserve(_ wanted: Reservations, for caller: Caller) async throws -> (
+  func reserve(_ wanted: Reservations) async throws -> (
     TokenLimiter.Admission, Reservations?
   ) {
-    guard let money = wanted.money else {
+    guard wanted.money.needsAdmission else {
       let admission = try await tokens.admit(wanted.tokens)
-      return (admission, admission.reservation.map { Reservations(tokens: $0) })
+      return (
+        admission, admission.reservation.map { Reservations(tokens: $0, money: wanted.money) }
+      )
     }
     async let decision = try? tokens.admit(wanted.tokens)
     let hold: SpendLimiter.Hold
     do {
-      hold = try await spend.admit(money, of: caller)
+      hold = try await spend.admit(wanted.money)
     } catch {
       if let reservation = await decision?.reservation { await tokens.settle(reservation, used: 0) }
       throw error

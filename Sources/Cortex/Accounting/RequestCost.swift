@@ -12,7 +12,13 @@ package struct RequestCost: Sendable {
   let promptTokens: Int
   /// The number of responses that it asks for.
   let choices: Int
-  /// What to reserve money for.
+  /// The request's tier, speed and region.
+  let variant: PriceVariant
+  /// The models that the provider may run besides the request's own, such as an advisor.
+  package var otherModels: [String] = []
+  /// What the request probably uses at most.
+  private(set) var expected: TokenUsage
+  /// What it can use at most, if it states an output limit.
   private(set) var maximum: TokenUsage
   /// What to reserve in the token budget.
   private(set) var tokens: Int
@@ -29,15 +35,19 @@ package struct RequestCost: Sendable {
     choices = min(highest("n", "best_of") ?? 1, 1024) * max(prompts ?? 1, 1)
     self.promptTokens = promptTokens
     tokens = promptTokens
-    maximum = TokenUsage(input: promptTokens, output: choices * Self.defaultOutputTokens)
+    variant = body.map(PriceVariant.init) ?? PriceVariant()
+    expected = TokenUsage(input: promptTokens, output: choices * Self.defaultOutputTokens)
+    maximum = expected
     guard let body, let limit = highest("max_tokens", "max_completion_tokens", "max_output_tokens")
     else {
       return
     }
+    expected = TokenUsage(
+      input: max(promptTokens, TokenEstimate.tokens(in: body)),
+      output: choices * min(limit, Self.defaultOutputTokens))
     // The estimate is a token for four bytes, but digits and rare characters take one for each.
     maximum = TokenUsage(
-      input: 4 * max(promptTokens, TokenEstimate.tokens(in: body)),
-      output: choices * min(limit, Self.maximumOutputTokens))
+      input: 4 * expected.input, output: choices * min(limit, Self.maximumOutputTokens))
     tokens = maximum.total
   }
 }

@@ -50,15 +50,24 @@ package struct UserOptions: ParsableArguments, Sendable {
   var interval = Duration.seconds(3600)
 
   @Option(
+    "model-catalog", .string,
+    help: """
+      The file or URL of LiteLLM's table of models, with their prices and limits. A file is \
+      reloaded when it changes, and a URL every hour.
+      """)
+  package var catalog: String?
+
+  @Option(
     "prices", .file,
     help: """
-      A JSON file with each model's prices per million tokens. Changes apply without a restart.
+      A JSON file of prices per million tokens, which override those of the catalog. Changes apply \
+      without a restart.
       """)
   package var pricesFile: String?
 
   @Option(
     "budget", OptionFormat<Money>(allowed: Money.allowed) { Money(parsing: $0) },
-    help: "The amount that each user may spend per period. Requires --prices (default: no limit).")
+    help: "The amount that each user may spend per period. Requires prices (default: no limit).")
   var budget: Money?
 
   @Option("budget-period", .choice, help: "The period of --budget: day or month, in UTC.")
@@ -75,9 +84,13 @@ package struct UserOptions: ParsableArguments, Sendable {
     sharesStoredObjects || (!trustsUserHeader && keysFile == nil)
   }
 
+  package var hasPrices: Bool { catalog != nil || pricesFile != nil }
+
   package func validate() {
-    if budget != nil, pricesFile == nil {
-      OptionContext.reject("prices", value: nil, allowed: "a prices file, which --budget requires")
+    if budget != nil, !hasPrices {
+      OptionContext.reject(
+        "model-catalog", value: nil,
+        allowed: "a file or URL, because --budget requires it or --prices")
     }
   }
 }

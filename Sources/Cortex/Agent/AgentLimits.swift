@@ -1,6 +1,8 @@
 /// The limits of one agent response. A round is one model call plus the tool calls that it
 /// requests.
 package struct AgentLimits: Sendable {
+  package static let minimumContextTokens = 2000
+
   /// The number of model calls. The last one may not call tools.
   package var maximumRounds = 10
   /// The time from the request until the last round starts. Tools still running are cancelled.

@@ -13,6 +13,8 @@ package final class AgentFactory: Sendable {
   package let remoteTools: RemoteTools
   /// Nil unless a search server is configured.
   let search: SearchTool?
+  /// False if the operator has set one context size for all models.
+  let usesModelContext: Bool
   /// The agent with the tools that all requests share.
   private let agent: Agent
   private let browserEndpoint: BrowserEndpoint?
@@ -28,6 +30,7 @@ package final class AgentFactory: Sendable {
     eventLoopGroup: any EventLoopGroup, logger: Logger
   ) throws(FatalError) {
     let metrics = AgentMetrics()
+    usesModelContext = options.contextTokens == nil
     search = try Self.search(options, network, eventLoopGroup)
     agent = Agent(
       tools: ToolRegistry(search.map { [$0] } ?? []),

@@ -22,9 +22,12 @@ package struct AgentOptions: ParsableArguments, Sendable {
   private var tokenBudget = AgentLimits().tokenBudget
 
   @Option(
-    "context-tokens", .integer(in: 2000...(1 << 30)),
-    help: "The model's context size in tokens. An agent summarizes longer conversations.")
-  private var contextTokens = AgentLimits().contextTokens
+    "context-tokens", .integer(in: AgentLimits.minimumContextTokens...(1 << 30)),
+    help: """
+      The tokens beyond which an agent summarizes its conversation (default: three quarters of the \
+      model's context, or 120000 if that is unknown).
+      """)
+  var contextTokens: Int?
 
   @Option(
     "system-prompt", .string, help: "Instructions to add to the agents' built-in system prompt.")
@@ -84,7 +87,7 @@ package struct AgentOptions: ParsableArguments, Sendable {
     limits.maximumRounds = maximumRounds
     limits.timeout = timeout
     limits.tokenBudget = tokenBudget
-    limits.contextTokens = contextTokens
+    limits.contextTokens = contextTokens ?? limits.contextTokens
     limits.cacheTTL = cacheTTL
     return limits
   }

@@ -34,6 +34,10 @@ package final class AgentRun: EventSource {
     exchange.receivesTranslations = request.translation != nil
     model = ProviderModel(exchange: exchange, tracker: tracker, spent: tokens)
     var (agent, browser) = await agents.makeAgent()
+    if agents.usesModelContext, let limit = await exchange.inputLimit() {
+      // The rest is for the system prompt, the tools and the response.
+      agent.limits.contextTokens = max(limit / 4 * 3, AgentLimits.minimumContextTokens)
+    }
     if let span = exchange.call.span {
       agent.report = { [count = agent.report] report in
         count(report)

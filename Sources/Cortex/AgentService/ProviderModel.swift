@@ -55,7 +55,7 @@ struct ProviderModel: AgentModel {
     guard reply.isEventStream else {
       throw APIError.badGateway("Agents require a provider that supports streaming.")
     }
-    tracker?.recordProvider(reply.provider.name, serviceTier: reply.serviceTier)
+    tracker?.recordProvider(reply.provider.name, variant: reply.variant)
     return ProviderChunkStream(reply)
   }
 
@@ -79,6 +79,8 @@ struct ProviderChunkStream: AgentModelResponse {
   private var translator: StreamTranslator?
   private var pending: ArraySlice<ServerSentEvent> = []
   private var sawFinishReason = false
+  /// What a finish reason has reported. It is thrown at the end, after the usage has arrived.
+  private var failure: ErrorObject?
   private var usage: TokenUsage?
 
   init(_ reply: ProviderReply) {
@@ -90,6 +92,7 @@ struct ProviderChunkStream: AgentModelResponse {
     do {
       let chunk = try await nextChunk()
       usage = chunk?.usage ?? usage
+      if chunk == nil, let failure { throw APIError(status: 502, failure) }
       if chunk == nil { reader.span?.end(usage: usage) }
       return chunk
     } catch {
@@ -111,7 +114,10 @@ struct ProviderChunkStream: AgentModelResponse {
       throw APIError(.malformedStream)
     }
     switch payload {
-    case .chunk(let chunk):
+    case .chunk(var chunk):
+      // A translated chunk lacks the tier and other details of the price.
+      if chunk.usage != nil, let reported = translator?.meter.reported { chunk.usage = reported }
+      failure = failure ?? chunk.choices.lazy.compactMap(\.error).first
       if chunk.choices.contains(where: { $0.finishReason != nil }) { sawFinishReason = true }
       return chunk
     case .error(let error): throw APIError(status: error.isClientError ? 400 : 502, error)

@@ -10,6 +10,7 @@ package struct ModelList: Sendable {
     package let created: Int?
     /// The entry as JSON.
     package let raw: [UInt8]
+    package var limits = ModelLimits()
 
     package init(id: String, created: Int? = nil, raw: [UInt8]) {
       self.id = id
@@ -25,6 +26,7 @@ package struct ModelList: Sendable {
         id: id,
         created: entry.member("created")?.integer ?? date.map { Int($0.timeIntervalSince1970) },
         raw: Array(entry.rawBytes))
+      limits = ModelLimits(entry)
     }
 
     /// `created` is in seconds since 1970.
@@ -46,7 +48,9 @@ package struct ModelList: Sendable {
         edits.set("id", to: name)
         if entry.member("display_name") != nil { edits.set("display_name", to: name) }
       }
-      return Model(id: name, created: created, raw: raw)
+      var model = Model(id: name, created: created, raw: raw)
+      model.limits = limits
+      return model
     }
 
     /// The entry as JSON, with all fields that OpenAI's format requires.
@@ -57,6 +61,7 @@ package struct ModelList: Sendable {
           edits.set("created", to: String(created ?? 0).utf8)
         }
         if entry.member("owned_by")?.string == nil { edits.set("owned_by", to: "system") }
+        setLimits(in: &edits, outputName: "max_output_tokens")
       }
     }
 
@@ -65,7 +70,12 @@ package struct ModelList: Sendable {
       guard let entry = try? JSONDocument(parsing: raw).root,
         ["type", "display_name", "created_at"].allSatisfy({ entry.member($0)?.isString == true })
       else { return nil }
-      return raw
+      return edited { _, edits in setLimits(in: &edits, outputName: "max_tokens") }
+    }
+
+    private func setLimits(in edits: inout JSONObjectEdits, outputName: String) {
+      if let input = limits.input { edits.set("max_input_tokens", to: String(input).utf8) }
+      if let output = limits.output { edits.set(outputName, to: String(output).utf8) }
     }
 
     private func edited(_ edit: (JSONNode, inout JSONObjectEdits) -> Void) -> [UInt8] {

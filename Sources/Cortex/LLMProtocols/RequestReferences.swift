@@ -10,6 +10,8 @@ package struct RequestReferences {
     case storedObject
     /// The history, in which `model` only says who wrote a message.
     case history
+    /// Tools, whose `model` counts even if a message of the history adds them.
+    case tools
     /// The client defines its content, as with a JSON schema.
     case opaque
   }
@@ -23,7 +25,9 @@ package struct RequestReferences {
     "container": .storedObject, "container_id": .storedObject, "file_id": .storedObject,
     "file_ids": .storedObject, "vector_store_ids": .storedObject, "cached_content": .storedObject,
     "cachedcontent": .storedObject, "skill_id": .storedObject, "audio": .storedObject,
-    "messages": .history, "input": .history, "documents": .history,
+    "thread": .storedObject, "video_id": .storedObject, "tunnel_id": .storedObject,
+    "messages": .history, "input": .history, "documents": .history, "tools": .tools,
+    "definition": .tools,
     "parameters": .opaque, "input_schema": .opaque, "output_schema": .opaque, "schema": .opaque,
     "json_schema": .opaque, "guided_json": .opaque, "structured_outputs": .opaque,
     "input_examples": .opaque, "arguments": .opaque, "metadata": .opaque,
@@ -34,6 +38,9 @@ package struct RequestReferences {
   package private(set) var models: [JSONNode] = []
   /// A value that refers to a file, a response or another object that the provider stores.
   package private(set) var storedObject: JSONNode?
+
+  /// A list of tools with `image_generation`, which runs a second model even if it names none.
+  package private(set) var imageTool: JSONNode?
 
   /// Visits each value of the document once.
   package init(in root: JSONNode) { visit(root, isRoot: true, isInHistory: false) }
@@ -54,6 +61,9 @@ package struct RequestReferences {
       let name = isLowercase ? key : key.uppercased().lowercased()
       switch Self.meanings[name] {
       case .opaque: continue
+      case .tools:
+        if value.containsElement(where: Self.generatesImages) { imageTool = value }
+        visit(value, isInHistory: false)
       case .models:
         let isElsewhere = name == "engine" && !isRoot
         if !isInHistory, !isElsewhere, !(isRoot && key == "model") { models.append(value) }
@@ -86,6 +96,7 @@ package struct RequestReferences {
     case "prompt": value.isObject
     case "container": value.isString || hasID(value)
     case "audio": hasID(value)
+    case "thread": value.member("type")?.isString("create") != true
     default: true
     }
   }
@@ -102,6 +113,10 @@ package struct RequestReferences {
     case "image_generation_call": return item.nonNullMember("result") == nil
     default: return false
     }
+  }
+
+  private static func generatesImages(_ tool: JSONNode) -> Bool {
+    tool.containsMember { $0.isString("type") && $1.isString("image_generation") }
   }
 
   private static func hasID(_ object: JSONNode) -> Bool {

@@ -1,5 +1,7 @@
+import CloudCredentials
 package import Core
 import HTTPClient
+import JSON
 package import LLMProtocols
 import Logging
 import NIOCore
@@ -25,6 +27,13 @@ package final class Provider: Sendable {
   private let keyHeaders: [Secret?: KeyHeaders]
   /// Whether every request needs the headers of the Messages API.
   private let speaksOnlyMessages: Bool
+  private let cloud: CloudEndpoint?
+  /// Nil unless the provider is in a cloud and has no key.
+  private let login: CloudLogin?
+  private let catalogPrefixes: [String]
+  /// The region whose surcharge applies to every request, under its name in the model catalog.
+  package let priceRegion: String?
+  let listedLimits = ListedLimits()
 
   package var name: String { configuration.name }
   var origin: HTTPOrigin { upstream.configuration.origin }
@@ -44,15 +53,32 @@ package final class Provider: Sendable {
     self.configuration = configuration
     basePath = path
     monitor = previous?.monitor ?? ProviderMonitor(provider: configuration.name, logger: logger)
+    let cloud = CloudEndpoint(
+      origin, path: path,
+      cloud: configuration.cloud ?? (configuration.style == .azure ? .azure : nil))
+    self.cloud = cloud
     profile =
-      configuration.profile
-      ?? (configuration.style == .azure ? ProviderProfile(named: "azure") : nil)
-      ?? .detect(host: origin.host, port: origin.port)
+      configuration.profile ?? cloud?.profile ?? .detect(host: origin.host, port: origin.port)
+    do throws(CredentialError) {
+      login = try cloud.flatMap { cloud throws(CredentialError) in
+        guard configuration.keys.isEmpty else { return nil }
+        return try CloudLogin(cloud, proxies: proxies, eventLoopGroup: eventLoopGroup)
+      }
+    } catch {
+      throw FatalError("\(configuration.name): \(error)")
+    }
+    catalogPrefixes =
+      configuration.catalogProvider.map { [$0.isEmpty ? "" : $0 + "/"] } ?? cloud?.catalogPrefixes
+      ?? profile.catalogPrefixes(host: origin.host)
+    priceRegion =
+      origin.host.hasSuffix(".api.openai.com")
+      ? String(origin.host.prefix { $0 != "." }) : cloud?.isRegional == true ? "regional" : nil
     let isAnthropic = profile.name == "anthropic"
     speaksOnlyMessages = isAnthropic || configuration.apis == [.messages]
     keyHeaders = configuration.keys.reduce(into: [:]) { headers, key in
       headers[key.secret] = KeyHeaders(
-        key.secret, isAnthropic: isAnthropic, isAzure: configuration.style == .azure)
+        key.secret, isAnthropic: isAnthropic, isAzure: configuration.style == .azure,
+        cloud: cloud)
     }
     var quirks = profile.quirks
     if let apis = configuration.apis { quirks.useOnly(apis) }
@@ -95,9 +121,12 @@ package final class Provider: Sendable {
 
   /// Returns the HTTP request for a call, with the API key.
   ///
-  /// - Parameter headers: They must have no credentials; see ``ForwardedHeaders``.
+  /// - Parameters:
+  ///   - headers: They must have no credentials; see ``ForwardedHeaders``.
+  ///   - parsedBody: The same as `body`, for a provider that needs it changed.
   func request(
-    for call: ProviderCall, key: Secret?, headers: HTTPHeaders, body: HTTPUpstreamRequest.Body
+    for call: ProviderCall, key: Secret?, headers: HTTPHeaders, body: HTTPUpstreamRequest.Body,
+    parsedBody: JSONNode? = nil
   ) -> HTTPUpstreamRequest {
     var request = HTTPUpstreamRequest(call.method, target(of: call), headers: headers, body: body)
     let hasVersion = headers.contains(name: "anthropic-version")
@@ -107,8 +136,47 @@ package final class Provider: Sendable {
     if isMessages, !hasVersion {
       request.headers.add(name: "anthropic-version", value: Self.anthropicVersion)
     }
+    for (name, value) in configuration.headers {
+      request.headers.replaceOrAdd(name: name, value: value)
+    }
     request.commonHeaders = keyHeaders[key].map { isMessages ? $0.encodedForMessages : $0.encoded }
+    if let parsedBody, cloud?.usesRawPredict == true {
+      RawPredict.adapt(&request, basePath: basePath, path: call.path, body: parsedBody)
+    }
     return request
+  }
+
+  /// Adds the credentials of the cloud identity, if the provider uses one.
+  func authorize(_ request: inout HTTPUpstreamRequest) async throws(HTTPUpstreamError) {
+    do {
+      try await login?.authorize(&request, host: origin.authority)
+    } catch {
+      throw HTTPUpstreamError(
+        .notConnected, origin, "has no key, and the cloud identity gave no credentials",
+        mayHaveBeenProcessed: false, cause: error)
+    }
+  }
+
+  /// Returns the names that a client's model may have in the model catalog, best first.
+  package func catalogNames(of model: String?) -> [String] {
+    guard let model, var name = upstreamName(of: model) else { return [] }
+    // A fine-tuned model is priced as `ft:BASE`.
+    if name.hasPrefix("ft:") { name = name.split(separator: ":").prefix(2).joined(separator: ":") }
+    // The operator names Azure's deployments, so the client's name may be the better known.
+    let names = cloud?.cloud == .azure && name != model ? [name, model] : [name]
+    return names.flatMap { name in catalogPrefixes.map { $0 + name } }
+  }
+
+  /// Returns the part of a request's variant that can reach this provider in one of its APIs.
+  package func accepted(_ variant: PriceVariant) -> PriceVariant {
+    var variant = variant
+    if speaksOnlyMessages { variant.serviceTier = nil }
+    let isUnknown = configuration.apis == nil && profile.quirks.isUnidentified
+    if !isUnknown, !(configuration.apis ?? profile.quirks.apis).contains(.messages) {
+      variant.speed = nil
+      variant.region = nil
+    }
+    return variant
   }
 
   /// Maps a client's name for a model to this provider's.
@@ -160,8 +228,17 @@ package final class Provider: Sendable {
     _ call: ProviderCall, key: Secret?, subprotocols: [String], headers: HTTPHeaders,
     on eventLoop: any EventLoop
   ) async throws(WebSocketError) -> WebSocketChannel {
+    var request = HTTPUpstreamRequest(.GET, realtimeTarget(of: call), headers: headers)
+    for (name, value) in configuration.headers {
+      request.headers.replaceOrAdd(name: name, value: value)
+    }
+    do {
+      try await authorize(&request)
+    } catch {
+      throw WebSocketError(.notConnected, address: "\(origin)", error.message, cause: error.cause)
+    }
     var settings = WebSocketConfiguration()
-    for (name, value) in headers where !Self.isHandshakeHeader(name) {
+    for (name, value) in request.headers where !Self.isHandshakeHeader(name) {
       settings.headers.add(name: name, value: value)
     }
     if let key = keyHeaders[key] { settings.headers.add(contentsOf: key.headers) }
@@ -172,13 +249,13 @@ package final class Provider: Sendable {
     settings.maximumErrorBodyBytes = Self.maximumErrorBytes
     let url = WebSocketURL(
       usesTLS: origin.usesTLS, host: origin.host, port: origin.port,
-      target: realtimeTarget(of: call))
+      target: request.target)
     return try await WebSocketChannel.open(to: url, configuration: settings, on: eventLoop)
   }
 
   private static func isHandshakeHeader(_ name: String) -> Bool {
     let name = name.lowercased()
-    return name.hasPrefix("sec-websocket-") || name == "content-type"
+    return name.hasPrefix("sec-websocket-") || name == "content-type" || name == "host"
   }
 
   /// Returns the path and query of a realtime session.

@@ -1,7 +1,7 @@
 import Core
 package import HTTPClient
 import JSON
-import LLMProtocols
+package import LLMProtocols
 import Metrics
 package import NIOCore
 package import NIOHTTP1
@@ -11,7 +11,8 @@ package import WebSocket
 
 /// Sends requests to the upstream LLM providers, with load balancing, failover and retries.
 package final class ProviderPool: Sendable {
-  let providers: ProviderSet
+  package let providers: ProviderSet
+  private let catalog: @Sendable ([String]) -> ModelLimits?
   private let retries = Counter(label: "cortex_retries_total")
   private let tracing: RequestTracing
   private let retryBudget = Mutex(RetryBudget(now: SystemTime().now))
@@ -22,7 +23,12 @@ package final class ProviderPool: Sendable {
   /// - Parameters:
   ///   - providers: Where requests go. A replacement applies from the next request on.
   ///   - tracing: Adds the current trace context to each request.
-  package init(_ providers: ProviderSet, tracing: RequestTracing) {
+  ///   - catalog: Looks up the result of ``Provider/catalogNames(of:)`` in the model catalog.
+  package init(
+    _ providers: ProviderSet, tracing: RequestTracing,
+    catalog: @escaping @Sendable ([String]) -> ModelLimits? = { _ in nil }
+  ) {
+    self.catalog = catalog
     self.providers = providers
     self.tracing = tracing
   }
@@ -32,6 +38,35 @@ package final class ProviderPool: Sendable {
     var headers = ForwardedHeaders.toProvider(clientHeaders)
     tracing.inject(into: &headers)
     return headers
+  }
+
+  /// Returns a model's limits from the provider's configuration, else from the catalog.
+  ///
+  /// - Parameters:
+  ///   - model: The client's name for the model.
+  ///   - provider: Where it runs.
+  ///   - listed: What the provider itself says, which comes before the catalog.
+  func knownLimits(of model: String?, at provider: Provider, listed: ModelLimits? = nil)
+    -> ModelLimits
+  {
+    provider.configuration.limits.completed(by: listed)
+      .completed(by: catalog(provider.catalogNames(of: model)))
+  }
+
+  /// Like `knownLimits`, but asks the provider for its list of models if one limit is unknown.
+  func limits(of model: String?, at provider: Provider, needing limit: (ModelLimits) -> Int?) async
+    -> ModelLimits
+  {
+    let known = knownLimits(of: model, at: provider)
+    guard limit(known) == nil else { return known }
+    var call = ProviderCall(method: .GET, path: "models")
+    call.allowsRetries = false
+    let client = ModelClient(
+      call, clientHeaders: ["User-Agent": "cortex-api-limits"], providers: self)
+    let listed = await provider.listedLimits.limits(of: provider.upstreamName(of: model)) {
+      try await client.models(of: provider, query: nil)
+    }
+    return knownLimits(of: model, at: provider, listed: listed)
   }
 
   /// Tries each provider and API key until one gives a final response. If all fail, waits and

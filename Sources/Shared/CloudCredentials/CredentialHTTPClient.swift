@@ -54,6 +54,20 @@ package final class CredentialHTTPClient: Sendable {
     throw CredentialError("\(origin) sent no credentials: status \(status)\(details)")
   }
 
+  /// Like ``json(from:_:attempts:)``, for a form that is safe to repeat.
+  package func post(
+    form fields: [String: String], to origin: HTTPOrigin, path: String
+  ) async throws(CredentialError) -> JSONNode {
+    let request = HTTPUpstreamRequest(
+      .POST, path, headers: ["Content-Type": "application/x-www-form-urlencoded"],
+      body: .bytes([ByteBuffer(string: Self.form(fields))]), isIdempotent: true)
+    return try await json(from: origin, request)
+  }
+
+  static func form(_ fields: [String: String]) -> String {
+    fields.map { "\($0)=\(PercentEncoding.encode($1))" }.sorted().joined(separator: "&")
+  }
+
   /// Sends a request and returns its body, of up to 256 KiB. Retries network errors and 5xx.
   ///
   /// - Parameter serviceName: The name of the service, for error messages.

@@ -6,15 +6,17 @@ Importing an SDK takes seconds, so each is imported when a test first uses it.
 import hashlib
 import json
 import pathlib
+import sysconfig
 import tempfile
 
-from budget_store import Redis
 from servers import Case, Gateway
 from testbed import TIMEOUT
 
 MESSAGES = [{"role": "user", "content": "Hello."}]
 # The scripted provider reports 19 input and 23 output tokens, which cost 0.249.
 PRICE = {"model": "gpt-*", "input": 1000, "output": 10_000}
+# Only the environments of test_catalog.py and test_coding_clients.py have this file.
+CATALOG = pathlib.Path(sysconfig.get_path("purelib"), "litellm/model_prices_and_context_window_backup.json")
 
 
 def key(secret, owner=None, **fields):
@@ -39,7 +41,13 @@ class CostCase(Case):
         self.addCleanup(gateway.stop)
         return gateway
 
+    def with_catalog(self, *options, catalog=CATALOG, **more):
+        gateway = Gateway(self.provider, "--model-catalog", catalog, *options, **more)
+        self.addCleanup(gateway.stop)
+        return gateway
+
     def redis(self):
+        from budget_store import Redis
         return self.enterContext(Redis())
 
     def openai(self, gateway, user="ada", **options):

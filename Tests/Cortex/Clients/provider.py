@@ -3,6 +3,8 @@
 A script is the response to one request: raw bytes and the steps of steps.py. The provider uses the
 next queued script, else the script for the request's model, else a realistic default. It records
 every request byte for byte, and when and in which phase the peer disconnected.
+
+The gateway's own requests for the limits of models are kept in `lookups`, and get the list `listed`.
 """
 
 import asyncio
@@ -33,6 +35,7 @@ class Request:
         self.path, _, self.query = self.target.partition("?")
         self.headers = [(name, value.strip()) for name, _, value in
                         (field.partition(":") for field in fields if field)]
+        self.is_lookup = self.value("user-agent") == "cortex-api-limits"
         self.body = b""
         self.phase = "reading"
         self.complete = threading.Event()
@@ -104,7 +107,8 @@ class Connection(asyncio.Protocol):
         try:
             while True:
                 self.request = await self.read()
-                await self.play(self.provider.script(self.request))
+                respond = self.provider.list_models if self.request.is_lookup else self.provider.script
+                await self.play(respond(self.request))
                 self.finish()
         except PeerClosed:
             pass
@@ -233,6 +237,7 @@ class Provider:
         with self.changed:
             self.requests, self.errors = [], []
             self.queued, self.models = [], {}
+            self.lookups, self.listed = [], []
 
     def stop(self):
         async def end():
@@ -252,8 +257,11 @@ class Provider:
 
     def received(self, request):
         with self.changed:
-            self.requests.append(request)
+            (self.lookups if request.is_lookup else self.requests).append(request)
             self.changed.notify_all()
+
+    def list_models(self, _):
+        return shapes.buffered({"object": "list", "data": self.listed})
 
     def script(self, request):
         with self.changed:

@@ -14,6 +14,8 @@ import tempfile
 
 import local_models
 import shapes
+from costs import CostCase
+from hosted import MESSAGES, Reply
 from recordings import RecordedCase
 from servers import CLIENT_KEY, Case
 from testbed import TIMEOUT
@@ -126,3 +128,51 @@ class ToolCalls(CodingClients, Case):
             "-c", f'openai_base_url="{self.gateway.url}"', "-c", "model_auto_compact_token_limit=30", PROMPT,
             CODEX_API_KEY=CLIENT_KEY)
         self.assertEqual(text, "Continued from the summary.")
+
+
+class DefaultModels(CodingClients, CostCase):
+    """Scripted providers behind a gateway that has only their key, the real model catalog and a small budget."""
+
+    def serve(self, profile, respond):
+        self.provider.script = respond
+        self.addCleanup(delattr, self.provider, "script")
+        return self.with_catalog("--upstream-profile", profile, "--budget", 5, "--budget-period", "day")
+
+    @staticmethod
+    def claude_with(words):
+        """Generates a token for each word, up to the request's limit."""
+        def respond(request):
+            limit = request.json["max_tokens"]
+            reply = Reply([("text", " ".join(words[:limit]))], "length" if limit < len(words) else "end")
+            return shapes.stream(*MESSAGES.encode(MESSAGES.write(request.json, reply)[1]), done=False)
+        return respond
+
+    def assert_charged_for(self, gateway, model):
+        self.assertEqual([(row["model"], row["cost"] > 0) for row in self.spend(gateway)["models"]], [(model, True)])
+        self.assertFalse([name for name in gateway.metrics() if name.startswith("cortex_budget_refusals_total")])
+
+    def test_claude_code(self):
+        gateway = self.serve("anthropic", self.claude_with(["Paris"]))
+        self.assertEqual(self.claude(gateway), "Paris")
+        self.assert_charged_for(gateway, "claude-opus-5-6")
+
+    def test_codex(self):
+        gateway = self.serve("openai", lambda request: shapes.response(request, "Paris"))
+        self.assertEqual(self.codex(gateway), "Paris")
+        self.assert_charged_for(gateway, "gpt-6.1-sol")
+
+    def test_codex_gets_a_long_answer_from_claude(self):
+        words = [f"w{number}" for number in range(12_000)]
+        gateway = self.serve("anthropic", self.claude_with(words))
+        for model in "claude-opus-5-5", "claude-opus-5-6":
+            self.assertEqual(self.codex(gateway, "--model", model).split(), words)
+
+    def test_codex_keeps_claudes_cache_when_its_sandbox_changes(self):
+        gateway = self.serve("anthropic", self.claude_with(["Paris"]))
+        self.codex(gateway, "--model", "claude-opus-5-5")
+        self.codex(gateway, "--model", "claude-opus-5-5", "--sandbox", "danger-full-access", "resume", "--last")
+        first, second = ([[block["text"] for block in section] for section in (
+            request.json["system"], *(message["content"] for message in request.json["messages"]))]
+            for request in self.provider.requests)
+        self.assertEqual(second[:len(first)], first)
+        self.assertIn("danger-full-access", "".join(second[-1]))

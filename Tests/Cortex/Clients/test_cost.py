@@ -37,7 +37,28 @@ class Cost(CostCase):
         self.assertEqual(self.spend(gateway, "bob")["models"], [])
         self.assertEqual(self.spend(gateway, query="?period=2020-01")["cost"], 0)
         self.assertEqual(self.spend(gateway, query="?period=2027-02-30"), {"status": 400})
-        self.assertEqual(self.spend(self.gateway), {"status": 404})
+
+    def test_free_models_are_reported_and_stay_open(self):
+        for redis in None, self.redis():
+            gateway = self.priced("--budget", "0.1", prices=[PRICE, {"model": "local", "input": 0, "output": 0}], redis=redis)
+            self.chat(gateway)
+            with self.assertRaisesRegex(openai.APIStatusError, "is spent"):
+                self.chat(gateway)
+            for stream in False, True:
+                list(self.chat(gateway, model="local", stream=stream, service_tier="priority"))
+            self.assertEqual(self.spend(gateway)["models"][1],
+                             {"model": "local", "cost": 0, "requests": 2, "input_tokens": 38, "output_tokens": 46})
+            self.assertEqual(self.spend(gateway)["budget"]["spent"], 0.249)
+
+    def test_usage_is_reported_without_prices(self):
+        for redis in None, self.redis():
+            gateway = self.start(redis=redis)
+            self.chat(gateway)
+            report = gateway.monitor_page("/spend").json()
+            self.assertIsNone(report["currency"])
+            self.assertEqual(report["data"][0]["models"],
+                             [{"model": "gpt-4.1", "cost": 0, "requests": 1, "input_tokens": 19, "output_tokens": 23}])
+            self.assertIn("gpt-4.1", gateway.monitor_page("/").text)
 
     def test_anthropic_cache_tokens_are_priced_for_any_client(self):
         gateway = self.priced("--upstream-profile", "anthropic", prices=[
@@ -80,6 +101,7 @@ class Cost(CostCase):
     def test_flex_costs_less(self):
         gateway = self.priced(
             prices=[{**PRICE, "service_tiers": {"flex": {"input": 0, "output": 1000}}}])
+        self.provider.enqueue(shapes.buffered(shapes.completion({"model": "gpt-4.1"}, []) | {"service_tier": "flex"}))
         self.chat(gateway, service_tier="flex")
         self.assertEqual(self.spend(gateway)["cost"], 0.023)
         self.chat(gateway, service_tier="auto")

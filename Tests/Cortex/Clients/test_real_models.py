@@ -182,6 +182,22 @@ class CommonTests:
                 self.for_each(lambda client: self.call_tool(client, stream), UPSTREAM_APIS=upstream.api)
             self.assertEqual({request.path for request in self.provider.requests}, {upstream.path})
 
+    def test_a_named_tool_is_called(self):
+        choices = {"chat": {"type": "function", "function": {"name": "get_weather"}},
+                   "responses": {"type": "function", "name": "get_weather"}, "messages": {"type": "tool", "name": "get_weather"}}
+
+        def check(client):
+            for stream in False, True:
+                response = client.send([user("Paris is nice.")], 60, stream, tools=[client.tool], tool_choice=choices[client.api])
+                [(_, name, arguments)] = client.calls(response)
+                self.assertEqual(name, "get_weather")
+                self.assertIn("city", arguments)
+
+        self.for_each(check, UPSTREAM_PROFILE=self.profile)
+        # Ollama's chat completions do not show what has sent them.
+        if self.profile != "ollama":
+            self.for_each(check)
+
     def test_output_limit(self):
         def check(client):
             self.assertEqual(client.output_tokens(client.send(STORY, 3)), 3)

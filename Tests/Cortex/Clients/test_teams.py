@@ -149,7 +149,7 @@ class Budgets(TeamCase):
                                        len(self.provider.requests) / 10)
 
     def test_a_reservation_covers_schemas_and_several_prompts(self):
-        schema = {"type": "json_schema", "json_schema": {"schema": {"description": "7" * 6000}}}
+        schema = {"type": "json_schema", "json_schema": {"schema": {"description": "7" * 24_000}}}
         for path, more in ((CHAT, {"response_format": schema}), ("/v1/completions", {"prompt": ["a"] * 60})):
             self.provider.reset()
             self.provider.script_model("gpt-4.1", [self.gate()])

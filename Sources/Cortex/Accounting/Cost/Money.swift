@@ -36,6 +36,12 @@ package struct Money: Sendable, Hashable, Comparable, CustomStringConvertible {
     billionths = value
   }
 
+  /// Rounds to a billionth. Fails for an amount that is negative or above ``maximum``.
+  init?(rounding amount: Double) {
+    guard (0...Self.maximum.approximation).contains(amount) else { return nil }
+    billionths = Int((amount * Double(Self.unit)).rounded())
+  }
+
   /// The exact decimal number, without trailing zeros.
   package var description: String {
     let (whole, fraction) = billionths.quotientAndRemainder(dividingBy: Self.unit)

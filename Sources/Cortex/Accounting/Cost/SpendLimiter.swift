@@ -3,6 +3,7 @@ import CoreMetrics
 package import LLMProtocols
 import Logging
 import Metrics
+import Providers
 import ServiceKit
 import Synchronization
 
@@ -14,15 +15,31 @@ import Synchronization
 final class SpendLimiter: Sendable {
   /// What one request has reserved, and the prices that apply to it.
   struct Hold: Sendable {
-    fileprivate let quote: Quote
+    /// Nil if the gateway has no prices.
+    fileprivate let quote: Quote?
     /// One for the caller's budget, and one for that of the caller's team.
-    fileprivate var reservations: [TokenReservation]
+    fileprivate var shares: [Share]
+
+    var isPriced: Bool { quote != nil }
+
+    /// Whether a budget can refuse the request. Otherwise it is only recorded when it has ended.
+    var needsAdmission: Bool { shares.contains { $0.budget.limit != nil } }
   }
+
+  fileprivate struct Share: Sendable {
+    let budget: MoneyBudget
+    var reservation: TokenReservation
+    let entry: LedgerEntry
+  }
+
+  /// However much its output limit allows, a request holds at most this fraction of a budget, unless
+  /// it is expected to cost more. Coding clients allow 128,000 tokens, and use a few hundred.
+  private static let parallelRequests = 8
 
   /// Must run as a service. It retries for a day, so that charges outlast an outage of the store.
   let settlements: DeferredSettlements
-  private let prices: @Sendable () -> PriceTable?
-  private let upstreams: Upstreams
+  private let prices: @Sendable () -> PriceList?
+  private let providers: ProviderSet
   private let store: any TokenBudgetStore
   private let limiter: TokenLimiter
   private let defaultLimit: Money?
@@ -32,22 +49,19 @@ final class SpendLimiter: Sendable {
   /// When a missing price was last logged, in Unix seconds.
   private let lastWarning = Atomic<Int64>(0)
 
-  /// Returns the upstreams that may serve a model, with their names for it.
-  typealias Upstreams = @Sendable (String?) throws(APIError) -> [(name: String, model: String?)]
-
   /// - Parameters:
-  ///   - prices: Returns the current table, or `nil` if none is configured.
+  ///   - prices: Returns the current prices, or `nil` if none are configured.
   ///   - store: Not the store of the token budgets.
   ///   - time: Its time of day decides the budget period.
   init(
-    _ options: UserOptions, holdFor: Duration, prices: @escaping @Sendable () -> PriceTable?,
-    upstreams: @escaping Upstreams, store: any TokenBudgetStore,
+    _ options: UserOptions, holdFor: Duration, prices: @escaping @Sendable () -> PriceList?,
+    providers: ProviderSet, store: any TokenBudgetStore,
     time: any TimeSource = SystemTime(), logger: Logger
   ) {
     var logger = logger
     logger[metadataKey: "budget"] = "money"
     self.prices = prices
-    self.upstreams = upstreams
+    self.providers = providers
     self.store = store
     self.time = time
     self.logger = logger
@@ -87,50 +101,63 @@ final class SpendLimiter: Sendable {
 
   /// Prices a request, without reserving anything yet.
   ///
-  /// - Returns: `nil` if no prices are configured.
-  /// - Throws: Status 403 if the caller has a budget and the model has no price, or if several choices
-  ///   could cost more than a whole budget.
-  func hold(for caller: Caller, model: String?, expected: TokenUsage, choices: Int = 1)
-    throws(APIError) -> Hold?
-  {
-    guard let table = prices() else { return nil }
-    let budgets = budgets(of: caller)
-    let quote = Quote(table, model: model, upstreams: try upstreams(model))
-    if let upstream = quote.unpriced.first {
-      warnOfMissingPrice(model, at: upstream)
-      if budgets.contains(where: { $0.limit != nil }) {
-        throw refusal("unpriced", .unpriced(model, at: upstream))
+  /// - Throws: Status 403 if the caller has a budget and the request needs a price that is missing, or
+  ///   if several choices could cost more than a whole budget.
+  func hold(for caller: Caller, model: String?, _ cost: RequestCost) throws(APIError) -> Hold {
+    var budgets = budgets(of: caller)
+    let isLimited = budgets.contains { $0.limit != nil }
+    var quote: Quote?
+    if let list = prices() {
+      quote = Quote(
+        list, model: model, variant: cost.variant, providers: try providers.candidates(for: model))
+      if let gap = quote?.gap(including: cost.otherModels) {
+        if isLimited, list.isCatalogPending { throw .unavailable("The prices are not loaded yet.") }
+        warnOfMissingPrice(gap.model, at: gap.upstream)
+        if isLimited { throw refusal("unpriced", .unpriced(gap)) }
       }
     }
-    let estimate = quote.highestCost(of: expected)
-    if choices > 1, budgets.contains(where: { $0.limit ?? .maximum < estimate }) {
+    var highest = Money.zero
+    var expected = Money.zero
+    if isLimited, let quote, !quote.isFree {
+      highest = quote.highestCost(of: cost.maximum)
+      expected = cost.expected == cost.maximum ? highest : quote.highestCost(of: cost.expected)
+    } else {
+      for index in budgets.indices { budgets[index].limit = nil }
+    }
+    if cost.choices > 1, budgets.contains(where: { $0.limit ?? .maximum < highest }) {
       throw .forbidden(
-        "These \(choices) choices could cost more than your whole budget. Lower n or max_tokens.")
+        "These \(cost.choices) choices could cost more than your whole budget. "
+          + "Lower n or max_tokens.")
     }
     let row = LedgerRow(model: model, key: caller.key?.label, endUser: caller.endUser)
-    let reservations = budgets.map { budget in
-      var reservation = reservation(in: budget, of: estimate)
-      reservation.ledgerEntry = LedgerEntry(
-        account: budget.account, row: budget.isOfTeam ? LedgerRow(model: model) : row, time: now)
-      return reservation
+    let shares = budgets.map { budget in
+      let fraction = Money(billionths: (budget.limit ?? .zero).billionths / Self.parallelRequests)
+      return Share(
+        budget: budget,
+        reservation: reservation(in: budget, of: max(expected, min(highest, fraction))),
+        entry: LedgerEntry(
+          account: budget.account, row: budget.isOfTeam ? LedgerRow(model: model) : row, time: now))
     }
-    return Hold(quote: quote, reservations: reservations)
+    return Hold(quote: quote, shares: shares)
   }
 
-  /// Reserves the highest cost of a request in all of the caller's budgets, or in none.
+  /// Reserves the cost of a request in all of the caller's budgets, or in none.
   ///
   /// - Throws: `APIError` with status 402 if one is spent, or 429 if requests in flight have reserved
   ///   its rest.
-  func admit(_ request: Hold, of caller: Caller) async throws -> Hold {
-    var hold = Hold(quote: request.quote, reservations: [])
+  func admit(_ request: Hold) async throws -> Hold {
+    var hold = Hold(quote: request.quote, shares: [])
     do {
-      for (budget, wanted) in zip(budgets(of: caller), request.reservations) {
-        let admission = try await limiter.reserve(wanted, isStrict: budget.limit != nil)
-        if admission.isRefused, let limit = budget.limit {
-          guard admission.decision.status.used < limit.billionths else { throw exhausted(budget) }
-          throw refusal("reserved", .budgetReserved)
+      for var share in request.shares {
+        if let limit = share.budget.limit {
+          let admission = try await limiter.reserve(share.reservation, isStrict: true)
+          guard let reservation = admission.reservation else {
+            let isSpent = admission.decision.status.used >= limit.billionths
+            throw isSpent ? exhausted(share.budget) : refusal("reserved", .budgetReserved)
+          }
+          share.reservation = reservation
         }
-        hold.reservations.append(admission.reservation ?? wanted)
+        hold.shares.append(share)
       }
     } catch {
       await release(hold)
@@ -141,20 +168,28 @@ final class SpendLimiter: Sendable {
 
   /// Releases the hold of a request that has used nothing.
   func release(_ hold: Hold) async {
-    for reservation in hold.reservations { await limiter.settle(reservation, used: 0) }
+    for share in hold.shares where share.budget.limit != nil {
+      await limiter.settle(share.reservation, used: 0)
+    }
   }
 
-  /// Charges the cost of `usage` and releases the hold.
+  /// Charges the cost of `usage`, records its tokens and releases the hold.
   ///
   /// - Returns: The cost, or `nil` if the model has no price.
   func settle(_ hold: Hold, usage: TokenUsage, record: UsageRecord) async -> Money? {
-    let cost = hold.quote.cost(of: usage, record)
-    for var reservation in hold.reservations {
+    let charge = hold.quote?.charge(for: usage, record)
+    if charge?.isEstimate == true {
+      Counter(label: "cortex_estimated_charges_total").increment()
+      warnOfMissingPrice(record.model, at: record.provider ?? "")
+    }
+    for share in hold.shares {
+      var reservation = share.reservation
+      reservation.ledgerEntry = share.entry
       reservation.ledgerEntry?.inputTokens = usage.input
       reservation.ledgerEntry?.outputTokens = usage.output
-      await limiter.settle(reservation, used: cost?.billionths ?? 0)
+      await limiter.settle(reservation, used: charge?.amount.billionths ?? 0)
     }
-    return cost
+    return charge?.amount
   }
 
   private var now: Int64 { Int64(time.unixSeconds) }
@@ -192,20 +227,23 @@ final class SpendLimiter: Sendable {
     guard abs(time - lastWarning.load(ordering: .relaxed)) >= 60 else { return }
     lastWarning.store(time, ordering: .relaxed)
     logger.warning(
-      "A model has no price",
+      "A model or its tier has no price",
       metadata: ["model": "\(model?.prefix(128) ?? "")", "provider": "\(upstream)"])
   }
 }
 
 extension APIError {
-  fileprivate static func unpriced(_ model: String?, at upstream: String) -> APIError {
-    let subject = model.map { "The model \"\($0.prefix(128))\"" } ?? "A request without a model"
+  fileprivate static func unpriced(_ gap: Quote.Gap) -> APIError {
+    let subject = gap.model.map { "The model \"\($0.prefix(128))\"" } ?? "A request without a model"
+    let variant = gap.variant.map { " with \($0.field) \"\($0.value)\"" } ?? ""
+    let remedy = gap.variant.map { "Omit \($0.field)" } ?? "Use another model"
     let message =
-      "\(subject) has no price at the upstream \"\(upstream)\", so it cannot be charged to your "
-      + "budget. Use another model, or ask the operator to add a price."
+      "\(subject)\(variant) has no price at the upstream \"\(gap.upstream)\", so it cannot be "
+      + "charged to your budget. \(remedy), or ask the operator to add a price."
+    let param = gap.variant?.field ?? "model"
     return APIError(
       status: 403,
-      ErrorObject(message, type: "invalid_request_error", param: "model", code: "model_not_priced"))
+      ErrorObject(message, type: "invalid_request_error", param: param, code: "model_not_priced"))
   }
 
   /// A budget is not spent, but has no room until another request has ended.

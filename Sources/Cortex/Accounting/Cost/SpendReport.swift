@@ -10,7 +10,8 @@ package struct SpendReport: Sendable {
   /// The spend of all users and teams in one period, and their budgets now.
   package struct Overview: Sendable {
     package let period: String
-    package let currency: String
+    /// Nil if the gateway has no prices, and so records only requests and tokens.
+    package let currency: String?
     package var accounts: [AccountSpend] = []
     package var budgets: [(name: String, balance: Balance)] = []
   }
@@ -24,10 +25,10 @@ package struct SpendReport: Sendable {
 
   /// Returns one caller's spend and budget as JSON.
   ///
-  /// - Throws: Status 400 for an invalid `period`, 404 without prices, or 503 if Redis fails.
+  /// - Throws: Status 400 for an invalid `period`, or 503 if Redis fails.
   package func body(for caller: Caller, query: String?) async throws(APIError) -> [UInt8] {
     let period = try Self.period(query)
-    var writer = try begin("spend", period)
+    var writer = begin("spend", period)
     try await spend(of: caller.account, in: period).write(to: &writer)
     for budget in limiter.budgets(of: caller) {
       writer.key(budget.isOfTeam ? "team_budget" : "budget")
@@ -50,7 +51,7 @@ package struct SpendReport: Sendable {
   /// Reads everything for the operator's page. It throws as ``body(for:query:)`` does.
   package func overview(query: String?) async throws(APIError) -> Overview {
     let period = try Self.period(query)
-    var overview = Overview(period: period.name, currency: try currency())
+    var overview = Overview(period: period.name, currency: limiter.currency)
     var budgets: [MoneyBudget: String] = [:]
     for key in keys?.current.all ?? [] {
       let account = Caller(key).account
@@ -88,7 +89,7 @@ package struct SpendReport: Sendable {
   private func list(_ query: String?) async throws(APIError) -> [UInt8] {
     let period = try Self.period(query)
     let cursor = try Self.parameter("after", query) ?? ""
-    var writer = try begin("list", period)
+    var writer = begin("list", period)
     let accounts = try await read {
       try await ledger.accounts(in: period, after: cursor, limit: Self.pageSize + 1)
     }
@@ -110,24 +111,13 @@ package struct SpendReport: Sendable {
     return writer.bytes
   }
 
-  private func currency() throws(APIError) -> String {
-    guard let currency = limiter.currency else {
-      throw APIError(
-        status: 404,
-        ErrorObject(
-          "Spend is not recorded, because the gateway runs without --prices.",
-          type: "invalid_request_error", code: "prices_not_configured"))
-    }
-    return currency
-  }
-
   /// Opens the response's object and writes the fields that both responses have.
-  private func begin(_ object: String, _ period: Period) throws(APIError) -> JSONWriter {
+  private func begin(_ object: String, _ period: Period) -> JSONWriter {
     var writer = JSONWriter()
     writer.beginObject()
     writer.field("object", object)
     writer.field("period", period.name)
-    writer.field("currency", try currency())
+    writer.optionalField("currency", limiter.currency)
     return writer
   }
 

@@ -74,7 +74,9 @@ enum APIKeysReader {
   ) -> MoneyBudget? {
     let limit = entry.optional("budget", as: Money.self, toBe: "\(Money.allowed), without quotes")
     let period = entry.optional("budget_period", as: Period.Length.self, toBe: "day or month")
-    if !hasPrices, entry.has("budget") { entry.report("budget", "requires --prices") }
+    if !hasPrices, entry.has("budget") {
+      entry.report("budget", "requires --model-catalog or --prices")
+    }
     if entry.has("budget_period"), !entry.has("budget") {
       entry.report("budget_period", #"requires "budget""#)
     }

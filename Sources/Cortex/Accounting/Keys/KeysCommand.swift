@@ -15,7 +15,7 @@ package struct KeysCommand: ParsableCommand {
 
   /// These do not come from the environment, where `BUDGET` is the gateway's default.
   struct BudgetOptions: ParsableArguments {
-    @Option(help: "The amount that it may spend per period. The gateway then needs --prices.")
+    @Option(help: "The amount that it may spend per period. The gateway then needs prices.")
     var budget: String?
     @Option(help: "The period of --budget: day or month.")
     var budgetPeriod: String?

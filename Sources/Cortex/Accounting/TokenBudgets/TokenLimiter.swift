@@ -120,7 +120,8 @@ final class TokenLimiter: Sendable {
       do throws(BudgetError) {
         status = try await store.settle(reservation, used: used).status
       } catch {
-        let isNeeded = used > 0 || reservation.mayBeHeldUntil != nil
+        let isNeeded =
+          used > 0 || reservation.ledgerEntry != nil || reservation.mayBeHeldUntil != nil
         if error.isRepeatable, isNeeded { settlements.settle(error.reservation, used: used) }
       }
     }

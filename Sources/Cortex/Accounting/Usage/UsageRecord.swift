@@ -18,8 +18,8 @@ struct UsageRecord: Sendable {
   var firstToken: Duration?
   /// Whether the provider failed to deliver a complete response.
   var providerFailed = false
-  /// The service tier that was sent to the provider.
-  var serviceTier: String?
+  /// The tier, speed and region that were sent to the provider.
+  var variant = PriceVariant()
   /// The upstream that serves the request; `nil` until one has responded.
   var provider: String?
 

@@ -46,11 +46,11 @@ package final class UsageTracker: Sendable {
   ///
   /// - Parameters:
   ///   - name: The provider that has responded.
-  ///   - serviceTier: The tier that was sent to it.
-  package func recordProvider(_ name: String, serviceTier: String? = nil) {
+  ///   - variant: The tier, speed and region that were sent to it.
+  package func recordProvider(_ name: String, variant: PriceVariant = PriceVariant()) {
     record.withLock { record in
       record.provider = name
-      record.serviceTier = serviceTier
+      record.variant = variant
     }
   }
 
@@ -85,10 +85,9 @@ package final class UsageTracker: Sendable {
       let before = settled.withLock { exchange(&$0.usage, with: total.usage) }
       return UsageMeter.Reading(usage: total.usage - before, isEstimate: total.isEstimate)
     }
-    guard let hold = reserved.money else { return await charge(reserved.tokens, reading) }
     // At once, so that both commands share one round trip to Redis.
     async let tokens: Void = charge(reserved.tokens, reading)
-    await charge(hold, reading)
+    await charge(reserved.money, reading)
     await tokens
   }
 
@@ -98,14 +97,14 @@ package final class UsageTracker: Sendable {
   }
 
   private func charge(_ hold: SpendLimiter.Hold, _ reading: UsageMeter.Reading?) async {
-    guard let reading, reading.usage != TokenUsage() else {
+    guard let reading, !reading.usage.isEmpty else {
       return await accountant.spend.release(hold)
     }
     var record = record.withLock { $0 }
     record.usage = reading
     let cost = await accountant.spend.settle(hold, usage: reading.usage, record: record)
     if let cost { settled.withLock { $0.cost = ($0.cost ?? .zero) + cost } }
-    accountant.metrics.recordCost(cost, of: record)
+    if hold.isPriced { accountant.metrics.recordCost(cost, of: record) }
   }
 
   /// Charges the rounds of an agent or a realtime session so far, and reserves for the next.
@@ -124,7 +123,7 @@ package final class UsageTracker: Sendable {
     let wanted = try accountant.reservations(for: caller, model: model, cost)
     await charge(total)
     defer { reservations.withLock { [next] in $0 = next } }
-    let (admission, reserved) = try await accountant.reserve(wanted, for: caller)
+    let (admission, reserved) = try await accountant.reserve(wanted)
     guard let reserved else { throw admission.error }
     next = reserved
   }

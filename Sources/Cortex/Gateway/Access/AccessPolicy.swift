@@ -8,7 +8,7 @@ import Providers
 /// Decides what a caller may have a provider do. Every refusal has status 403.
 ///
 /// If the caller is limited to certain models, or models have prices, the model is *pinned*: the
-/// provider must be able to read no other than the one that the gateway has checked and priced.
+/// provider must be able to read no other than those that the gateway has checked and priced.
 struct AccessPolicy: Sendable {
   /// The query parameters that are forwarded on paths that run a model.
   private static let harmlessParameters: [Substring] = ["beta", "api-version", "intent"]
@@ -18,14 +18,14 @@ struct AccessPolicy: Sendable {
   private let allowsStoredObjects: Bool
 
   init(_ options: UserOptions) {
-    hasPrices = options.pricesFile != nil
+    hasPrices = options.hasPrices
     allowsUncounted = options.allowsUncounted
     allowsStoredObjects = options.allowsStoredObjects
   }
 
   func pinsModel(of caller: Caller) -> Bool { hasPrices || caller.isRestricted }
 
-  /// Whether `check(body:of:)` can refuse anything.
+  /// Whether `check(body:of:isItemized:)` can refuse anything.
   func readsBodies(of caller: Caller) -> Bool { pinsModel(of: caller) || !allowsStoredObjects }
 
   /// Checks the path, and removes the headers and query parameters that could name a model.
@@ -70,25 +70,63 @@ struct AccessPolicy: Sendable {
   }
 
   /// Checks what a JSON body refers to, other than its model.
-  func check(body: JSONNode, of caller: Caller) throws(APIError) {
-    if caller.isRestricted,
-      body.member("tools")?.containsElement(where: Self.generatesImages) == true
-    {
+  ///
+  /// - Parameter isItemized: Whether the response would show what another model has used; nil
+  ///   stands for one that the provider chooses.
+  /// - Returns: The other models that the request names, and that need a price.
+  func check(body: JSONNode, of caller: Caller, isItemized: (String?) -> Bool) throws(APIError)
+    -> [String]
+  {
+    let references = try references(in: body)
+    if caller.isRestricted, let tools = references.imageTool {
       throw .forbidden(
         "Your API key is limited to certain models, so omit the tool image_generation.",
-        param: "tools")
+        param: tools.path.joined(separator: "."))
     }
-    guard readsBodies(of: caller), let other = try models(in: body).first, pinsModel(of: caller)
-    else { return }
-    let field = other.path.joined(separator: ".")
-    throw .forbidden(
-      "The gateway checks and prices one model for each request, so omit \(field).", param: field)
+    guard pinsModel(of: caller) else { return [] }
+    // A repeated field would hide its value from the gateway, but not from the provider.
+    for name in ["service_tier", "speed", "inference_geo"] {
+      do { _ = try body.field(name) } catch { throw .invalidJSON(error) }
+    }
+    var priced: [String] = []
+    for reference in references.models {
+      let path = reference.path
+      // Moderation is free.
+      if path == ["moderation", "model"], let name = reference.string {
+        try check(model: name, of: caller)
+      } else if let names = Self.anthropicModels(reference), names.allSatisfy(isItemized) {
+        for name in names { try check(model: name, of: caller) }
+        priced += names.compactMap { $0 }
+      } else {
+        let field = path.joined(separator: ".")
+        throw .forbidden(
+          "The gateway cannot check or price the model in \(field), so omit that.", param: field)
+      }
+    }
+    return priced
+  }
+
+  /// Returns the models of an advisor tool or of `fallbacks`, or nil for any other reference. The
+  /// provider's default fallback has no name.
+  private static func anthropicModels(_ reference: JSONNode) -> [String?]? {
+    let path = reference.path
+    if path == ["fallbacks"] {
+      if reference.isString("default") { return [nil] }
+      let names = reference.elements.map { $0.member("model")?.string }
+      let setsSpeed = reference.containsElement {
+        $0.containsMember { key, _ in key.isString("speed") }
+      }
+      return !reference.isArray || names.contains(nil) || setsSpeed ? nil : names
+    }
+    guard path.count == 3, path[0] == "tools", path[2] == "model", let name = reference.string
+    else { return nil }
+    return [name]
   }
 
   /// Checks a client's event in a realtime session, which can name a model for transcription.
   func check(event: [UInt8], of caller: Caller, sessionModel: String?) throws(APIError) {
     let body = try RequestBody(parsing: event, limits: RequestLimits())
-    for model in try models(in: body.root) where pinsModel(of: caller) {
+    for model in try references(in: body.root).models where pinsModel(of: caller) {
       try check(model: model.string, of: caller)
       guard
         model.string == sessionModel
@@ -98,17 +136,12 @@ struct AccessPolicy: Sendable {
   }
 
   /// - Throws: If the body refers to a stored object that it may not use.
-  private func models(in body: JSONNode) throws(APIError) -> [JSONNode] {
+  private func references(in body: JSONNode) throws(APIError) -> RequestReferences {
     let references = RequestReferences(in: body)
     if let object = references.storedObject, !allowsStoredObjects {
       throw Self.notShared(param: object.path.joined(separator: "."))
     }
-    return references.models
-  }
-
-  /// That tool runs a second model even if it names none.
-  private static func generatesImages(_ tool: JSONNode) -> Bool {
-    tool.containsMember { $0.isString("type") && $1.isString("image_generation") }
+    return references
   }
 
   private static func notShared(param: String? = nil) -> APIError {

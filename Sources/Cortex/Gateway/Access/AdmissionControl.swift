@@ -52,7 +52,7 @@ final class AdmissionControl: Sendable {
     let hasStoredPrompt = request.api == .responses && request.root.member("prompt") != nil
     try await check(
       context, model: request.model ?? (hasStoredPrompt ? nil : defaultModel), body: request.root,
-      promptTokens: request.estimatedPromptTokens, serviceTier: request.serviceTier)
+      promptTokens: request.estimatedPromptTokens)
     return AdmittedRequest(request, context, providers: providers)
   }
 
@@ -62,7 +62,7 @@ final class AdmissionControl: Sendable {
     let chat = request.chat
     try await check(
       context, model: chat.model ?? defaultModel, body: chat.root,
-      promptTokens: chat.estimatedPromptTokens, serviceTier: chat.serviceTier)
+      promptTokens: chat.estimatedPromptTokens)
     return AdmittedRequest(request, context, providers: providers)
   }
 
@@ -106,31 +106,42 @@ final class AdmissionControl: Sendable {
   /// - Parameters:
   ///   - body: The request as the client sent it, if it is JSON.
   ///   - promptTokens: The estimated size of the prompt.
-  ///   - serviceTier: The tier whose prices apply if no provider responds.
   private func check(
-    _ context: RequestContext, model: String?, body: JSONNode? = nil, promptTokens: Int,
-    serviceTier: String? = nil
+    _ context: RequestContext, model: String?, body: JSONNode? = nil, promptTokens: Int
   ) async throws {
     let isMetered = context.operation?.isMetered == true
     context.call.model = model
     if model != nil || isMetered { try policy.check(model: model, of: context.caller) }
+    var otherModels: [String] = []
     if let body, policy.readsBodies(of: context.caller), context.operation?.isUncounted != true {
-      try await CPUOffload.run(byteCount: body.byteCount) {
-        try policy.check(body: body, of: context.caller)
+      otherModels = try await CPUOffload.run(byteCount: body.byteCount) {
+        try policy.check(body: body, of: context.caller) { isItemized($0, in: context.call) }
       }
     }
     guard isMetered else { return }
     context.caller.endUser =
       (body?.member("user") ?? body?.member("safety_identifier")
       ?? body?.member("metadata")?.member("user_id"))?.string
+    var cost = RequestCost(promptTokens: promptTokens, body: body)
+    cost.otherModels = otherModels
     let admission = try await accountant.admit(
-      context.call, of: context.caller, cost: RequestCost(promptTokens: promptTokens, body: body),
-      serviceTier: serviceTier, start: context.start)
+      context.call, of: context.caller, cost: cost, start: context.start)
     context.responseHeaders += admission.headers
     let tracker = try admission.tracker.get()
     context.usage = tracker
     context.call.span = GenAISpan.start(
       for: context.call, isAgent: context.wantsAgent, tracer: tracer)
     if let span = context.call.span { tracker.attach(span) }
+  }
+
+  /// Whether each provider of a call would run another model under this name, and report its usage.
+  /// Only Anthropic does.
+  private func isItemized(_ other: String?, in call: ProviderCall) -> Bool {
+    let candidates = (try? providers.providers.candidates(for: call.model)) ?? []
+    return call.endpoint == .messages
+      && candidates.allSatisfy {
+        $0.profile.name == "anthropic" && $0.configuration.serves(other)
+          && $0.upstreamName(of: other) == other
+      }
   }
 }

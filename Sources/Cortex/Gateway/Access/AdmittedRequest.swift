@@ -76,8 +76,9 @@ struct AdmittedRequest<Request> {
       guard quirks.api(for: .messages, request: request.root) == .messages else {
         throw APIError.badGateway("The provider cannot count tokens.")
       }
-      let body = ByteBuffer(bytes: try request.forwardedBody(model: sender.model).bytes)
-      return try await sender.send(call, headers: headers, body: body)
+      let body = try request.forwardedBody(model: sender.model)
+      return try await sender.send(
+        call, headers: headers, body: ByteBuffer(bytes: body.bytes), parsedBody: body.root)
     }
   }
 
@@ -108,7 +109,7 @@ struct AdmittedRequest<Request> {
     context.body.release()
     context.log.provider = reply.provider.name
     context.log.providerRequestID = reply.response.header("x-request-id")
-    context.usage?.recordProvider(reply.provider.name, serviceTier: reply.serviceTier)
+    context.usage?.recordProvider(reply.provider.name, variant: reply.variant)
     // A refused request is free, even if the client leaves before the provider has said why.
     if reply.response.status >= 400 {
       context.outcome.recordFailure(

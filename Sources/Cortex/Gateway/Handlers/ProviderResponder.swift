@@ -47,7 +47,7 @@ struct ProviderResponder: Sendable {
         guard let translation = reply.translation else {
           return try forward(body, of: reply, context)
         }
-        return try Self.translate(Array(buffer: body), of: reply, with: translation)
+        return try Self.translate(Array(buffer: body), of: reply, with: translation, context)
       }
     }
   }
@@ -75,7 +75,8 @@ struct ProviderResponder: Sendable {
 
   /// Translates a whole body into the form that the client asked for, whichever form it has.
   private static func translate(
-    _ body: [UInt8], of reply: ProviderReply, with translation: Translation
+    _ body: [UInt8], of reply: ProviderReply, with translation: Translation,
+    _ context: RequestContext
   ) throws(APIError) -> Response {
     let status = reply.response.status
     if reply.isEventStream {
@@ -85,6 +86,8 @@ struct ProviderResponder: Sendable {
     guard let root = try ProviderJSON.parse(body) else {
       throw .badGateway("The provider's response is too large.")
     }
+    // A response that turns out to be a failure is still paid for.
+    context.outcome.usage = TokenUsage.find(in: root).map { .init(usage: $0, isEstimate: false) }
     guard translation.isStreaming else {
       let (bytes, usage) = try translation.translate(root)
       return .json(bytes, status: status, usage: usage)

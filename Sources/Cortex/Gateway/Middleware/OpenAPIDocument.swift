@@ -120,7 +120,7 @@ enum OpenAPIDocument {
     },
     "/v1/spend": {"get": {
       "operationId": "getSpend",
-      "summary": "The caller's spend by model, key and end user, and budgets; needs --prices",
+      "summary": "The caller's spend by model, key and end user, and budgets",
       "parameters": [{"name": "period", "in": "query",
         "description": "The current month or day, or a given one since 1970, in UTC.",
         "schema": {"type": "string", "default": "month",
@@ -317,7 +317,7 @@ enum OpenAPIDocument {
     "Spend": {"type": "object",
       "required": ["object", "period", "currency", "user", "cost", "models", "budget"],
       "properties": {
-        "object": {"const": "spend"}, "period": \#(string), "currency": \#(string),
+        "object": {"const": "spend"}, "period": \#(string), "currency": {"type": ["string", "null"]},
         "user": \#(string), "cost": \#(amount),
         "models": {"type": "array", "items": {"type": "object", "properties": {
           "model": \#(string), "cost": \#(amount), "requests": \#(count),

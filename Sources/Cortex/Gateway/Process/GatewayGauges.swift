@@ -1,3 +1,4 @@
+import Accounting
 import Core
 import CoreMetrics
 import Metrics
@@ -7,9 +8,14 @@ import Providers
 struct GatewayGauges: Sendable {
   let bodyBudget: ByteBudget
   let providers: ProviderSet
+  let accountant: Accountant
 
   func record() {
     Gauge(label: "cortex_request_body_bytes").record(bodyBudget.used)
+    for (source, failure) in accountant.priceSources {
+      Gauge(label: "cortex_prices_outdated", dimensions: [("source", source)])
+        .record(failure == nil ? 0 : 1)
+    }
     let all = providers.all
     Gauge(label: "cortex_failing_providers").record(all.count { !$0.health.failingModels.isEmpty })
     Gauge(label: "cortex_queued_requests").record(

@@ -38,24 +38,30 @@ package struct GatewayProcess: Sendable {
       options.agents, network: options.provider, blobs: stores.agentCache,
       eventLoopGroup: eventLoopGroup, logger: logger)
     let redisMonitor = stores.clients.first.map { RedisMonitor(client: $0, logger: logger) }
-    let readiness = Readiness(checks: redisMonitor.map { [$0.readinessCheck] } ?? [])
+    let catalog = try options.users.catalog.map {
+      try CatalogSource(
+        $0, proxies: options.provider.proxies, eventLoopGroup: eventLoopGroup, logger: logger)
+    }
+    let accountant = try Accountant(
+      options.users, catalog: catalog, stores: stores.budgets, providers: providers,
+      holdFor: options.provider.maximumResponseTime, logger: logger)
+    let readiness = Readiness(
+      checks: [redisMonitor?.readinessCheck, catalog?.readinessCheck].compactMap { $0 })
     var routes = MonitorRoutes()
     let bodyLimits = RequestBodyLimits(
       maximumBytes: GatewayOptions.maximumBodyBytes,
       totalBytes: options.maximumBodyBytesInFlight)
-    let gauges = GatewayGauges(bodyBudget: bodyLimits.budget, providers: providers)
+    let gauges = GatewayGauges(
+      bodyBudget: bodyLimits.budget, providers: providers, accountant: accountant)
     routes.addMetrics(telemetry.registry, readiness: readiness) { gauges.record() }
     routes.addHealth()
     routes.addReadiness(readiness)
     let tracing = RequestTracing(
       tracer: telemetry.tracer, isExporting: telemetry.exporter != nil)
-    let pool = ProviderPool(providers, tracing: tracing)
-    let accountant = try Accountant(
-      options.users, stores: stores.budgets, providers: providers,
-      holdFor: options.provider.maximumResponseTime, logger: logger)
+    let pool = ProviderPool(providers, tracing: tracing) { catalog?.limits(for: $0) }
     routes.add("/spend") { await accountant.spendReport.respond(to: $0) }
     let page = OperatorPage(
-      spend: accountant.spendReport, providers: providers, sharesSpend: redis != nil)
+      accountant: accountant, providers: providers, sharesSpend: redis != nil)
     routes.add("/") { await page.respond(to: $0) }
     let monitor = try MonitorServer(
       name: "monitor", address: options.monitorAddress, option: "monitor-address",

@@ -47,6 +47,9 @@ extension MetricCatalog {
     "cortex_request_body_bytes": "Bytes of buffered request bodies.",
     "cortex_spend_total": "Money spent, in the currency of the prices file, by model and user.",
     "cortex_unpriced_requests_total": "Requests that were served without a price for their model.",
+    "cortex_estimated_charges_total":
+      "Charges for which the price of another model or tier stood in for a missing one.",
+    "cortex_prices_outdated": "1 while the latest version of a source of prices cannot be loaded.",
     "cortex_budget_refusals_total":
       "Requests rejected by a budget in money, by reason: spent, reserved or unpriced.",
     "processed_tokens_total": "Tokens, by kind, model and user.",

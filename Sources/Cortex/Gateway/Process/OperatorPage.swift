@@ -13,7 +13,7 @@ struct OperatorPage: Sendable {
 
   private static let maximumRows = 50
 
-  let spend: SpendReport
+  let accountant: Accountant
   let providers: ProviderSet
   /// Whether the spend is that of all replicas.
   let sharesSpend: Bool
@@ -21,12 +21,18 @@ struct OperatorPage: Sendable {
   func respond(to request: MonitorRequest) async -> MonitorResponse {
     var overview: SpendReport.Overview?
     var failure: APIError?
-    do { overview = try await spend.overview(query: request.query) } catch { failure = error }
+    do { overview = try await accountant.spendReport.overview(query: request.query) } catch {
+      failure = error
+    }
     let document = PageLayout.document(title: "cortex-api") { html in
       html.element("header") { header(overview, &$0) }
       html.element("main", ["class": "figures"]) { html in
         if let failure {
           html.element("p", ["class": "banner", "role": "status"], failure.error.message)
+        }
+        for case (let source, let reason?) in accountant.priceSources {
+          let text = "The latest prices of the \(source) are not in use: \(reason.oneLine(to: 300))"
+          html.element("p", ["class": "banner", "role": "status"], text)
         }
         html.element("div", ["class": "panels"]) { html in
           table(
@@ -51,9 +57,9 @@ struct OperatorPage: Sendable {
     let replica = ProcessEnvironment.current["HOSTNAME"] ?? ""
     PageLayout.heading("cortex-api", replica: replica, asOf: SystemTime().unixSeconds, to: &html)
     html.element("dl") { html in
-      if let overview {
+      if let overview, let currency = overview.currency {
         let cost = overview.accounts.filter { !$0.isTeam }.reduce(Money.zero) { $0 + $1.total.cost }
-        html.total("\(overview.currency) in \(overview.period)", text(cost))
+        html.total("\(currency) in \(overview.period)", text(cost))
       }
       let failing = providers.all.count { !$0.health.failingModels.isEmpty }
       html.total("upstreams failing", "\(failing)", isHighlighted: failing > 0)
@@ -75,10 +81,11 @@ struct OperatorPage: Sendable {
         let counts = [totals.requests, totals.inputTokens, totals.outputTokens].map {
           HumanFormat.count($0)
         }
-        return ([name] + counts + [text(totals.cost)], nil)
+        return ([name] + counts + [overview.currency == nil ? "–" : text(totals.cost)], nil)
       }
       table(
-        kind + "s", [kind, "Requests", "Input tokens", "Output tokens", overview.currency], rows,
+        kind + "s",
+        [kind, "Requests", "Input tokens", "Output tokens", overview.currency ?? "Cost"], rows,
         &html)
     }
     let users = overview.accounts.filter { !$0.isTeam }

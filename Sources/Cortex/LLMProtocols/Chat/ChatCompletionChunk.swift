@@ -28,11 +28,10 @@ package struct ChatCompletionChunk: Sendable {
       }
     }
 
-    /// The failure that OpenRouter, Mistral and vLLM report as a finish reason.
-    var error: ErrorObject? {
-      guard finishReason == "error" else { return nil }
-      return ErrorObject(node)
-        ?? APIError.badGateway("The provider did not complete its response.").error
+    /// The failure that the finish reason reports, such as `error` or vLLM's `abort`.
+    package var error: ErrorObject? {
+      guard let finishReason, StopReason(chat: finishReason) == nil else { return nil }
+      return ErrorObject(node) ?? .unexpectedStop(finishReason)
     }
   }
 
@@ -42,16 +41,15 @@ package struct ChatCompletionChunk: Sendable {
   package let root: JSONNode
   package let choices: [Choice]
   /// Usually present in at most one chunk of a stream.
-  package let usage: TokenUsage?
+  package var usage: TokenUsage?
   /// Whether the chunk has a `usage` member, even a null one.
   package let hasUsageMember: Bool
 
   /// Members with an unexpected type count as missing, because chunks are forwarded unchanged.
   package init(_ root: JSONNode) {
     self.root = root
-    let usage = root.member("usage")
-    hasUsageMember = usage != nil
-    self.usage = usage.flatMap(TokenUsage.init)
+    hasUsageMember = root.member("usage") != nil
+    usage = hasUsageMember ? TokenUsage.find(in: root) : nil
     let elements = root.member("choices")?.elements ?? []
     choices = elements.prefix(Self.maximumChoices).enumerated().map { position, node in
       Choice(

@@ -13,8 +13,6 @@ package struct ChatCompletionRequest: Sendable {
   package let includesUsage: Bool
   /// `n`.
   package let choiceCount: Int
-  /// `service_tier`, such as `flex`.
-  package let serviceTier: String?
   package let messages: JSONNode
   package let tools: JSONNode?
 
@@ -32,7 +30,6 @@ package struct ChatCompletionRequest: Sendable {
       includesUsage = false
     }
     choiceCount = try body.integer("n", in: 1...limits.choices) ?? 1
-    serviceTier = try body.string("service_tier")
     _ = try body.string("reasoning_effort")
     for name in ["max_completion_tokens", "max_tokens"] {
       _ = try body.integer(name, in: 0...Int.max)

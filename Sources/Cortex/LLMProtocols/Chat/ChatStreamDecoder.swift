@@ -106,9 +106,9 @@ struct ChatStreamDecoder: StreamDecoder {
 
   /// Some servers finish tool calls with `stop`, after which a client would not run them.
   private var stopReason: StopReason {
-    switch finishReason {
-    case "length", "model_length", "max_tokens": .maximumTokens
-    case "content_filter": .refusal
+    switch finishReason.flatMap(StopReason.init(chat:)) {
+    case .maximumTokens: .maximumTokens
+    case .refusal: .refusal
     case _ where parts.hasToolCalls: .toolUse
     case _ where hasRefusal: .refusal
     default: matchedSequence.map(StopReason.stopSequence) ?? .endTurn

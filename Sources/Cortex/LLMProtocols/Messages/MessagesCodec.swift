@@ -22,10 +22,9 @@ struct MessagesCodec: Codec {
       throw .badGateway("The provider's response is not a message.")
     }
     let parts = content.elements.compactMap(Self.part)
-    return ModelResponse(
-      parts: parts,
-      stopReason: Self.stopReason(in: root, hasToolCalls: parts.contains(where: \.kind.isToolCall)),
-      usage: TokenUsage.find(in: root))
+    let reason = try Self.stopReason(
+      in: root, hasToolCalls: parts.contains(where: \.kind.isToolCall))
+    return ModelResponse(parts: parts, stopReason: reason, usage: TokenUsage.find(in: root))
   }
 
   func encode(_ response: ModelResponse, for context: ResponseContext) -> JSONValue {
@@ -56,12 +55,19 @@ struct MessagesCodec: Codec {
   }
 
   /// Reads the stop reason of a message or of a stream's `message_delta`.
-  static func stopReason(in node: JSONNode, hasToolCalls: Bool) -> StopReason {
-    switch node.member("stop_reason")?.string {
-    case "max_tokens", "model_context_window_exceeded": .maximumTokens
-    case "refusal": .refusal
-    case _ where hasToolCalls: .toolUse
-    default: node.member("stop_sequence")?.string.map(StopReason.stopSequence) ?? .endTurn
+  ///
+  /// - Throws: Status 502 for `schema_enforcement_failed` and for any unknown reason.
+  static func stopReason(in node: JSONNode, hasToolCalls: Bool) throws(APIError) -> StopReason {
+    switch node.member("stop_reason")?.string ?? "end_turn" {
+    // The other APIs cannot continue a paused turn, so it counts as cut off.
+    case "max_tokens", "model_context_window_exceeded", "pause_turn", "server_timeout",
+      "compaction":
+      return .maximumTokens
+    case "refusal": return .refusal
+    case "end_turn", "stop_sequence", "tool_use":
+      if hasToolCalls { return .toolUse }
+      return node.member("stop_sequence")?.string.map(StopReason.stopSequence) ?? .endTurn
+    case let reason: throw APIError(status: 502, .unexpectedStop(reason))
     }
   }
 

@@ -31,7 +31,8 @@ package struct MessagesEvent: Sendable {
 struct MessagesUsage: Sendable {
   private static let fields = [
     "input_tokens", "cache_creation_input_tokens", "cache_read_input_tokens", "cache_creation",
-    "output_tokens", "output_tokens_details",
+    "output_tokens", "output_tokens_details", "server_tool_use", "iterations", "service_tier",
+    "speed", "inference_geo",
   ]
 
   private var counts = JSONObject()
@@ -47,8 +48,8 @@ struct MessagesUsage: Sendable {
       else { continue }
       counts[name] = try? JSONValue(value)
     }
-    return (try? JSONDocument(parsing: JSONValue.object(counts).encoded)).flatMap {
-      TokenUsage($0.root)
-    }
+    var message = event.root.member("delta").flatMap { try? JSONValue($0).object } ?? JSONObject()
+    message["usage"] = .object(counts)
+    return TokenUsage.find(in: JSONDocument(encoding: .object(message)).root)
   }
 }

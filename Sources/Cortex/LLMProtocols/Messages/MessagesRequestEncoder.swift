@@ -2,8 +2,6 @@ import JSON
 
 /// Encodes a request for a provider's Messages API.
 enum MessagesRequestEncoder {
-  /// The API requires a limit. This one leaves room for a long response besides the thinking.
-  private static let defaultOutputTokens = 8192
   /// The API has no JSON mode without a schema; see also ``JSONModeFilter``.
   private static let jsonInstruction: JSONValue =
     "Write your final response as one valid JSON object, without Markdown or any other text."
@@ -14,7 +12,8 @@ enum MessagesRequestEncoder {
     if let tier = request.serviceTier, tier != "default", tier != "auto" {
       request.ignoredFields.append("service_tier")
     }
-    // The API has one system prompt, and the roles of its messages alternate.
+    // The API has one system prompt, and the roles of its messages alternate. A later system message
+    // stays in its place as the user's, because a change of the system prompt voids the cache.
     var system: [JSONValue] = []
     var turns: [(role: ModelMessage.Role, blocks: [JSONValue])] = []
     var ids = ToolUseIDs()
@@ -25,12 +24,13 @@ enum MessagesRequestEncoder {
         if let block = block(ids.rename(part)) { blocks.append(block) }
         if let marker = part.cacheMarker { breakpoints.add(marker, after: &blocks) }
       }
-      if message.role == .system {
+      let role: ModelMessage.Role = message.role == .assistant ? .assistant : .user
+      if message.role == .system, turns.isEmpty {
         system += blocks
-      } else if turns.last?.role == message.role {
+      } else if turns.last?.role == role {
         turns[turns.count - 1].blocks += blocks
       } else if !blocks.isEmpty {
-        turns.append((message.role, blocks))
+        turns.append((role, blocks))
       }
     }
     // Without its last message, the model would continue its previous response.
@@ -57,7 +57,7 @@ enum MessagesRequestEncoder {
     }
     return .compact([
       "model": request.model.map(JSONValue.string),
-      "max_tokens": JSONValue(request.maximumOutputTokens ?? defaultOutputTokens + (budget ?? 0)),
+      "max_tokens": JSONValue(request.maximumOutputTokens ?? ModelLimits().defaultOutput),
       "system": system.isEmpty ? nil : .array(sections[1]),
       "messages": .array(messages),
       "stop_sequences": request.stopSequences.isEmpty

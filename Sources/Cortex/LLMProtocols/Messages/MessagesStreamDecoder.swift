@@ -35,8 +35,12 @@ struct MessagesStreamDecoder: StreamDecoder {
       try add(event, into: &events)
     case "content_block_stop" where open?.index == index: endBlock(into: &events)
     case "message_delta":
-      stopReason = MessagesCodec.stopReason(
-        in: event.root.member("delta") ?? event.root, hasToolCalls: hasToolCalls)
+      do {
+        stopReason = try MessagesCodec.stopReason(
+          in: event.root.member("delta") ?? event.root, hasToolCalls: hasToolCalls)
+      } catch {
+        throw .provider(error.error)
+      }
     case "message_stop":
       stopReason = stopReason ?? (hasToolCalls ? .toolUse : .endTurn)
       finish(into: &events)

@@ -58,14 +58,17 @@ package struct ProviderProfile: Sendable, Hashable {
         apis: [.chat, .messages],
         [
           .maxTokensOnly, .noDeveloperRole, .reasoningField, .basicResponsesOnly,
-          .messagesOnlyForTopK,
+          .messagesOnlyForTopK, .toolChoiceIgnored,
         ])),
     Self(
       name: "llama.cpp", version: "9222", evidence: .run,
       source: "https://github.com/ggml-org/llama.cpp/tree/master/tools/server", domains: [],
       quirks: ProviderQuirks(
         apis: [.chat],
-        [.basicResponsesOnly, .incompleteResponsesEvents, .typedMessages, .jsonModeNeedsSchema])),
+        [
+          .basicResponsesOnly, .incompleteResponsesEvents, .typedMessages, .jsonModeNeedsSchema,
+          .toolChoiceIgnored,
+        ])),
     Self(
       name: "vllm", version: "0.19 to 0.25", evidence: .replayed,
       source: "https://github.com/vllm-project/vllm/issues/38488", domains: [],
@@ -91,6 +94,16 @@ package struct ProviderProfile: Sendable, Hashable {
     if port == 11434, let ollama = Self(named: "ollama") { return ollama }
     let host = "." + host.lowercased()
     return all.first { $0.domains.contains { host.hasSuffix("." + $0) } } ?? generic
+  }
+
+  /// Returns what the model catalog may put before the names of a provider's models, best first. A
+  /// local server has none, because it can give its model any name.
+  package func catalogPrefixes(host: String) -> [String] {
+    if ["ollama", "llama.cpp", "vllm"].contains(name) { return [] }
+    if name == "gemini" || name == "deepseek" { return [name + "/"] }
+    // Most providers are listed under their domain, such as `groq/` for api.groq.com.
+    let domain = host.split(separator: ".").dropLast().last
+    return self == .generic ? ["\(domain ?? "")/", ""] : [""]
   }
 
   /// Returns the profile of the local server that sent a response, if it can be told.

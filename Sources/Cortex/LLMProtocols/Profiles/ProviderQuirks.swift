@@ -27,6 +27,9 @@ package struct ProviderQuirks: Sendable, Hashable {
   /// Whether forwarded Responses streams need ``ResponsesStreamRepair``.
   package var repairsResponsesEvents: Bool { quirks.contains(.incompleteResponsesEvents) }
 
+  /// Whether a request that forces one tool must be sent as one for JSON of that tool's schema.
+  package var ignoresToolChoice: Bool { quirks.contains(.toolChoiceIgnored) }
+
   /// Whether neither a profile nor a list of APIs is set, so the provider may be any server.
   package var isUnidentified: Bool { probesOtherAPIs && !quirks.contains(.missingAPI(.chat)) }
 

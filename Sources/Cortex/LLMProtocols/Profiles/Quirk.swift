@@ -56,6 +56,8 @@ enum Quirk: Sendable, Hashable {
   case temperatureOrTopP
   /// The response format `json_object` is ignored unless it has a `schema`.
   case jsonModeNeedsSchema
+  /// A `tool_choice` that requires a call is not enforced.
+  case toolChoiceIgnored
   /// The model refuses every request to think.
   case noThinking
   /// One effort is refused. Without a replacement, the model uses its default.
@@ -115,7 +117,9 @@ enum Quirk: Sendable, Hashable {
 
   func repair(_ request: inout RequestDraft) {
     switch self {
-    case .missingAPI, .basicResponsesOnly, .messagesOnlyForTopK, .incompleteResponsesEvents: break
+    case .missingAPI, .basicResponsesOnly, .messagesOnlyForTopK, .incompleteResponsesEvents,
+      .toolChoiceIgnored:
+      break
     case .toolsNeedResponses:
       // Such a request reaches Chat Completions only if the provider has no Responses API.
       if request.isTranslated, rulesOut(request.api, for: request) { request.effort = "none" }

@@ -37,7 +37,7 @@ package struct ResponsesEvent: Sendable {
   package var response: JSONNode? { root.nonNullMember("response") }
 
   /// The usage, once the response has ended.
-  package var usage: TokenUsage? { response?.member("usage").flatMap(TokenUsage.init) }
+  package var usage: TokenUsage? { response.flatMap { TokenUsage.find(in: $0) } }
 
   /// Generated text: content, refusals, reasoning or tool arguments. Audio is excluded, because
   /// only the provider can count it.

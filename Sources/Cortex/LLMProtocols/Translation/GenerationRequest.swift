@@ -18,8 +18,6 @@ package struct GenerationRequest: Sendable {
   package let isStreaming: Bool
   /// Whether the client expects the usage at the end of a stream.
   package private(set) var includesUsage = true
-  /// OpenAI's `service_tier`, such as `flex`.
-  package private(set) var serviceTier: String?
   /// Whether the response runs in the background at the provider and is polled.
   package private(set) var isBackground = false
   /// Whether the request is for `/v1/responses/compact`, whose body is that of a Responses request.
@@ -38,7 +36,6 @@ package struct GenerationRequest: Sendable {
       root = chat.root
       model = chat.model
       isStreaming = chat.isStreaming
-      serviceTier = chat.serviceTier
       includesUsage = chat.includesUsage
       estimatedPromptTokens = Self.promptTokens(in: root, of: api)
       return
@@ -56,7 +53,6 @@ package struct GenerationRequest: Sendable {
       return
     }
     isBackground = try body.bool("background") ?? false
-    serviceTier = try body.string("service_tier")
     if let reasoning = try body.object("reasoning") {
       _ = try body.string("effort", in: reasoning)
     }
@@ -65,6 +61,19 @@ package struct GenerationRequest: Sendable {
 
   /// The original body.
   package var bytes: [UInt8] { root.document.bytes }
+
+  /// Whether the request states an output limit.
+  package var limitsOutput: Bool { RequestDraft(root, api: api, isTranslated: false).limit != nil }
+
+  /// Whether the model must call one particular function.
+  package var forcesOneTool: Bool {
+    guard let choice = root.member("tool_choice") else { return false }
+    return switch choice.string ?? choice.member("type")?.string {
+    case "function", "custom", "tool": true
+    case "required", "any": root.member("tools")?.elementCount == 1
+    default: false
+    }
+  }
 
   private static func promptTokens(in root: JSONNode, of api: ModelAPI) -> Int {
     let conversation = root.member(api == .responses ? "input" : "messages")
@@ -91,11 +100,14 @@ package struct GenerationRequest: Sendable {
   /// - Parameters:
   ///   - model: The provider's name for the model. Nil keeps the client's.
   ///   - identity: What the client will see in the response.
+  ///   - limits: The model's limits, which the Messages API needs if the client sets none.
+  ///   - enforcesToolChoice: Whether the provider ignores the choice of a tool.
   /// - Throws: Status 400 with the path of the invalid or untranslatable field in `param`.
   package func translatedBody(
-    to provider: ModelAPI, model: String? = nil, identity: ResponseIdentity
+    to provider: ModelAPI, model: String? = nil, identity: ResponseIdentity,
+    limits: ModelLimits = ModelLimits(), enforcesToolChoice: Bool = false
   ) throws(APIError) -> (body: JSONDocument, translation: Translation) {
-    var request = try api.codec.decodeRequest(RequestField(body: root), limits: limits)
+    var request = try api.codec.decodeRequest(RequestField(body: root), limits: self.limits)
     guard request.messages.contains(where: { $0.role != .system || api != .messages }) else {
       let field = api == .responses ? "input" : "messages"
       throw .invalidRequest("\(field): at least one message is required", param: field)
@@ -109,6 +121,10 @@ package struct GenerationRequest: Sendable {
     request.user = request.user.flatMap { $0.isEmpty ? nil : String($0.unicodeScalars.prefix(64)) }
     var sent = request
     sent.model = model ?? self.model
+    if provider == .messages, sent.maximumOutputTokens == nil {
+      sent.maximumOutputTokens = limits.defaultOutput
+    }
+    let enforcedTool = enforcesToolChoice ? sent.replaceToolChoiceWithFormat() : nil
     // A translation is rarely much longer than its original.
     let body = JSONDocument(
       encoding: try provider.codec.encode(&sent), reserving: root.byteCount * 5 / 4 + 256)
@@ -124,7 +140,7 @@ package struct GenerationRequest: Sendable {
     let context = ResponseContext(
       id: identity.id, created: identity.created, promptTokens: estimatedPromptTokens,
       request: request)
-    return (body, Translation(provider: provider, context: context))
+    return (body, Translation(provider: provider, context: context, enforcedTool: enforcedTool))
   }
 
   private func streamOptionsWithUsage() throws(APIError) -> [UInt8] {

@@ -34,6 +34,27 @@ enum StopReason: Sendable, Equatable {
   /// The model refused, or a content filter stopped it.
   case refusal
   case stopSequence(String)
+
+  /// Reads a `finish_reason` of Chat Completions, under any server's name for it. Returns nil for a
+  /// failure or an unknown reason.
+  init?(chat reason: String) {
+    switch reason.lowercased() {
+    case "stop", "eos", "eos_token", "end_turn", "stop_sequence", "complete": self = .endTurn
+    case "tool_calls", "function_call", "tool_use": self = .toolUse
+    case "length", "model_length", "max_tokens": self = .maximumTokens
+    case "content_filter", "refusal": self = .refusal
+    default: return nil
+    }
+  }
+}
+
+extension ErrorObject {
+  /// Reports a stop reason that is not known to mean success, so that no client runs the response's
+  /// tool calls.
+  static func unexpectedStop(_ reason: String) -> ErrorObject {
+    let name = String(reason.unicodeScalars.prefix(64))
+    return APIError.badGateway("The provider did not complete its response: \(name).").error
+  }
 }
 
 /// A complete response of a model, independent of any API.

@@ -64,6 +64,26 @@ struct ModelRequest: Sendable {
     }
   }
 
+  /// Asks for the arguments of the one tool that must be called as JSON of its schema, which local
+  /// servers enforce while they ignore the choice itself.
+  ///
+  /// - Returns: The provider's name for the tool, or nil if the request leaves the model a choice.
+  mutating func replaceToolChoiceWithFormat() -> String? {
+    let isOnlyChoice = toolChoice == .required && tools.count == 1
+    guard let tool = tools.first(where: { isOnlyChoice || toolChoice == .tool($0.name) }) else {
+      return nil
+    }
+    let instruction =
+      "Call the function \(tool.name). \(tool.description?.decoded ?? "")\n"
+      + "Respond only with its arguments, as JSON of this schema: "
+      + String(decoding: tool.parameters.encoded, as: UTF8.self)
+    messages.append([.text(JSONString(instruction))], as: .user)
+    outputFormat = .jsonSchema(name: "arguments", schema: tool.parameters, isStrict: nil)
+    tools = []
+    toolChoice = nil
+    return tool.name
+  }
+
   /// A function that the model may call and the client runs.
   struct Tool: Sendable {
     /// The name for the provider; see ``ToolName/upstream``.

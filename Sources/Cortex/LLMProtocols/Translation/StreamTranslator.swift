@@ -45,6 +45,8 @@ package struct StreamTranslator: Sendable {
         throw .overflow("it is longer than \(Self.maximumOutputBytes) bytes")
       }
     } catch {
+      // A response that fails at its end is still paid for.
+      for case .usage(let usage) in events { meter.observe(.usage(usage)) }
       switch error {
       case .malformed: return false
       case .provider(let error): failure = error
@@ -93,8 +95,8 @@ package struct StreamTranslator: Sendable {
     for event in events where !isFinished {
       meter.observe(event)
       switch event {
-      case .partStart(var kind):
-        kind.ensureID()
+      case .partStart(let providerKind):
+        let kind = translation.clientKind(of: providerKind)
         lacksArguments = kind.isToolCall
         filter = translation.makeFilter(for: kind)
         outputBytes += Self.partBytes

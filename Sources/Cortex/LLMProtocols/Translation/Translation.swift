@@ -4,6 +4,9 @@ package import JSON
 package struct Translation: Sendable {
   let provider: ModelAPI
   let context: ResponseContext
+  /// The provider's name for the tool whose arguments the model writes as its text; see
+  /// ``ModelRequest/replaceToolChoiceWithFormat()``.
+  var enforcedTool: String?
 
   /// The paths of the fields in the client's request that did not reach the provider.
   package var ignoredFields: [String] { context.request.ignoredFields }
@@ -67,7 +70,7 @@ package struct Translation: Sendable {
     var meter = UsageMeter()
     for index in response.parts.indices {
       meter.observe(.delta(response.parts[index].text))
-      response.parts[index].kind.ensureID()
+      response.parts[index].kind = clientKind(of: response.parts[index].kind)
       if var filter = makeFilter(for: response.parts[index].kind) {
         response.parts[index].text = filter.filter(response.parts[index].text)
         response.parts[index].text.append(filter.remainder)
@@ -100,7 +103,16 @@ package struct Translation: Sendable {
   func corrected(_ reason: StopReason, given reading: UsageMeter.Reading) -> StopReason {
     let isAtLimit =
       !reading.isEstimate && reading.usage.output == context.request.maximumOutputTokens
-    return provider == .responses && isAtLimit ? .maximumTokens : reason
+    if provider == .responses, isAtLimit { return .maximumTokens }
+    return enforcedTool != nil && reason == .endTurn ? .toolUse : reason
+  }
+
+  /// Returns a part's kind for the client. A tool call gets an ID if the provider sent none.
+  func clientKind(of kind: PartKind) -> PartKind {
+    var kind = kind
+    if kind == .text, let enforcedTool { kind = .toolCall(id: ToolCallID(""), name: enforcedTool) }
+    kind.ensureID()
+    return kind
   }
 }
 

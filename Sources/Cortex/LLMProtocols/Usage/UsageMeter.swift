@@ -33,11 +33,14 @@ package struct UsageMeter: Sendable {
   private var isReportPartial = false
   private var messagesUsage = MessagesUsage()
   private var generated = GeneratedText()
+  /// The tier in the first events, for a stream that ends before its usage.
+  private var serviceTier: String?
 
   package init() {}
 
   package mutating func observe(_ chunk: ChatCompletionChunk) {
     if let usage = chunk.usage { reported = usage }
+    serviceTier = serviceTier ?? PriceVariant(chunk.root).serviceTier
     for choice in chunk.choices { choice.forEachText { count($0) } }
   }
 
@@ -71,11 +74,14 @@ package struct UsageMeter: Sendable {
 
   /// Returns the usage so far. `promptTokens` is the estimate to use if none was reported.
   package func reading(promptTokens: Int) -> Reading {
-    if let reported, !isReportPartial { return Reading(usage: reported, isEstimate: false) }
+    var usage = reported ?? TokenUsage(input: promptTokens)
+    usage.variant.serviceTier = usage.variant.serviceTier ?? serviceTier
+    if reported != nil, !isReportPartial { return Reading(usage: usage, isEstimate: false) }
     // Most providers send one token per chunk, but some send several.
     let output = max(generated.pieces, TokenEstimate.tokens(utf8Bytes: generated.bytes))
-    let known = reported ?? TokenUsage(input: promptTokens)
-    return Reading(
-      usage: known + TokenUsage(output: max(0, output - known.output)), isEstimate: true)
+    usage.total += max(0, output - usage.output)
+    usage.output = max(output, usage.output)
+    usage.parts = []
+    return Reading(usage: usage, isEstimate: true)
   }
 }

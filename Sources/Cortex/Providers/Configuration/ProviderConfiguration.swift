@@ -30,6 +30,14 @@ package struct ProviderConfiguration: Sendable {
   var apiVersion: String?
   /// `nil` selects the profile by the style and the host.
   var profile: ProviderProfile?
+  /// `nil` selects the cloud by the host. Without a key, the process's identity there is used.
+  var cloud: CloudEndpoint.Cloud?
+  /// Sent with every request, in place of the client's.
+  var headers: [String: String] = [:]
+  /// The provider's name in the model catalog, such as `groq`; `nil` selects it by the host.
+  var catalogProvider: String?
+  /// The limits of all its models, in place of those in the catalog and in its list.
+  package var limits = ModelLimits()
   /// The APIs that it speaks, instead of those in the profile.
   var apis: [ModelAPI]?
   /// The models it serves; empty means all.

@@ -11,7 +11,8 @@ package struct ProvidersFile: Sendable {
   private static let maximumWeight = 1_000_000
   private static let fields = [
     "name", "base_url", "key_file", "key_env", "keys", "weight", "type", "api_version", "profile",
-    "apis", "models", "names", "ca_file", "max_concurrent", "max_queued",
+    "apis", "models", "names", "ca_file", "max_concurrent", "max_queued", "cloud", "headers",
+    "catalog_provider", "max_input_tokens", "max_output_tokens",
   ]
 
   let path: String
@@ -85,6 +86,17 @@ package struct ProvidersFile: Sendable {
         let patterns = names.compactMap(ModelPattern.init)
         return names.isEmpty || patterns.count < names.count ? nil : patterns
       } ?? defaults.models
+    provider.cloud = entry.optional(
+      "cloud", as: CloudEndpoint.Cloud.self, toBe: "aws, google or azure")
+    provider.catalogProvider = entry.optional("catalog_provider", as: String.self, toBe: "a string")
+    provider.limits = ModelLimits(
+      input: entry.optional("max_input_tokens", in: ModelLimits.range),
+      output: entry.optional("max_output_tokens", in: ModelLimits.range))
+    provider.headers =
+      entry.optional("headers", toBe: "an object of HTTP headers, without keys or framing") {
+        (headers: [String: String]) in
+        headers.allSatisfy(ForwardedHeaders.mayBeFixed) ? headers : nil
+      } ?? [:]
     if let version = entry.optional("api_version", as: String?.self, toBe: "a string") {
       provider.apiVersion = version
     }

@@ -14,7 +14,7 @@ package enum ForwardedHeaders {
       "authorization", "api-key", "x-api-key", "cookie", "forwarded", "via", "accept-encoding",
       "last-event-id", "x-request-id", "traceparent", "tracestate", "baggage", "origin", "referer",
       "openai-organization", "openai-project", "anthropic-version", "anthropic-beta",
-      "x-forwarded-*", "x-auth-request-*", "x-envoy-*", "cortex-*",
+      "x-forwarded-*", "x-auth-request-*", "x-envoy-*", "cortex-*", "x-amz-*", "x-goog-*",
     ])
 
   /// Response headers that concern the gateway, not its clients. The rate limits are those of the
@@ -40,6 +40,15 @@ package enum ForwardedHeaders {
   /// Returns the request headers that cannot make a provider run another model than the body names.
   package static func harmless(in headers: HTTPHeaders) -> HTTPHeaders {
     HTTPHeaders(headers.filter { harmless.contains($0.name) })
+  }
+
+  /// Whether the operator may set a header for all requests to a provider.
+  static func mayBeFixed(name: String, value: String) -> Bool {
+    let isToken = name.allSatisfy {
+      $0.isASCII && ($0.isLetter || $0.isNumber || "-_".contains($0))
+    }
+    return isToken && !name.isEmpty && value.utf8.allSatisfy { (0x20...0x7E).contains($0) }
+      && !(hopByHop + ["authorization", "api-key", "x-api-key"]).contains(name.lowercased())
   }
 
   /// Returns the request headers to send to a provider.

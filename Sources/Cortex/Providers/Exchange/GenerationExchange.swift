@@ -56,6 +56,15 @@ package struct GenerationExchange: Sendable {
     try await pool.send(call) { try await send(request, with: $0) }
   }
 
+  /// Returns the longest prompt that all providers of the model are known to accept, in tokens.
+  package func inputLimit() async -> Int? {
+    var limits: [Int?] = []
+    for provider in (try? pool.providers.candidates(for: call.model)) ?? [] {
+      limits.append(await pool.limits(of: call.model, at: provider, needing: \.input).input)
+    }
+    return limits.compactMap { $0 }.min()
+  }
+
   /// Sends the request to one provider.
   func send(_ request: GenerationRequest, with sender: ProviderSender) async throws -> ProviderReply
   {
@@ -67,7 +76,7 @@ package struct GenerationExchange: Sendable {
   private func send(
     _ request: GenerationRequest, _ quirks: ProviderQuirks, with sender: ProviderSender
   ) async throws -> ProviderReply {
-    var prepared = try await prepare(request, model: sender.model, quirks)
+    var prepared = try await prepare(request, for: sender, quirks)
     var reply = try await send(prepared, with: sender)
     for _ in 0..<Self.maximumAdaptations {
       guard let body = reply.errorBody else { break }
@@ -80,8 +89,8 @@ package struct GenerationExchange: Sendable {
       // If the repair is only a guess and cannot be made, the provider's own error says more.
       let next =
         adapted.lasting == prepared.quirks.lasting
-        ? try? await prepare(request, model: sender.model, adapted)
-        : try await prepare(request, model: sender.model, adapted)
+        ? try? await prepare(request, for: sender, adapted)
+        : try await prepare(request, for: sender, adapted)
       guard let next, next.api != prepared.api || next.body.bytes != prepared.body.bytes else {
         break
       }
@@ -103,16 +112,24 @@ package struct GenerationExchange: Sendable {
   }
 
   private func prepare(
-    _ request: GenerationRequest, model: String?, _ quirks: ProviderQuirks
+    _ request: GenerationRequest, for sender: ProviderSender, _ quirks: ProviderQuirks
   ) async throws(APIError) -> PreparedRequest {
-    let api = quirks.api(for: request.api, request: request.root)
+    // Chat Completions is the one API in which all local servers obey a schema.
+    let api =
+      quirks.ignoresToolChoice && quirks.apis.contains(.chat) && request.forcesOneTool
+      ? .chat : quirks.api(for: request.api, request: request.root)
+    var limits = ModelLimits()
+    if api == .messages, request.api != api, !request.limitsOutput {
+      limits = await pool.limits(of: call.model, at: sender.provider, needing: \.output)
+    }
     // A translation to Messages also parses the arguments of tool calls, which are inside strings.
     let size = max(
       request.root.byteCount * (api == .messages && request.api != api ? 4 : 1),
       request.root.document.valueCount * CPUOffload.bytesPerValue)
     return try await CPUOffload.run(byteCount: size) { () throws(APIError) in
       try PreparedRequest(
-        request, for: api, quirks: quirks, model: model, clientModel: call.model,
+        request, for: api, quirks: quirks, model: sender.model, clientModel: call.model,
+        limits: limits,
         isTranslated: receivesTranslations)
     }
   }

@@ -13,31 +13,36 @@ final class PreparedRequest {
   /// `nil` if the provider speaks the request's API.
   let translation: Translation?
   let ignoredFields: [String]
+  private let forcesOneTool: Bool
 
   /// - Parameters:
   ///   - model: The provider's name for the model.
   ///   - clientModel: The name to put into a translated response.
+  ///   - limits: The model's limits, if the translation needs them.
   ///   - isTranslated: Whether `request` is itself a translation.
   /// - Throws: Status 400 if the request cannot be translated or repaired.
   init(
     _ request: GenerationRequest, for api: ModelAPI, quirks: ProviderQuirks, model: String?,
-    clientModel: String?, isTranslated: Bool
+    clientModel: String?, limits: ModelLimits, isTranslated: Bool
   ) throws(APIError) {
     self.api = api
     path = request.isCompaction && api == .responses ? "responses/compact" : api.path
     self.quirks = quirks
     let draft: JSONDocument
-    if api == request.api {
+    forcesOneTool = (quirks.ignoresToolChoice || quirks.isUnidentified) && request.forcesOneTool
+    let enforcesToolChoice = quirks.ignoresToolChoice && forcesOneTool
+    if api == request.api, !enforcesToolChoice {
       draft = try request.forwardedBody(model: model)
       translation = nil
     } else {
       let translated = try request.translatedBody(
-        to: api, model: model, identity: ResponseIdentity(model: clientModel))
+        to: api, model: model, identity: ResponseIdentity(model: clientModel), limits: limits,
+        enforcesToolChoice: enforcesToolChoice)
       draft = translated.body
       translation = translated.translation
     }
     let repaired = try quirks.repair(
-      draft, api: api, isTranslated: isTranslated || api != request.api)
+      draft, api: api, isTranslated: isTranslated || translation != nil)
     var removed = repaired.map { Self.fields(of: draft.root, missingIn: $0.root) } ?? []
     let marker = #""cache_control":"#
     if translation != nil, api == .messages, repaired?.bytes.contains(text: marker) == false,
@@ -52,6 +57,7 @@ final class PreparedRequest {
   /// Whether the provider is unidentified, and a local server would mishandle the request silently.
   var needsServerCheck: Bool {
     guard quirks.isUnidentified else { return false }
+    if forcesOneTool { return true }
     let root = body.root
     guard api == .responses else {
       return root.member("response_format")?.member("type")?.isString("json_object") == true

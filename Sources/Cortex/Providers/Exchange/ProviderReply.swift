@@ -14,8 +14,8 @@ package final class ProviderReply: Sendable {
   package let translation: Translation?
   /// The fields of the request that translation or a repair left out.
   package let ignoredFields: [String]
-  /// The `service_tier` that was sent, which a translation or a repair may have removed.
-  package let serviceTier: String?
+  /// The tier, speed and region that were sent, which a translation or a repair may have removed.
+  package let variant: PriceVariant
   /// The body of an error response, if it has already been read.
   package let errorBody: ByteBuffer?
   /// Whether the events of a forwarded Responses stream may lack required fields.
@@ -32,7 +32,7 @@ package final class ProviderReply: Sendable {
     modelAlias = sender.provider.upstreamName(of: call.model) == call.model ? nil : call.model
     translation = request?.translation
     ignoredFields = request?.ignoredFields ?? []
-    serviceTier = request?.body.root.member("service_tier")?.string
+    variant = request.map { PriceVariant($0.body.root) } ?? PriceVariant()
     repairsResponsesEvents = request?.quirks.repairsResponsesEvents ?? false
   }
 

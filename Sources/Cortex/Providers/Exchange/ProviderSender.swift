@@ -1,6 +1,6 @@
 import Core
 package import HTTPClient
-import JSON
+package import JSON
 import LLMProtocols
 package import NIOCore
 package import NIOHTTP1
@@ -15,17 +15,18 @@ package struct ProviderSender: Sendable {
 
   /// Returns once the response head has arrived, whatever its status.
   ///
+  /// - Parameter parsedBody: The same as `body`, if that is a request of the Messages API.
   /// - Throws: If no response arrives, or the task is cancelled.
   package func send(
-    _ call: ProviderCall, headers: HTTPHeaders, body: ByteBuffer?
+    _ call: ProviderCall, headers: HTTPHeaders, body: ByteBuffer?, parsedBody: JSONNode? = nil
   ) async throws(HTTPUpstreamError) -> ProviderReply {
     let response = try await response(
-      to: call, headers: headers, body: body.map { .bytes([$0]) } ?? .none)
+      to: call, headers: headers, body: body.map { .bytes([$0]) } ?? .none, parsedBody: parsedBody)
     return ProviderReply(response, from: self, to: call)
   }
 
   /// - Parameters:
-  ///   - parsedBody: The same as `body`, so that tracing need not parse it again.
+  ///   - parsedBody: The same as `body`, so that it need not be parsed again.
   ///   - source: Provides a streamed body.
   func response(
     to call: ProviderCall, headers: HTTPHeaders, body: HTTPUpstreamRequest.Body,
@@ -34,7 +35,8 @@ package struct ProviderSender: Sendable {
     var headers = headers
     await call.span?.willSend(
       call, to: provider, headers: &headers, body: body, parsedBody: parsedBody)
-    var request = provider.request(for: call, key: route.quota.key, headers: headers, body: body)
+    var request = provider.request(
+      for: call, key: route.quota.key, headers: headers, body: body, parsedBody: parsedBody)
     do throws(HTTPUpstreamError) {
       // Requests that run no model need no slot.
       if let slots = provider.slots, call.endpoint != .models,
@@ -42,6 +44,13 @@ package struct ProviderSender: Sendable {
       {
         try await acquire(slots)
         request.onFinish = { slots.release() }
+      }
+      // A signature is valid for five minutes, so it is made after the wait for a slot.
+      do throws(HTTPUpstreamError) {
+        try await provider.authorize(&request)
+      } catch {
+        request.onFinish?()
+        throw error
       }
       let response = try await provider.upstream.send(request, from: source)
       provider.monitor.record(response)

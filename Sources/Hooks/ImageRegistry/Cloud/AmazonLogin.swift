@@ -38,11 +38,11 @@ struct AmazonLogin: Sendable {
       host: origin.authority, path: path + "/", region: region, try await credentials.current())
     let response = try await httpClient.json(from: origin, request)
     guard let entry = response["authorizationData"]?.elements.first,
-      let login = Data(base64Encoded: try entry.token("authorizationToken"))
+      case let token = try entry.token("authorizationToken"), let login = Data(base64Encoded: token)
     else { throw CredentialError("\(origin) sent no valid authorizationData") }
     let now = time.unixSeconds
     let lifetime = entry.seconds("expiresAt").map { $0 - Double(now) }
-    return CloudPassword(login, lifetime: lifetime, now: now)
+    return CloudPassword(login, like: AccessToken(token, lifetime: lifetime, now: now))
   }
 
   private func request(

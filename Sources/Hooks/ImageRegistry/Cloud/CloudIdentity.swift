@@ -1,5 +1,8 @@
 import CloudCredentials
 package import Core
+import FoundationEssentials
+import HTTPClient
+import JSON
 package import Logging
 package import NIOCore
 import Synchronization
@@ -10,8 +13,9 @@ import Synchronization
 /// service only after that provider's registry has refused anonymous access.
 package final class CloudIdentity: Sendable {
   private let amazon: AmazonLogin
-  private let google: GoogleLogin
-  private let azure: AzureLogin
+  private let google: GoogleIdentity
+  private let azure: AzureIdentity
+  private let httpClient: CredentialHTTPClient
   private let time: any TimeSource
   private let logger: Logger
   /// Tenants cannot fill this: a key is an ECR region that has responded, or a listed registry.
@@ -38,8 +42,12 @@ package final class CloudIdentity: Sendable {
     amazon = AmazonLogin(
       environment: AWSEnvironment(environment),
       httpClient: client(trusting: environment["AWS_CA_BUNDLE"]), time: time)
-    google = GoogleLogin(environment: environment, httpClient: client(), time: time)
-    azure = AzureLogin(environment: environment, httpClient: client(), time: time)
+    httpClient = client()
+    google = GoogleIdentity(environment: environment, httpClient: httpClient, time: time)
+    // A token for this audience cannot manage Azure resources.
+    azure = AzureIdentity(
+      audience: "https://containerregistry.azure.net", environment: environment,
+      httpClient: httpClient, time: time)
     self.time = time
     self.logger = logger
   }
@@ -76,8 +84,8 @@ package final class CloudIdentity: Sendable {
       let password =
         switch registry {
         case .amazon(let region, let host): try await amazon.password(region: region, apiHost: host)
-        case .google: try await google.password()
-        case .azure(let host): try await azure.password(host: host)
+        case .google: try await googlePassword()
+        case .azure(let host): try await azurePassword(host: host)
         }
       proven.withLock { _ = $0.insert(registry) }
       return password
@@ -87,5 +95,23 @@ package final class CloudIdentity: Sendable {
         metadata: ["registry": "\(registry)", "reason": "\(error)"])
       throw error
     }
+  }
+
+  /// See https://cloud.google.com/artifact-registry/docs/docker/authentication#token.
+  private func googlePassword() async throws(CredentialError) -> CloudPassword {
+    let token = try await google.token()
+    return CloudPassword(Data("oauth2accesstoken:\(token.value)".utf8), like: token)
+  }
+
+  /// The registry exchanges a token of Microsoft Entra ID for a password of its own. See
+  /// https://github.com/Azure/acr/blob/main/docs/AAD-OAuth.md.
+  private func azurePassword(host: String) async throws(CredentialError) -> CloudPassword {
+    let token = try await azure.token()
+    let response = try await httpClient.post(
+      form: ["grant_type": "access_token", "service": host, "access_token": token.value],
+      to: HTTPOrigin(usesTLS: true, host: host), path: "/oauth2/exchange")
+    // This user name marks the password as a refresh token.
+    let login = "00000000-0000-0000-0000-000000000000:\(try response.token("refresh_token"))"
+    return CloudPassword(Data(login.utf8), like: token)
   }
 }

@@ -14,6 +14,7 @@ package final class ReloadingFile<Value: Sendable>: Service, CustomStringConvert
     var value: Value
     /// The files of the last attempt, successful or not.
     var files: WatchedFiles
+    var failure: String?
   }
 
   /// The file's name in messages, such as "tokens file".
@@ -74,6 +75,9 @@ package final class ReloadingFile<Value: Sendable>: Service, CustomStringConvert
   /// The latest valid contents.
   package var value: Value { state.withLock { $0.value } }
 
+  /// Why the current version of the file is not in use; nil if it is.
+  package var failure: String? { state.withLock { $0.failure } }
+
   /// Reloads the file if it has changed.
   package func refresh() {
     let previous = state.withLock { $0.files }
@@ -84,7 +88,7 @@ package final class ReloadingFile<Value: Sendable>: Service, CustomStringConvert
       state.withLock { $0 = State(value: value, files: files) }
       logger.notice("File reloaded", metadata: ["file": "\(description)", "path": "\(path)"])
     } catch {
-      state.withLock { $0.files = files }
+      state.withLock { $0 = State(value: $0.value, files: files, failure: "\(error)") }
       onFailure()
       logger.error(
         "File is invalid, keeping its previous contents",

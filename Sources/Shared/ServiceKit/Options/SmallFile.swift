@@ -14,10 +14,25 @@ package enum SmallFile {
 
   /// Returns the contents of a file. Throws if it is larger than `limit` bytes.
   package static func read(_ path: String, limit: Int) throws(Failure) -> [UInt8] {
+    var bytes: [UInt8] = []
+    try forEachChunk(of: path) { chunk in
+      guard bytes.count + chunk.count <= limit else {
+        throw Failure(reason: "it is larger than \(limit) bytes")
+      }
+      bytes.append(contentsOf: chunk)
+    }
+    return bytes
+  }
+
+  /// Reads a file piece by piece.
+  ///
+  /// - Throws: If the file cannot be read, or with the description of an error that `body` throws.
+  package static func forEachChunk(
+    of path: String, _ body: (ArraySlice<UInt8>) throws -> Void
+  ) throws(Failure) {
     let descriptor = open(path, O_RDONLY | O_CLOEXEC)
     guard descriptor >= 0 else { throw failure(errno) }
     defer { close(descriptor) }
-    var bytes: [UInt8] = []
     var chunk = [UInt8](repeating: 0, count: 4096)
     while true {
       let count = Glibc.read(descriptor, &chunk, chunk.count)
@@ -25,11 +40,8 @@ package enum SmallFile {
         if errno == EINTR { continue }
         throw failure(errno)
       }
-      if count == 0 { return bytes }
-      guard bytes.count + count <= limit else {
-        throw Failure(reason: "it is larger than \(limit) bytes")
-      }
-      bytes.append(contentsOf: chunk[..<count])
+      if count == 0 { return }
+      do { try body(chunk[..<count]) } catch { throw Failure(reason: "\(error)") }
     }
   }
 

@@ -1,7 +1,7 @@
 import LLMProtocols
 import ServiceKit
 
-/// The contents of the `--prices` file: what each model costs, optionally per upstream.
+/// The contents of the `--prices` file: the operator's own prices, optionally per upstream.
 ///
 /// ```json
 /// {"currency": "USD", "prices": [
@@ -14,10 +14,7 @@ struct PriceTable: Sendable {
     let model: ModelPattern
     /// `nil` applies to all upstreams.
     let upstream: String?
-    let standard: Rates
-    let tiers: [String: Rates]
-
-    func rates(tier: String?) -> Rates { tier.flatMap { tiers[$0] } ?? standard }
+    let prices: ModelPrices
   }
 
   static let maximumBytes = 4 << 20
@@ -27,16 +24,21 @@ struct PriceTable: Sendable {
   /// By upstream. The key `nil` has the entries for all upstreams.
   private let entries: [String?: Entries]
 
-  init(parsing bytes: [UInt8]) throws(ConfigurationError) {
+  /// - Parameter hasCatalog: Whether a catalog supplies the prices that an entry omits.
+  init(parsing bytes: [UInt8], hasCatalog: Bool = false) throws(ConfigurationError) {
     var entries: [String?: Entries] = [:]
     currency = try ConfigurationObject.read(bytes, fields: ["currency", "prices"]) { file in
       file.forEach("prices", count: 0...100_000, fields: Self.entryFields) { object, _ in
-        guard let entry = Self.entry(object) else { return }
+        guard let entry = Self.entry(object, hasCatalog: hasCatalog) else { return }
         if !entries[entry.upstream, default: Entries()].add(entry) {
           object.report("an earlier entry has the same model and upstream")
         }
       }
-      return file.optional("currency", toBe: Self.allowedName, Self.name) ?? "USD"
+      let currency = file.optional("currency", toBe: Self.allowedName, Self.name)
+      if hasCatalog, let currency, currency != ModelCatalog.currency {
+        file.report("currency", "must be \(ModelCatalog.currency), like the model catalog's")
+      }
+      return currency ?? ModelCatalog.currency
     }
     self.entries = entries
   }
@@ -74,33 +76,55 @@ struct PriceTable: Sendable {
 
   // MARK: Parsing
 
-  private static let rateFields = Rates.Kind.allCases.map(\.rawValue)
-  private static let entryFields = ["model", "upstream", "service_tiers"] + rateFields
+  private static let rateFields = ModelPrices.Kind.allCases.map(\.rawValue)
+  private static let entryFields =
+    ["model", "upstream", "service_tiers", "long_prompts", "regions", "web_search"] + rateFields
   private static let allowedName = "a string of 1 to 256 bytes"
+  private static let allowedPrice = "\(Money.allowed), without quotes"
 
-  private static func entry(_ object: ConfigurationObject) -> Entry? {
+  private static func entry(_ object: ConfigurationObject, hasCatalog: Bool) -> Entry? {
     let model = object.required("model", toBe: "a name with at most one *, at its end") {
       (text: String) in name(text).flatMap(ModelPattern.init)
     }
-    var tiers: [String: Rates] = [:]
+    var prices = ModelPrices()
     if object.has("service_tiers") {
       object.forEachMember("service_tiers", label: "service tier", fields: rateFields) {
-        prices, tier in tiers[tier] = rates(prices)
+        prices.rates += rates($0, tier: $1)
       }
     }
+    if object.has("long_prompts") {
+      object.forEachMember("long_prompts", label: "long prompt", fields: rateFields) {
+        let size = Int($1) ?? 0
+        if size < 1 { $0.report("its name must be a number of tokens, such as 272000") }
+        prices.rates += rates($0, promptAbove: size)
+      }
+    }
+    prices.rates += rates(object, isPartial: hasCatalog)
+    prices.webSearch = object.optional("web_search", as: Money.self, toBe: allowedPrice)
+    prices.regionFactors =
+      object.optional("regions", toBe: "an object of factors from 0.01 to 100") {
+        (factors: [String: Double]) in
+        factors.values.allSatisfy(ModelCatalog.factors.contains) ? factors : nil
+      } ?? [:]
     let upstream = object.optional("upstream", toBe: allowedName, name)
-    guard let standard = rates(object), let model else { return nil }
-    return Entry(model: model, upstream: upstream, standard: standard, tiers: tiers)
+    return model.map { Entry(model: $0, upstream: upstream, prices: prices) }
   }
 
-  private static func rates(_ object: ConfigurationObject) -> Rates? {
-    var prices: [Rates.Kind: Money] = [:]
-    for kind in Rates.Kind.allCases where object.has(kind.rawValue) || kind.fallback == nil {
-      prices[kind] = object.required(kind.rawValue, toBe: "\(Money.allowed), without quotes") {
-        (price: Money) in price
+  /// A tier or a long prompt gets a rate for every kind, so that no standard price applies to it.
+  private static func rates(
+    _ object: ConfigurationObject, tier: String? = nil, promptAbove: Int = 0,
+    isPartial: Bool = false
+  ) -> [ModelPrices.Rate] {
+    var prices: [ModelPrices.Kind: Money] = [:]
+    return ModelPrices.Kind.allCases.compactMap { kind in
+      if object.has(kind.rawValue) || (kind.fallback == nil && !isPartial) {
+        prices[kind] = object.required(kind.rawValue, toBe: allowedPrice) { (price: Money) in price
+        }
+      } else if tier != nil || promptAbove > 0 {
+        prices[kind] = kind.fallback.flatMap { prices[$0] }
       }
+      return prices[kind].map { .init(kind: kind, tier: tier, promptAbove: promptAbove, price: $0) }
     }
-    return prices[.input] == nil || prices[.output] == nil ? nil : Rates(prices: prices)
   }
 
   private static func name(_ text: String) -> String? {

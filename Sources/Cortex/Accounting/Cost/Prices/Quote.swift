@@ -1,45 +1,118 @@
 import LLMProtocols
+import Providers
 
-/// The prices of one request's model at each upstream that may serve it. They are fixed at
-/// admission, so a reload of the prices file does not affect requests in flight.
+/// The prices of one request at each upstream that may serve it. They are fixed at admission, so a
+/// reload of the prices does not affect requests in flight.
 struct Quote: Sendable {
-  private var entries: [String: PriceTable.Entry] = [:]
-  /// The upstreams that have no price for the model.
-  private(set) var unpriced: [String] = []
+  /// What a model call has cost.
+  struct Charge {
+    var amount = Money.zero
+    /// Whether the price of another model or tier stands in for one that is missing.
+    var isEstimate = false
+  }
 
-  /// - Parameter upstreams: The name of each upstream, and its name for the model.
-  init(_ table: PriceTable, model: String?, upstreams: [(name: String, model: String?)]) {
-    for upstream in upstreams {
-      let names = [upstream.model, model].compactMap { $0 }
-      if let entry = table.entry(for: names, at: upstream.name) {
-        entries[upstream.name] = entry
-      } else {
-        unpriced.append(upstream.name)
-      }
+  /// Something that a request asks for, and that has no price.
+  struct Gap {
+    let upstream: String
+    let model: String?
+    /// The field of the request and its value; nil if the model has no price at all.
+    var variant: (field: String, value: String)?
+  }
+
+  private struct Offer {
+    let provider: Provider
+    let prices: ModelPrices?
+    /// The part of the request's variant that can reach this provider.
+    let requested: PriceVariant
+  }
+
+  private let list: PriceList
+  private let model: String?
+  private let offers: [Offer]
+
+  init(_ list: PriceList, model: String?, variant: PriceVariant, providers: [Provider]) {
+    self.list = list
+    self.model = model
+    offers = providers.map {
+      Offer(provider: $0, prices: list.prices(of: model, at: $0), requested: $0.accepted(variant))
     }
   }
 
-  /// The highest cost at any upstream and service tier, whether or not the prompt gets cached.
+  var isFree: Bool { offers.allSatisfy { $0.prices?.isFree == true } }
+
+  /// Returns the first price that the request needs and an upstream lacks.
+  ///
+  /// - Parameter otherModels: Those that the provider may run besides the request's own.
+  func gap(including otherModels: [String]) -> Gap? {
+    for offer in offers {
+      var gap = Gap(upstream: offer.provider.name, model: model)
+      guard let prices = offer.prices else { return gap }
+      if !prices.covers(tier: offer.requested.tier), let tier = offer.requested.tier {
+        gap.variant = (offer.requested.speed == nil ? "service_tier" : "speed", tier)
+      } else if !prices.covers(region: offer.requested.region), let name = offer.requested.region {
+        gap.variant = ("inference_geo", name)
+      }
+      if gap.variant != nil { return gap }
+      if let other = otherModels.first(where: { list.prices(of: $0, at: offer.provider) == nil }) {
+        return Gap(upstream: offer.provider.name, model: other)
+      }
+    }
+    return nil
+  }
+
+  /// The highest cost at any upstream, whether or not the prompt gets cached.
   func highestCost(of usage: TokenUsage) -> Money {
     var cached = usage
     cached.cacheWrite = usage.input
-    return allRates.map { max($0.cost(of: usage), $0.cost(of: cached)) }.max() ?? .zero
+    return offers.reduce(.zero) { highest, offer in
+      guard let prices = offer.prices else { return highest }
+      let costs = [usage, cached].map { charge($0, at: prices, of: offer, sent: offer.requested) }
+      return max(highest, costs[0].amount, costs[1].amount)
+    }
   }
 
   /// Returns what a model call costs, or `nil` if the upstream that served it has no price.
-  func cost(of usage: TokenUsage, _ record: UsageRecord) -> Money? {
-    rates(at: record.provider, tier: record.serviceTier, for: usage)?.cost(of: usage)
-  }
-
-  private var allRates: [Rates] { entries.values.flatMap { [$0.standard] + $0.tiers.values } }
-
+  ///
   /// If the upstream is unknown, as when the client disconnects before any has responded, the most
   /// expensive one applies.
-  private func rates(at provider: String?, tier: String?, for usage: TokenUsage) -> Rates? {
-    if let provider, unpriced.contains(provider) { return nil }
-    if let provider, let entry = entries[provider] { return entry.rates(tier: tier) }
-    return entries.values.map { $0.rates(tier: tier) }.max {
-      $0.cost(of: usage) < $1.cost(of: usage)
+  func charge(for usage: TokenUsage, _ record: UsageRecord) -> Charge? {
+    if let offer = offers.first(where: { $0.provider.name == record.provider }) {
+      return charge(usage, of: offer, sent: record.variant)
     }
+    return offers.compactMap { charge(usage, of: $0, sent: $0.requested) }
+      .max { $0.amount < $1.amount }
+  }
+
+  private func charge(_ usage: TokenUsage, of offer: Offer, sent: PriceVariant) -> Charge? {
+    guard let prices = offer.prices else { return nil }
+    if usage.isWaived { return Charge() }
+    var total = usage.parts.isEmpty ? charge(usage, at: prices, of: offer, sent: sent) : Charge()
+    for part in usage.parts {
+      let isOwn = part.model == nil || part.model == offer.provider.upstreamName(of: model)
+      let partPrices = isOwn ? prices : list.prices(of: part.model, at: offer.provider)
+      let next = charge(part.usage, at: partPrices ?? prices, of: offer, sent: sent)
+      total.amount = total.amount + next.amount
+      total.isEstimate = total.isEstimate || next.isEstimate || partPrices == nil
+    }
+    total.amount = total.amount + prices.searchCost(of: usage)
+    return total
+  }
+
+  /// The response decides the tier. If it names none that has a price, the one that was sent can
+  /// raise the charge but not lower it, because a server may ignore it.
+  private func charge(
+    _ usage: TokenUsage, at prices: ModelPrices, of offer: Offer, sent: PriceVariant
+  ) -> Charge {
+    let region = usage.variant.region ?? sent.region
+    func cost(_ tier: String?) -> Money {
+      prices.cost(of: usage, tier: tier, region: region ?? offer.provider.priceRegion)
+    }
+    let isGuessed = prices.isInherited || !prices.covers(region: region)
+    if let tier = usage.variant.tier, prices.covers(tier: tier) {
+      return Charge(amount: cost(tier), isEstimate: isGuessed)
+    }
+    return Charge(
+      amount: sent.tier.map { max(cost($0), cost(nil)) } ?? cost(nil),
+      isEstimate: isGuessed || usage.variant.tier != nil || !prices.covers(tier: sent.tier))
   }
 }

@@ -100,7 +100,7 @@ final class MemoryTokenBudgetStore: TokenBudgetStore {
         status: window.status(reservation.limit, now: now))
       return (settlement, window.used - before)
     }
-    if let entry = reservation.ledgerEntry, charged > 0 {
+    if let entry = reservation.ledgerEntry, charged > 0 || used == 0 {
       ledger?.record(entry, cost: Money(billionths: charged))
     }
     return settlement

@@ -25,7 +25,8 @@ struct TokenReservation: Sendable, Hashable {
   /// Until when, as an instant of `SystemTime`, a hold exists or may still be created by an admission that got
   /// no reply; `nil` if there is no hold.
   var mayBeHeldUntil: Duration?
-  /// For a budget in money: what the store adds to the `SpendLedger` together with the charge.
+  /// For a budget in money: what the store adds to the `SpendLedger` together with the charge,
+  /// even if that is zero.
   var ledgerEntry: LedgerEntry?
   /// Whether a settlement got no reply, so that the store has applied it or may still do so.
   var mayBeSettled = false

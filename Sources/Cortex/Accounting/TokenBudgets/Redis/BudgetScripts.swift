@@ -186,7 +186,7 @@ struct BudgetScripts: Sendable {
     local expiresAt, ttl = tonumber(ARGV[7]), tonumber(ARGV[8])
     local tombstone = tonumber(ARGV[10])
     local function book(tokens)
-      if tokens > 0 and record(tokens) then charge(tokens) end
+      if (tokens > 0 or KEYS[4]) and record(tokens) then charge(tokens) end
     end
     if not ownHold and tombstone > 0 then ownHold = '0 ' .. text(priorCharge) end
     if not ownHold then

@@ -72,7 +72,7 @@ final class RedisTokenBudgetStore: TokenBudgetStore {
     ]
     let keys = keys(of: reservation)
     var ledgerKeys: [String] = []
-    if let entry = reservation.ledgerEntry, used > 0 {
+    if let entry = reservation.ledgerEntry {
       let prefix = keys.ledgerPrefix
       arguments += RedisSpendLedger.arguments(for: entry)
       ledgerKeys =
@@ -91,7 +91,7 @@ final class RedisTokenBudgetStore: TokenBudgetStore {
       clients[clients.currentIndex].post(
         RESPCommand("DEL", .string(receipt)), timeout: configuration.timeout)
     }
-    if let entry = reservation.ledgerEntry, used > 0 { await listAccount(of: entry, keys) }
+    if let entry = reservation.ledgerEntry { await listAccount(of: entry, keys) }
     return reply.settlement(of: reservation, keepFor: keepFor)
   }
 

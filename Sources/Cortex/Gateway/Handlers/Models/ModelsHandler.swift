@@ -24,9 +24,9 @@ struct ModelsHandler: Sendable {
     }
     let query = try ModelsQuery(context.call.query)
     let candidates = try providers.candidates(for: nil)
-    let models = try await catalog(of: candidates, query: forwardedQuery, client)
+    let models = try await mergedList(of: candidates, query: forwardedQuery, client)
       .filter { context.caller.mayUse($0.id) }
-    guard context.usesAnthropicFormat else { return .json(ModelCatalog.encoded(models)) }
+    guard context.usesAnthropicFormat else { return .json(MergedModelList.encoded(models)) }
     return .json(try ModelsPage(models, query).encoded)
   }
 
@@ -36,11 +36,13 @@ struct ModelsHandler: Sendable {
   ) async throws -> ModelList.Model {
     let candidates = try providers.candidates(for: name)
     do {
-      return try await Self.withTimeout(among: candidates) {
+      var model = try await Self.withTimeout(among: candidates) {
         try await client.model(named: name, query: query)
       }
+      model.limits = client.limits(of: model, at: candidates[0])
+      return model
     } catch {
-      let models = try? await catalog(of: candidates, query: nil, client)
+      let models = try? await mergedList(of: candidates, query: nil, client)
       guard let model = models?.first(where: { $0.id == name }) else { throw error }
       return model
     }
@@ -49,7 +51,7 @@ struct ModelsHandler: Sendable {
   /// Requests the providers' lists concurrently.
   ///
   /// - Throws: The first provider's error, if all fail and their configuration names no model.
-  private func catalog(
+  private func mergedList(
     of candidates: [Provider], query: String?, _ client: ModelClient
   ) async throws -> [ModelList.Model] {
     let listings = await withTaskGroup(of: (Int, Listing).self) { group in
@@ -69,14 +71,14 @@ struct ModelsHandler: Sendable {
       for await (index, listing) in group { listings[index] = listing }
       return listings
     }
-    var catalog = ModelCatalog()
+    var merged = MergedModelList()
     for (provider, listing) in zip(candidates, listings) {
-      catalog.add((try? listing.get()) ?? [], of: provider.configuration)
+      merged.add((try? listing.get()) ?? [], of: provider, client: client)
     }
-    if catalog.models.isEmpty, listings.allSatisfy({ (try? $0.get()) == nil }) {
+    if merged.models.isEmpty, listings.allSatisfy({ (try? $0.get()) == nil }) {
       return try listings[0].get()
     }
-    return catalog.models
+    return merged.models
   }
 
   /// The timeout is short if a slow provider would delay the models of others.

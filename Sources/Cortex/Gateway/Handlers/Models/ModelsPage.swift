@@ -67,6 +67,8 @@ struct ModelsPage {
       entry.field(
         "created_at", Date.ISO8601FormatStyle(includingFractionalSeconds: true).format(date))
       entry.field("lifecycle", "active")
+      if let input = model.limits.input { entry.field("max_input_tokens", input) }
+      if let output = model.limits.output { entry.field("max_tokens", output) }
     }
   }
 }

@@ -1,16 +1,15 @@
 import Core
 import HTTPClient
 import JSON
-import LLMProtocols
+package import LLMProtocols
 import NIOCore
-import NIOHTTP1
-import Providers
+package import NIOHTTP1
 
 /// Reads the models that providers offer, in OpenAI's or Anthropic's format.
 ///
 /// Its methods throw `APIError` for an error or an invalid response, and `HTTPUpstreamError` if
 /// there is none.
-struct ModelClient: Sendable {
+package struct ModelClient: Sendable {
   /// The limit on all pages of one provider's list together.
   private static let maximumBytes = 16 << 20
   private static let maximumPages = 100
@@ -20,14 +19,15 @@ struct ModelClient: Sendable {
   private let headers: HTTPHeaders
   private let providers: ProviderPool
 
-  init(_ call: ProviderCall, clientHeaders: HTTPHeaders, providers: ProviderPool) {
+  /// - Parameter call: The client's request, whose path names the model for ``model(named:query:)``.
+  package init(_ call: ProviderCall, clientHeaders: HTTPHeaders, providers: ProviderPool) {
     clientCall = call
     headers = providers.headers(forwarding: clientHeaders)
     self.providers = providers
   }
 
   /// Requests the model that the client's path names, from the providers that serve it.
-  func model(named name: String, query: String?) async throws -> ModelList.Model {
+  package func model(named name: String, query: String?) async throws -> ModelList.Model {
     var call = call(path: clientCall.path, query: query)
     call.model = name
     let bytes = try await Self.body(of: get(call, from: nil), limit: Self.maximumBytes)
@@ -38,7 +38,7 @@ struct ModelClient: Sendable {
   }
 
   /// Requests all pages of one provider's list.
-  func models(of provider: Provider, query: String?) async throws -> [ModelList.Model] {
+  package func models(of provider: Provider, query: String?) async throws -> [ModelList.Model] {
     var call = call(path: "models", query: query)
     var models: [ModelList.Model] = []
     var remainingBytes = Self.maximumBytes
@@ -58,9 +58,15 @@ struct ModelClient: Sendable {
     return models.map { $0.renamed(to: String($0.id.trimmingPrefix("models/"))) }
   }
 
+  /// Completes the limits of a model, which has the client's name, as far as they are known.
+  package func limits(of model: ModelList.Model, at provider: Provider) -> ModelLimits {
+    providers.knownLimits(of: model.id, at: provider, listed: model.limits)
+  }
+
   private func call(path: String, query: String?) -> ProviderCall {
     var call = ProviderCall(method: .GET, path: path, query: query)
     call.account = clientCall.account
+    call.allowsRetries = clientCall.allowsRetries
     return call
   }
 
