@@ -8,6 +8,11 @@ from pages import SERVE, run_pages
 HELPERS = ". Tests/Documents/cortex.sh\n"
 # The guides ask for the gateway and a provider in their text.
 PROVIDER = HELPERS + "make cortex-api\nprovider\nexport OPENAI_BASE_URL=http://127.0.0.1:11434/v1\n"
+CATALOG_URL = "https://raw.githubusercontent.com/BerriAI/litellm/main/model_prices_and_context_window.json"
+# The tests have no internet, so this stands for that URL. Cortex/Clients/test_catalog.py has the real table.
+CATALOG = """
+echo '{"gpt-4.1": {"mode": "chat", "input_cost_per_token": 2e-6, "output_cost_per_token": 8e-6}}' >"$SCRATCH/catalog.json"
+"""
 # 19 input tokens at 2 USD per million, and 23 output tokens at 8.
 CHARGED = """
 OPENAI_API_KEY=$key python <<'END'
@@ -38,9 +43,9 @@ class Cortex(unittest.TestCase):
                   substitutions=SERVE)
 
     def test_budgets(self):
-        run_pages(self, "docs/how-to/llm-budgets.md", PROVIDER, after=CHARGED, substitutions={
+        run_pages(self, "docs/how-to/llm-budgets.md", PROVIDER + CATALOG, after=CHARGED, substitutions={
             ".build/unoptimised/cortex-api --budget": "serve .build/unoptimised/cortex-api --budget",
-            "prices.json &": "prices.json"})
+            f"{CATALOG_URL} &": '"$SCRATCH/catalog.json"'})
 
     def test_agents(self):
         run_pages(self, "docs/how-to/llm-agents.md", PROVIDER + "serve cortex-api",

@@ -18,13 +18,18 @@ CHAT, RESPONSES, ANTHROPIC = "/v1/chat/completions", "/v1/responses", "/v1/messa
 NAMED = r"^(claude|gpt-4\.1|gpt-5\.5|gpt-image-1|whisper|text-embedding-3)|opus-5-5|gpt-6\.2-sol"
 
 
-def lacks_price_for_long_priority_prompts(entry, body):
-    """The only exception. LiteLLM then uses the standard tier's price for long prompts, even if that is below the
-    priority tier's price for short ones. The gateway uses the higher of the two."""
+# The exceptions. Both concern long prompts in the priority tier, for which these models' entries lack prices.
+EXCEPTIONS = {
+    "LiteLLM uses the standard tier's long price, even if that is below the priority tier's short one":
+        {"gpt-5.4", "gpt-5.4-2026-03-05", "gpt-5.5", "gpt-5.5-2026-04-23"},
+    "LiteLLM charges less for a twelve-hour cache write than it does in the standard tier":
+        {"gpt-6.2-astra-healthcare", "gpt-6.2-sol-healthcare"},
+}
+
+
+def is_long_priority_prompt(body):
     usage = body["usage"]
-    standard = [name for name in entry if name.endswith("_above_272k_tokens")]
-    return (body.get("service_tier") == "priority" and usage.get("input_tokens", usage.get("prompt_tokens")) > 272_000
-            and any(f"{name}_priority" not in entry for name in standard))
+    return body.get("service_tier") == "priority" and usage.get("input_tokens", usage.get("prompt_tokens")) > 272_000
 
 
 def chat_models(provider):
@@ -144,7 +149,7 @@ class CatalogCase(CostCase):
 
 class EveryModel(CatalogCase):
     def compare(self, provider, generate):
-        """Returns the models whose charges are above LiteLLM's for the known reason."""
+        """Returns the models whose charges are above LiteLLM's for long prompts in the priority tier."""
         gateway = self.with_catalog("--upstream-apis", "chat,responses,messages", "--trust-user-header", catalog=CATALOG)
         wire, differences, exceptions = self.wire(gateway), [], set()
         for name, entry in chat_models(provider).items():
@@ -156,7 +161,7 @@ class EveryModel(CatalogCase):
                 before, spent = spent, json.loads(wire.request("GET", "/v1/spend", **user).response()[1])["cost"]
                 ours, theirs = spent - before, litellm_cost(path, body)
                 self.assertGreater(theirs, 0)
-                if ours > theirs + 1e-7 and lacks_price_for_long_priority_prompts(entry, body):
+                if ours > theirs + 1e-7 and is_long_priority_prompt(body):
                     exceptions.add(name)
                 elif abs(ours - theirs) > 1e-7:
                     differences.append(f"{name} {path} {body.get('service_tier')} {body['usage']}: {ours}, not {theirs}")
@@ -166,9 +171,7 @@ class EveryModel(CatalogCase):
         return exceptions
 
     def test_openai(self):
-        self.assertEqual(self.compare("openai", openai_responses), {
-            "gpt-5.4", "gpt-5.4-2026-03-05", "gpt-5.5", "gpt-5.5-2026-04-23", "gpt-6.2-astra-healthcare",
-            "gpt-6.2-sol-healthcare"})
+        self.assertEqual(self.compare("openai", openai_responses), set().union(*EXCEPTIONS.values()))
 
     def test_anthropic(self):
         self.assertEqual(self.compare("anthropic", claude_responses), set())

@@ -1,3 +1,4 @@
+import CloudCredentials
 import Core
 import FoundationEssentials
 import HTTPClient
@@ -100,7 +101,7 @@ import Testing
   @Test(
     arguments: [(Double.infinity, 3600), (.nan, 0), (-1e300, 0), (90.5, 90)] as [(Double, Int64)])
   func aLifetimeIsAtMostAnHour(stated: Double, used: Int64) {
-    #expect(CloudPassword(Data(), lifetime: stated, now: 0).expires == used)
+    #expect(AccessToken("", lifetime: stated, now: 0).expires == used)
   }
 
   @Test(arguments: [false, true])

@@ -19,8 +19,10 @@ metrics:
   cortex_queued_requests: "Requests that wait because of a provider's concurrency limit."
   cortex_retries_total: "Requests that were retried after a delay."
   cortex_limited_requests_total: "Requests rejected by a token budget or a limit on requests per minute."
-  cortex_spend_total{model,user}: "Money spent, in the currency of the prices file."
+  cortex_spend_total{model,user}: "Money spent, in USD or the currency of the prices file."
   cortex_unpriced_requests_total{model,user}: "Requests served without a price."
+  cortex_estimated_charges_total: "Charges for which the price of another model or tier stood in for a missing one. The log names the model."
+  cortex_prices_outdated{source}: "1 while the latest version of the `catalog` or the prices `file` cannot be loaded, and the last good one applies."
   cortex_budget_refusals_total{reason}: "Requests rejected by a spending limit. `reason` is `spent`, `reserved` (by requests in flight) or `unpriced` (the model has no price)."
   cortex_unshared_requests_total: "Budget checks that a replica made alone, because Redis was unavailable."
   cortex_budgets_shared: "1 while Redis accepts writes. It exists only with `--redis-address`."
@@ -59,7 +61,7 @@ tables:
       invalid_api_key: ["401", "The key is missing, unknown, revoked or expired."]
       insufficient_quota: ["402", "The spending limit is reached."]
       permission_denied: ["403", "The user may not use this model or path."]
-      model_not_priced: ["403", "The user has a spending limit, and the model has no price."]
+      model_not_priced: ["403", "The user has a spending limit, and the model has no price, or none for the tier, speed or region in `param`."]
       model_not_found: ["404", "No upstream serves the model."]
       rate_limit_exceeded: ["429", "The token budget or the requests per minute are exhausted, or requests in flight have reserved the rest of the spending limit."]
       upstream_error: ["502", "The provider failed or is unreachable."]
@@ -90,6 +92,7 @@ tables:
       "llama-server reports a truncated response as `completed`.": ["[9222](https://github.com/ggml-org/llama.cpp/tree/master/tools/server)", "run", "Uses Chat Completions."]
       "llama-server refuses an image for a text model with status 500.": ["[9222](https://github.com/ggml-org/llama.cpp/tree/master/tools/server)", "run", "Responds with 400. An agent retries without its tool's image."]
       "llama-server ignores `json_object` without a schema.": ["[9222](https://github.com/ggml-org/llama.cpp/tree/master/tools/server)", "run", "Adds a schema for any object."]
+      "llama-server and Ollama ignore a `tool_choice` that names a function.": ["[9222](https://github.com/ggml-org/llama.cpp/tree/master/tools/server), 0.24.0", "run", "Asks for JSON of the function's schema, and returns it as the call."]
       "Ollama ignores `output_config.format` in Messages.": ["[0.24.0](https://docs.ollama.com/api/anthropic-compatibility)", "run", "Uses Chat Completions."]
       "Ollama reports a truncated response as `completed`.": ["[0.24.0](https://docs.ollama.com/api/openai-compatibility)", "run", "Uses Chat Completions."]
       "Ollama ignores `previous_response_id`.": ["[0.24.0](https://docs.ollama.com/api/openai-compatibility)", "run", "Responds with 400."]
@@ -118,6 +121,11 @@ tables:
       apis: "A list of `chat`, `responses` or `messages` that replaces the profile's APIs."
       type: "`openai` (the default) or `azure`, where model names are deployments."
       api_version: "Azure's API version."
+      cloud: "`aws`, `google` or `azure`, if the host name does not show it. Without a key, the gateway uses the Pod's identity there."
+      headers: "Headers for every request, such as `anthropic-workspace-id`."
+      catalog_provider: "What the model catalog puts before the names of its models, such as `together_ai` or `azure/eu`. By default, the host decides."
+      max_input_tokens: "The longest prompt of its models, in place of what the catalog and the provider say."
+      max_output_tokens: "The longest response of its models, likewise."
       max_concurrent: "The most requests in flight from each replica, without a limit by default."
       max_queued: "The most requests that wait for `max_concurrent`, 100 by default. Each waits for up to `--upstream-timeout`."
       ca_file: "A PEM file of the CAs to trust."
@@ -139,19 +147,25 @@ tables:
   Prices file:
     columns: ["Key", "Meaning"]
     note: >-
-      `--prices` names a file of the form `{"currency": "USD", "prices": [ENTRY, …]}`. Prices are per million tokens. See the [example](../../cluster/applications/cortex-api/examples/prices.json).
+      `--prices` names a file of the form `{"currency": "USD", "prices": [ENTRY, …]}`. Prices are per million tokens. With a model catalog, the currency must be USD, and a price that an entry omits comes from the catalog before any default below applies. See the [example](../../cluster/applications/cortex-api/examples/prices.json).
     rows:
       model: "A name, or a prefix followed by `*`. The most specific match wins."
       upstream: "Limits the entry to one upstream, where it overrides general entries. Without an upstreams file, the only upstream is `default`."
-      input: "Input tokens. Required."
-      output: "Output tokens. Required."
+      input: "Input tokens. Required without a catalog."
+      output: "Output tokens. Required without a catalog. If both are 0, the model is free."
       cached_input: "Cache reads. Defaults to `input`."
       cache_write: "Cache writes. Defaults to `input`."
-      cache_write_1h: "Writes to Anthropic's one-hour cache. Defaults to `cache_write`."
+      cache_write_1h: "Writes to Anthropic's one-hour cache, or OpenAI's twelve-hour one. Defaults to `cache_write`."
       audio_input: "Defaults to `input`."
+      cached_audio_input: "Defaults to `cached_input`."
+      image_input: "Defaults to `input`."
+      text_output: "The text in the output of a model for images. Defaults to `output`."
       audio_output: "Defaults to `output`."
       reasoning: "Defaults to `output`."
-      service_tiers: "Maps a service tier, such as `flex`, to its own prices."
+      service_tiers: "Maps a service tier, such as `flex` or `priority`, to its own prices. Claude's fast mode is the tier `fast`."
+      long_prompts: "Maps a number of tokens to the prices of a request whose prompt is longer."
+      regions: "Maps Anthropic's `inference_geo` to a factor, as in `{\"us\": 1.1}`."
+      web_search: "The price of one search."
   MCP servers file:
     columns: ["Key", "Meaning"]
     note: >-

@@ -1,17 +1,29 @@
 import LLMProtocols
+import Logging
+import NIOPosix
 import ServiceKit
+import TestSupport
 import Testing
 
 @testable import Accounting
+@testable import Providers
+
+extension ProviderSet {
+  convenience init(named names: String...) throws {
+    try self.init(
+      names.map { ProviderConfiguration(name: $0, baseURL: "http://host") }, proxies: nil,
+      eventLoopGroup: MultiThreadedEventLoopGroup.singleton, logger: .silent)
+  }
+}
 
 extension PriceTable {
   init(entries: String) throws { try self.init(parsing: Array(#"{"prices":[\#(entries)]}"#.utf8)) }
 }
 
 @Suite struct PriceTests {
-  private func rates(_ fields: String) throws -> Rates {
+  private func rates(_ fields: String) throws -> ModelPrices {
     let table = try PriceTable(entries: #"{"model":"m",\#(fields)}"#)
-    return try #require(table.entry(for: ["m"], at: "a")).standard
+    return try #require(table.entry(for: ["m"], at: "a")).prices
   }
 
   @Test(arguments: [
@@ -31,7 +43,7 @@ extension PriceTable {
 
   @Test func eachKindOfTokenHasItsPrice() throws {
     var usage = TokenUsage(input: 6_000_000, output: 3_000_000)
-    (usage.cachedInput, usage.cacheWrite, usage.oneHourCacheWrite) = (
+    (usage.cachedInput, usage.cacheWrite, usage.longCacheWrite) = (
       2_000_000, 2_000_000, 1_000_000
     )
     (usage.audioInput, usage.reasoning, usage.audioOutput) = (1_000_000, 1_000_000, 1_000_000)
@@ -42,6 +54,24 @@ extension PriceTable {
       """)
     #expect(all.cost(of: usage).description == "121.11111")
     #expect(try rates(#""input":100,"output":1"#).cost(of: usage).description == "603")
+  }
+
+  @Test func cachedAudioAndImagesArePricedOnce() throws {
+    let usage = try #require(
+      TokenUsage.find(
+        in: Array(
+          """
+          {"usage": {"input_tokens": 5000000, "output_tokens": 2000000,
+           "input_token_details": {"cached_tokens": 2000000, "audio_tokens": 2000000,
+            "image_tokens": 1000000, "cached_tokens_details": {"audio_tokens": 1000000}},
+           "output_token_details": {"text_tokens": 1000000}}}
+          """.utf8)))
+    let prices = try rates(
+      """
+      "input":100,"cached_input":10,"cached_audio_input":1,"audio_input":0.1,"image_input":0.01,
+      "output":0.001,"text_output":0.0001
+      """)
+    #expect(prices.cost(of: usage).description == "111.1111")
   }
 
   @Test func inconsistentAndHugeUsageIsBounded() throws {
@@ -71,14 +101,16 @@ extension PriceTable {
         {"model":"m","upstream":"a","input":1,"output":0},
         {"model":"m","upstream":"b","input":10,"output":0}
         """)
-    let quote = Quote(table, model: "m", upstreams: [("a", "m"), ("b", "m"), ("c", "m")])
+    let quote = Quote(
+      PriceList(table: table), model: "m", variant: PriceVariant(),
+      providers: try ProviderSet(named: "a", "b", "c").all)
     var record = UsageRecord(endpoint: .chat, model: "m", user: "u", start: .zero, promptTokens: 0)
     let total = TokenUsage(input: 4_000_000)
-    #expect(quote.cost(of: total, record)?.description == "40")
+    #expect(quote.charge(for: total, record)?.amount.description == "40")
     record.provider = "a"
-    #expect(quote.cost(of: total, record)?.description == "4")
+    #expect(quote.charge(for: total, record)?.amount.description == "4")
     record.provider = "c"
-    #expect(quote.cost(of: total, record) == nil)
+    #expect(quote.charge(for: total, record) == nil)
   }
 
   @Test(arguments: [
@@ -88,6 +120,11 @@ extension PriceTable {
     (#"{"model":"m","input":1,"input":1}"#, #"entry 1: "input" appears twice"#),
     (#"{"model":"m","cached":1}"#, #"entry 1: "cached" is unknown; allowed: model,"#),
     (#"{"model":"m","service_tiers":{"flex":1}}"#, #"entry 1: service tier "flex": it must be"#),
+    (
+      #"{"model":"m","long_prompts":{"x":{"input":1,"output":1}}}"#,
+      #"entry 1: long prompt "x": its"#
+    ),
+    (#"{"model":"m","input":1,"output":1,"regions":{"us":0}}"#, #"entry 1: "regions" must be"#),
     (#"{"model":"m","input":1,"output":1},{"model":"m","input":2,"output":2}"#, "entry 2: an earl"),
   ])
   func errorsNameTheEntryAndField(entries: String, message: String) {

@@ -1,6 +1,7 @@
 import ArgumentParser
 import LLMProtocols
 import Logging
+import Providers
 import Redis
 import ServiceKit
 import TestSupport
@@ -15,20 +16,21 @@ import Testing
   private let record = UsageRecord(
     endpoint: .chat, model: "m", user: "anonymous", start: .zero, promptTokens: 0)
 
-  /// A budget of 10, at a price of 1 per token.
+  /// A budget of 10, at a price of 1 per input token.
   private func limiter(per period: Period.Length) throws -> SpendLimiter {
     let options = try UserOptions.parse(
       ["--prices", "unread", "--budget", "10", "--budget-period", period.rawValue], environment: [:]
     )
-    let table = try PriceTable(entries: #"{"model":"m","input":1e6,"output":1e6}"#)
+    let table = try PriceTable(entries: #"{"model":"m","input":1e6,"output":0}"#)
     return SpendLimiter(
-      options, holdFor: .seconds(900), prices: { table }, upstreams: { [("a", $0)] },
+      options, holdFor: .seconds(900), prices: { PriceList(table: table) },
+      providers: try ProviderSet(named: "a"),
       store: MemoryTokenBudgetStore(time: clock), time: clock, logger: .silent)
   }
 
   private func admit(_ limiter: SpendLimiter, _ tokens: Int) async throws -> SpendLimiter.Hold {
-    let hold = try limiter.hold(for: .anonymous, model: "m", expected: .init(input: tokens))
-    return try await limiter.admit(try #require(hold), of: .anonymous)
+    try await limiter.admit(
+      limiter.hold(for: .anonymous, model: "m", RequestCost(promptTokens: tokens)))
   }
 
   private func refusal(_ limiter: SpendLimiter) async -> APIError? {

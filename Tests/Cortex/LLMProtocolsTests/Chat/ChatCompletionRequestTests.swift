@@ -29,7 +29,7 @@ import Testing
     let request = try ChatCompletionRequest(parsing: Fixture.bytes("tools"))
     #expect(request.model == "gpt-5")
     #expect(!request.isStreaming)
-    #expect(request.serviceTier == "flex")
+    #expect(PriceVariant(request.root).serviceTier == "flex")
     #expect(request.messages.elements.count == 4)
     #expect(request.tools?.elements.count == 1)
     #expect(request.choiceCount == 1)
@@ -139,7 +139,7 @@ import Testing
     #expect(request.model == "gpt-5")
     #expect(request.isStreaming)
     #expect(!request.isBackground)
-    #expect(request.serviceTier == "flex")
+    #expect(PriceVariant(request.root).serviceTier == "flex")
     let changed = try request.forwardedBody(model: "other").bytes
     #expect(
       text(changed)

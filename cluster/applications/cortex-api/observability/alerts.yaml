@@ -72,3 +72,15 @@ groups:
           description: >-
             Redis is unavailable, so each replica counts budgets alone. Restore Redis.
           runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#the-budget-store-is-unavailable-each-replica-counts-alone
+
+      - alert: CortexPricesOutdated
+        expr: max by (namespace, source) (cortex_prices_outdated) == 1
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: cortex-api in {{ $labels.namespace }} cannot load its {{ $labels.source }} of prices
+          description: >-
+            Running replicas use the last good prices, but a new one does not become ready. The
+            operator's page has the reason.
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#cortexpricesoutdated

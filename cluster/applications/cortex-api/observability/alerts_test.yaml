@@ -117,3 +117,18 @@ tests:
         exp_samples:
           - labels: ALERTS{alertname="CortexBudgetsNotShared",alertstate="firing",namespace="shop",severity="warning"}
             value: 1
+
+  - name: The catalog cannot be downloaded for more than an hour
+    interval: 1m
+    input_series:
+      - series: cortex_prices_outdated{namespace="shop",pod="cortex-1",source="catalog"}
+        values: 0x10 1x70
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 60m
+        exp_samples: []
+      - expr: ALERTS
+        eval_time: 75m
+        exp_samples:
+          - labels: ALERTS{alertname="CortexPricesOutdated",alertstate="firing",namespace="shop",severity="warning",source="catalog"}
+            value: 1

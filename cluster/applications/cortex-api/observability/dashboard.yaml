@@ -63,7 +63,7 @@ rows:
         queries:
           "{{cause}}": sum by (cause) (rate(cortex_broken_streams_total{namespace=~"$namespace"}[$__rate_interval])) > 0
       - title: Spend per hour
-        about: In the currency of the prices file. Empty without --prices.
+        about: In USD, or the currency of the prices file. Empty without prices.
         unit: short
         stack: true
         queries:
