@@ -11,6 +11,7 @@ PROVIDER = HELPERS + "make cortex-api\nprovider\nexport OPENAI_BASE_URL=http://1
 CATALOG_URL = "https://raw.githubusercontent.com/BerriAI/litellm/main/model_prices_and_context_window.json"
 # The tests have no internet, so this stands for that URL. Cortex/Clients/test_catalog.py has the real table.
 CATALOG = """
+export UPSTREAM_PROFILE=openai
 echo '{"gpt-4.1": {"mode": "chat", "input_cost_per_token": 2e-6, "output_cost_per_token": 8e-6}}' >"$SCRATCH/catalog.json"
 """
 # 19 input tokens at 2 USD per million, and 23 output tokens at 8.

@@ -14,11 +14,14 @@ package struct RequestCost: Sendable {
   let choices: Int
   /// The request's tier, speed and region.
   let variant: PriceVariant
-  /// The models that the provider may run besides the request's own, such as an advisor.
-  package var otherModels: [String] = []
+  /// The models that the provider may run besides the request's own, such as an advisor. Nil
+  /// stands for one that the provider chooses.
+  package var otherModels: [String?] = []
   /// What the request probably uses at most.
   private(set) var expected: TokenUsage
-  /// What it can use at most, if it states an output limit.
+  /// Whether only the model limits the output.
+  private(set) var isUnlimited: Bool
+  /// What it can use at most, unless ``isUnlimited``.
   private(set) var maximum: TokenUsage
   /// What to reserve in the token budget.
   private(set) var tokens: Int
@@ -38,10 +41,12 @@ package struct RequestCost: Sendable {
     variant = body.map(PriceVariant.init) ?? PriceVariant()
     expected = TokenUsage(input: promptTokens, output: choices * Self.defaultOutputTokens)
     maximum = expected
+    isUnlimited = body != nil
     guard let body, let limit = highest("max_tokens", "max_completion_tokens", "max_output_tokens")
     else {
       return
     }
+    isUnlimited = false
     expected = TokenUsage(
       input: max(promptTokens, TokenEstimate.tokens(in: body)),
       output: choices * min(limit, Self.defaultOutputTokens))

@@ -53,12 +53,12 @@ package final class Provider: Sendable {
     self.configuration = configuration
     basePath = path
     monitor = previous?.monitor ?? ProviderMonitor(provider: configuration.name, logger: logger)
-    let cloud = CloudEndpoint(
-      origin, path: path,
-      cloud: configuration.cloud ?? (configuration.style == .azure ? .azure : nil))
+    let cloud = CloudEndpoint(origin, path: path, cloud: configuration.cloud)
     self.cloud = cloud
     profile =
-      configuration.profile ?? cloud?.profile ?? .detect(host: origin.host, port: origin.port)
+      configuration.profile
+      ?? (configuration.style == .azure ? ProviderProfile(named: "azure") : nil)
+      ?? cloud?.profile ?? .detect(host: origin.host, port: origin.port)
     do throws(CredentialError) {
       login = try cloud.flatMap { cloud throws(CredentialError) in
         guard configuration.keys.isEmpty else { return nil }
@@ -163,7 +163,8 @@ package final class Provider: Sendable {
     // A fine-tuned model is priced as `ft:BASE`.
     if name.hasPrefix("ft:") { name = name.split(separator: ":").prefix(2).joined(separator: ":") }
     // The operator names Azure's deployments, so the client's name may be the better known.
-    let names = cloud?.cloud == .azure && name != model ? [name, model] : [name]
+    let isAzure = cloud?.cloud == .azure || configuration.style == .azure
+    let names = isAzure && name != model ? [name, model] : [name]
     return names.flatMap { name in catalogPrefixes.map { $0 + name } }
   }
 

@@ -320,15 +320,35 @@ class Charges(CatalogCase):
         gateway = self.with_catalog("--upstream-profile", "llama.cpp", "--budget", 1)
         self.assert_error(self.send(gateway, CHAT, "gpt-4.1"), 403, code="model_not_priced")
 
-    def test_eight_requests_of_claude_code_fit_five_dollars(self):
-        gateway, gate = self.claude("--budget", 5, "--budget-period", "day"), self.gate()
-        self.provider.script_model("claude-opus-5-5", lambda _: [gate, *shapes.buffered(message("m", claude_usage(2000, 150)))])
-        fields = {"max_tokens": 128_000, "system": "Be helpful. " * 10_000}
-        wires = [self.send(gateway, ANTHROPIC, "claude-opus-5-5", **fields) for _ in range(8)]
-        self.provider.request(7)
-        self.assertEqual(self.send(gateway, ANTHROPIC, "claude-opus-5-5", **fields).response()[0], 429)
-        gate.open()
-        self.assertEqual([wire.response()[0] for wire in wires], [200] * 8)
+    def test_eight_requests_of_a_coding_client_fit_five_dollars(self):
+        prompt = "Be helpful. " * 10_000
+        # Codex sets no limit, so Claude's own applies.
+        for path, fields in (ANTHROPIC, {"max_tokens": 128_000, "system": prompt}), (RESPONSES, {"instructions": prompt}):
+            gateway, gate = self.claude("--budget", 5, "--budget-period", "day"), self.gate()
+            self.provider.reset()
+            self.provider.script_model("claude-opus-5-5", [gate, *shapes.buffered(message("m", claude_usage(2000, 150)))])
+            wires = [self.send(gateway, path, "claude-opus-5-5", **fields) for _ in range(8)]
+            self.provider.request(7)
+            self.assertEqual(self.send(gateway, path, "claude-opus-5-5", **fields).response()[0], 429)
+            gate.open()
+            self.assertEqual([wire.response()[0] for wire in wires], [200] * 8)
+
+    def test_a_stream_that_breaks_off_is_charged_for_its_advisor_and_searches(self):
+        body = message("claude-haiku-5-5", claude_usage(output_tokens=0), content=[], stop_reason=None)
+        blocks = [{"type": "advisor_tool_result", "content": "x" * 39_957}, {"type": "web_search_tool_result"}]
+        events = [{"type": "message_start", "message": body},
+                  *({"type": "content_block_start", "index": 0, "content_block": block} for block in blocks)]
+        tools = [{"type": "advisor_20260301", "name": "advisor", "model": "claude-opus-5-5"}]
+        cost = self.charge(self.claude(), ANTHROPIC, body, shapes.stream(*CLAUDE.encode(events), done=False), stream=True, tools=tools)
+        # Both models read the prompt, and the advice has 10,000 tokens.
+        self.assertEqual(cost, 0.62)
+
+    def test_a_free_model_opens_no_other_to_a_spent_budget(self):
+        gateway = self.claude("--budget", 0.1, "--prices", self.write("prices", [{"model": "free", "input": 0, "output": 0}]))
+        self.charge(gateway, ANTHROPIC, message("claude-opus-5-5", claude_usage()))
+        self.assertEqual(self.charge(gateway, ANTHROPIC, message("free", claude_usage())), 0)
+        for more in {"fallbacks": "default"}, {"tools": [{"type": "advisor_20260301", "model": "claude-opus-5-5"}]}:
+            self.assertEqual(self.send(gateway, ANTHROPIC, "free", **more).response()[0], 402)
 
 
 class Limits(CatalogCase):

@@ -201,6 +201,12 @@ class Clouds(CostCase):
                      "claude-opus-5-5", "https://bedrock-mantle.eu-west-1.api.aws/anthropic/v1", key_env="STATIC_KEY")
         self.assertEqual(self.identity.requests, [])
 
+    def test_an_unknown_host_gets_no_token(self):
+        self.provider.enqueue(shapes.buffered({}))
+        self.chat(self.behind({"base_url": self.provider.url, "type": "azure"}), model="m")
+        self.assertIsNone(self.provider.request().value("authorization"))
+        self.assertEqual(self.identity.requests, [])
+
     def test_a_path_with_escapes_and_a_query_are_signed_without_the_clients_headers(self):
         gateway = self.behind({"base_url": "https://bedrock-mantle.eu-west-1.api.aws/openai/v1"})
         self.wire(gateway).request("GET", "/v1/models/a%3Ab?z=1&a=b%20c", X_Amz_Date="19700101T000000Z", X_Amz_Other="1").response()

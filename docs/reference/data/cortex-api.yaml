@@ -92,7 +92,7 @@ tables:
       "llama-server reports a truncated response as `completed`.": ["[9222](https://github.com/ggml-org/llama.cpp/tree/master/tools/server)", "run", "Uses Chat Completions."]
       "llama-server refuses an image for a text model with status 500.": ["[9222](https://github.com/ggml-org/llama.cpp/tree/master/tools/server)", "run", "Responds with 400. An agent retries without its tool's image."]
       "llama-server ignores `json_object` without a schema.": ["[9222](https://github.com/ggml-org/llama.cpp/tree/master/tools/server)", "run", "Adds a schema for any object."]
-      "llama-server and Ollama ignore a `tool_choice` that names a function.": ["[9222](https://github.com/ggml-org/llama.cpp/tree/master/tools/server), 0.24.0", "run", "Asks for JSON of the function's schema, and returns it as the call."]
+      "llama-server and Ollama ignore a `tool_choice` that names a function.": ["[9222](https://github.com/ggml-org/llama.cpp/tree/master/tools/server), 0.24.0", "run", "Asks for JSON of the function's schema, and returns it as the call. With `required` and several tools, a response without a call is an error."]
       "Ollama ignores `output_config.format` in Messages.": ["[0.24.0](https://docs.ollama.com/api/anthropic-compatibility)", "run", "Uses Chat Completions."]
       "Ollama reports a truncated response as `completed`.": ["[0.24.0](https://docs.ollama.com/api/openai-compatibility)", "run", "Uses Chat Completions."]
       "Ollama ignores `previous_response_id`.": ["[0.24.0](https://docs.ollama.com/api/openai-compatibility)", "run", "Responds with 400."]

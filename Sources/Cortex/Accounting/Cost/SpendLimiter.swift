@@ -109,8 +109,8 @@ final class SpendLimiter: Sendable {
     var quote: Quote?
     if let list = prices() {
       quote = Quote(
-        list, model: model, variant: cost.variant, providers: try providers.candidates(for: model))
-      if let gap = quote?.gap(including: cost.otherModels) {
+        list, model: model, cost, providers: try providers.candidates(for: model))
+      if let gap = quote?.gap {
         if isLimited, list.isCatalogPending { throw .unavailable("The prices are not loaded yet.") }
         warnOfMissingPrice(gap.model, at: gap.upstream)
         if isLimited { throw refusal("unpriced", .unpriced(gap)) }
@@ -119,12 +119,14 @@ final class SpendLimiter: Sendable {
     var highest = Money.zero
     var expected = Money.zero
     if isLimited, let quote, !quote.isFree {
-      highest = quote.highestCost(of: cost.maximum)
-      expected = cost.expected == cost.maximum ? highest : quote.highestCost(of: cost.expected)
+      highest = quote.highestCost(
+        of: cost.maximum, unlimitedChoices: cost.isUnlimited ? cost.choices : nil)
+      expected = quote.highestCost(of: cost.expected)
     } else {
       for index in budgets.indices { budgets[index].limit = nil }
     }
-    if cost.choices > 1, budgets.contains(where: { $0.limit ?? .maximum < highest }) {
+    let stated = cost.isUnlimited ? expected : highest
+    if cost.choices > 1, budgets.contains(where: { $0.limit ?? .maximum < stated }) {
       throw .forbidden(
         "These \(cost.choices) choices could cost more than your whole budget. "
           + "Lower n or max_tokens.")

@@ -20,6 +20,7 @@ final class DeferredSettlements: Service {
   private static let shutdownTimeout = Duration.seconds(3)
 
   private let store: any TokenBudgetStore
+  private let capacity: Int
   private let retryTimeout: Duration
   private let retryDelay: Duration
   private let concurrency = 64
@@ -41,6 +42,7 @@ final class DeferredSettlements: Service {
     retryDelay: Duration = .milliseconds(200), logger: Logger
   ) {
     self.store = store
+    self.capacity = capacity
     self.retryTimeout = retryTimeout
     self.retryDelay = retryDelay
     self.logger = logger
@@ -55,8 +57,10 @@ final class DeferredSettlements: Service {
   /// Queues a final settlement, without waiting.
   func settle(_ reservation: TokenReservation, used: Int) {
     let item = Item(reservation: reservation, used: used)
-    pending.add(1, ordering: .relaxed)
-    if case .enqueued = continuation.yield(item) { return }
+    // Free requests have no limit, and must leave room for charges.
+    let isFree = used == 0 && reservation.mayBeHeldUntil == nil && reservation.ledgerEntry != nil
+    let hasRoom = pending.add(1, ordering: .relaxed).oldValue < capacity / 10 || !isFree
+    if hasRoom, case .enqueued = continuation.yield(item) { return }
     pending.subtract(1, ordering: .relaxed)
     drop(item, "the queue is full or the process is stopping")
   }

@@ -12,6 +12,7 @@ import Providers
 struct AccessPolicy: Sendable {
   /// The query parameters that are forwarded on paths that run a model.
   private static let harmlessParameters: [Substring] = ["beta", "api-version", "intent"]
+  private static let maximumOtherModels = 16
 
   private let hasPrices: Bool
   private let allowsUncounted: Bool
@@ -73,9 +74,9 @@ struct AccessPolicy: Sendable {
   ///
   /// - Parameter isItemized: Whether the response would show what another model has used; nil
   ///   stands for one that the provider chooses.
-  /// - Returns: The other models that the request names, and that need a price.
+  /// - Returns: The other models that the provider may run and charge for.
   func check(body: JSONNode, of caller: Caller, isItemized: (String?) -> Bool) throws(APIError)
-    -> [String]
+    -> [String?]
   {
     let references = try references(in: body)
     if caller.isRestricted, let tools = references.imageTool {
@@ -88,7 +89,7 @@ struct AccessPolicy: Sendable {
     for name in ["service_tier", "speed", "inference_geo"] {
       do { _ = try body.field(name) } catch { throw .invalidJSON(error) }
     }
-    var priced: [String] = []
+    var priced: [String?] = references.imageTool == nil ? [] : [nil]
     for reference in references.models {
       let path = reference.path
       // Moderation is free.
@@ -96,12 +97,15 @@ struct AccessPolicy: Sendable {
         try check(model: name, of: caller)
       } else if let names = Self.anthropicModels(reference), names.allSatisfy(isItemized) {
         for name in names { try check(model: name, of: caller) }
-        priced += names.compactMap { $0 }
+        priced += names
       } else {
         let field = path.joined(separator: ".")
         throw .forbidden(
           "The gateway cannot check or price the model in \(field), so omit that.", param: field)
       }
+    }
+    guard priced.count <= Self.maximumOtherModels else {
+      throw .forbidden("A request may name at most \(Self.maximumOtherModels) further models.")
     }
     return priced
   }

@@ -112,7 +112,7 @@ final class AdmissionControl: Sendable {
     let isMetered = context.operation?.isMetered == true
     context.call.model = model
     if model != nil || isMetered { try policy.check(model: model, of: context.caller) }
-    var otherModels: [String] = []
+    var otherModels: [String?] = []
     if let body, policy.readsBodies(of: context.caller), context.operation?.isUncounted != true {
       otherModels = try await CPUOffload.run(byteCount: body.byteCount) {
         try policy.check(body: body, of: context.caller) { isItemized($0, in: context.call) }

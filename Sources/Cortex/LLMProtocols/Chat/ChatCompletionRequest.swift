@@ -31,6 +31,7 @@ package struct ChatCompletionRequest: Sendable {
     }
     choiceCount = try body.integer("n", in: 1...limits.choices) ?? 1
     _ = try body.string("reasoning_effort")
+    _ = try body.string("service_tier")
     for name in ["max_completion_tokens", "max_tokens"] {
       _ = try body.integer(name, in: 0...Int.max)
     }

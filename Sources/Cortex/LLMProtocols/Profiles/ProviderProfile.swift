@@ -100,6 +100,7 @@ package struct ProviderProfile: Sendable, Hashable {
   /// local server has none, because it can give its model any name.
   package func catalogPrefixes(host: String) -> [String] {
     if ["ollama", "llama.cpp", "vllm"].contains(name) { return [] }
+    if name == "azure" { return ["azure/", "azure_ai/", ""] }
     if name == "gemini" || name == "deepseek" { return [name + "/"] }
     // Most providers are listed under their domain, such as `groq/` for api.groq.com.
     let domain = host.split(separator: ".").dropLast().last

@@ -27,7 +27,7 @@ package struct ProviderQuirks: Sendable, Hashable {
   /// Whether forwarded Responses streams need ``ResponsesStreamRepair``.
   package var repairsResponsesEvents: Bool { quirks.contains(.incompleteResponsesEvents) }
 
-  /// Whether a request that forces one tool must be sent as one for JSON of that tool's schema.
+  /// Whether the gateway must enforce a `tool_choice` that requires a call.
   package var ignoresToolChoice: Bool { quirks.contains(.toolChoiceIgnored) }
 
   /// Whether neither a profile nor a list of APIs is set, so the provider may be any server.

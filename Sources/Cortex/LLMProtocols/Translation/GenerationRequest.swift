@@ -53,6 +53,7 @@ package struct GenerationRequest: Sendable {
       return
     }
     isBackground = try body.bool("background") ?? false
+    _ = try body.string("service_tier")
     if let reasoning = try body.object("reasoning") {
       _ = try body.string("effort", in: reasoning)
     }
@@ -65,14 +66,11 @@ package struct GenerationRequest: Sendable {
   /// Whether the request states an output limit.
   package var limitsOutput: Bool { RequestDraft(root, api: api, isTranslated: false).limit != nil }
 
-  /// Whether the model must call one particular function.
-  package var forcesOneTool: Bool {
+  /// Whether the model must call a function.
+  package var requiresToolCall: Bool {
     guard let choice = root.member("tool_choice") else { return false }
-    return switch choice.string ?? choice.member("type")?.string {
-    case "function", "custom", "tool": true
-    case "required", "any": root.member("tools")?.elementCount == 1
-    default: false
-    }
+    let type = choice.string ?? choice.member("type")?.string
+    return ["function", "custom", "tool", "required", "any"].contains(type)
   }
 
   private static func promptTokens(in root: JSONNode, of api: ModelAPI) -> Int {
@@ -124,10 +122,17 @@ package struct GenerationRequest: Sendable {
     if provider == .messages, sent.maximumOutputTokens == nil {
       sent.maximumOutputTokens = limits.defaultOutput
     }
-    let enforcedTool = enforcesToolChoice ? sent.replaceToolChoiceWithFormat() : nil
+    let requiredCall =
+      enforcesToolChoice ? RequiredCall(tool: try sent.replaceToolChoiceWithFormat()) : nil
+    var encoded = try provider.codec.encode(&sent)
+    // A provider of the client's own API understands the fields that the common model lacks.
+    if provider == api {
+      let kept = Set(sent.ignoredFields.prefix(64).filter { root.member($0) != nil })
+      for name in kept.sorted() { encoded[name] = root.member(name).flatMap { try? JSONValue($0) } }
+      sent.ignoredFields.removeAll(where: kept.contains)
+    }
     // A translation is rarely much longer than its original.
-    let body = JSONDocument(
-      encoding: try provider.codec.encode(&sent), reserving: root.byteCount * 5 / 4 + 256)
+    let body = JSONDocument(encoding: encoded, reserving: root.byteCount * 5 / 4 + 256)
     guard body.valueCount <= Self.maximumTranslatedValues else {
       throw .invalidJSON(JSONError(.tooManyValues(limit: Self.maximumTranslatedValues), at: 0))
     }
@@ -140,7 +145,7 @@ package struct GenerationRequest: Sendable {
     let context = ResponseContext(
       id: identity.id, created: identity.created, promptTokens: estimatedPromptTokens,
       request: request)
-    return (body, Translation(provider: provider, context: context, enforcedTool: enforcedTool))
+    return (body, Translation(provider: provider, context: context, requiredCall: requiredCall))
   }
 
   private func streamOptionsWithUsage() throws(APIError) -> [UInt8] {

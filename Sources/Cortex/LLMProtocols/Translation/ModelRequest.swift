@@ -68,10 +68,13 @@ struct ModelRequest: Sendable {
   /// servers enforce while they ignore the choice itself.
   ///
   /// - Returns: The provider's name for the tool, or nil if the request leaves the model a choice.
-  mutating func replaceToolChoiceWithFormat() -> String? {
+  /// - Throws: Status 400 if the choice names none of the tools.
+  mutating func replaceToolChoiceWithFormat() throws(APIError) -> String? {
     let isOnlyChoice = toolChoice == .required && tools.count == 1
     guard let tool = tools.first(where: { isOnlyChoice || toolChoice == .tool($0.name) }) else {
-      return nil
+      guard case .tool = toolChoice else { return nil }
+      throw .invalidRequest(
+        "tool_choice: Input should be one of the request's tools", param: "tool_choice")
     }
     let instruction =
       "Call the function \(tool.name). \(tool.description?.decoded ?? "")\n"

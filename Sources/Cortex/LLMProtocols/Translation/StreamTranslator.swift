@@ -21,10 +21,12 @@ package struct StreamTranslator: Sendable {
   /// Whether the open part is a tool call that has no arguments so far.
   private var lacksArguments = false
   private var filter: JSONModeFilter?
+  private var requiredCall: RequiredCall?
 
   init(_ decoder: any StreamDecoder, for translation: Translation) {
     self.translation = translation
     self.decoder = decoder
+    requiredCall = translation.requiredCall
     encoder = translation.context.request.api.codec.makeStreamEncoder(for: translation.context)
   }
 
@@ -96,7 +98,8 @@ package struct StreamTranslator: Sendable {
       meter.observe(event)
       switch event {
       case .partStart(let providerKind):
-        let kind = translation.clientKind(of: providerKind)
+        var kind = requiredCall?.start(providerKind) ?? providerKind
+        kind.ensureID()
         lacksArguments = kind.isToolCall
         filter = translation.makeFilter(for: kind)
         outputBytes += Self.partBytes
@@ -106,6 +109,7 @@ package struct StreamTranslator: Sendable {
         encoder.encode(.partStart(kind), into: &output)
       case .delta(let text):
         lacksArguments = false
+        requiredCall?.add(text)
         outputBytes += text.bytes.count
         let kept = filter?.filter(text) ?? text
         if !kept.isEmpty { encoder.encode(.delta(kept), into: &output) }
@@ -117,10 +121,16 @@ package struct StreamTranslator: Sendable {
         outputBytes += signature?.value.utf8.count ?? 0
         encoder.encode(event, into: &output)
       case .stop(let reason):
-        isFinished = true
         let reading = meter.reading(promptTokens: translation.context.promptTokens)
-        encoder.finish(
-          translation.corrected(reason, given: reading), usage: reading.usage, into: &output)
+        let corrected = translation.corrected(reason, given: reading)
+        do {
+          let reason = try requiredCall?.finish(corrected) ?? corrected
+          isFinished = true
+          encoder.finish(reason, usage: reading.usage, into: &output)
+        } catch {
+          failure = error.error
+          fail(error.error, into: &output)
+        }
       case .usage: break
       }
     }

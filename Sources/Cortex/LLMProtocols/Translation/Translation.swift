@@ -4,9 +4,8 @@ package import JSON
 package struct Translation: Sendable {
   let provider: ModelAPI
   let context: ResponseContext
-  /// The provider's name for the tool whose arguments the model writes as its text; see
-  /// ``ModelRequest/replaceToolChoiceWithFormat()``.
-  var enforcedTool: String?
+  /// Set if the provider ignores the request's `tool_choice`.
+  var requiredCall: RequiredCall?
 
   /// The paths of the fields in the client's request that did not reach the provider.
   package var ignoredFields: [String] { context.request.ignoredFields }
@@ -68,9 +67,14 @@ package struct Translation: Sendable {
   ) throws(APIError) -> ([UInt8], UsageMeter.Reading) {
     var response = response
     var meter = UsageMeter()
+    var requiredCall = requiredCall
     for index in response.parts.indices {
       meter.observe(.delta(response.parts[index].text))
-      response.parts[index].kind = clientKind(of: response.parts[index].kind)
+      if let kind = requiredCall?.start(response.parts[index].kind) {
+        response.parts[index].kind = kind
+      }
+      requiredCall?.add(response.parts[index].text)
+      response.parts[index].kind.ensureID()
       if var filter = makeFilter(for: response.parts[index].kind) {
         response.parts[index].text = filter.filter(response.parts[index].text)
         response.parts[index].text.append(filter.remainder)
@@ -83,7 +87,8 @@ package struct Translation: Sendable {
       response.usage.map { UsageMeter.Reading(usage: $0, isEstimate: false) }
       ?? meter.reading(promptTokens: context.promptTokens)
     response.usage = reading.usage
-    response.stopReason = corrected(response.stopReason, given: reading)
+    let reason = corrected(response.stopReason, given: reading)
+    response.stopReason = try requiredCall?.finish(reason) ?? reason
     return (try context.request.api.codec.encode(response, for: context).encoded, reading)
   }
 
@@ -103,16 +108,7 @@ package struct Translation: Sendable {
   func corrected(_ reason: StopReason, given reading: UsageMeter.Reading) -> StopReason {
     let isAtLimit =
       !reading.isEstimate && reading.usage.output == context.request.maximumOutputTokens
-    if provider == .responses, isAtLimit { return .maximumTokens }
-    return enforcedTool != nil && reason == .endTurn ? .toolUse : reason
-  }
-
-  /// Returns a part's kind for the client. A tool call gets an ID if the provider sent none.
-  func clientKind(of kind: PartKind) -> PartKind {
-    var kind = kind
-    if kind == .text, let enforcedTool { kind = .toolCall(id: ToolCallID(""), name: enforcedTool) }
-    kind.ensureID()
-    return kind
+    return provider == .responses && isAtLimit ? .maximumTokens : reason
   }
 }
 

@@ -4,12 +4,12 @@ package import JSON
 package struct TokenUsage: Sendable, Hashable {
   /// One of several model calls that a provider has made for a response.
   package struct Part: Sendable, Hashable {
-    /// The provider's name for the model; nil for that of the request.
+    /// The provider's name for the model; nil for that of the request, and empty if it is unknown.
     package let model: String?
     package let usage: TokenUsage
   }
 
-  private static let maximumParts = 256
+  static let maximumParts = 256
 
   /// Prompt tokens, including cached ones.
   package var input = 0
@@ -171,7 +171,7 @@ package struct TokenUsage: Sendable, Hashable {
       } ?? 0
   }
 
-  private mutating func replace(with parts: [Part]) {
+  mutating func replace(with parts: [Part]) {
     let variant = variant
     self = parts.map(\.usage).reduce(TokenUsage(), +)
     self.variant = variant

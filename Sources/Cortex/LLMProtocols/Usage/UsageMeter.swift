@@ -35,6 +35,11 @@ package struct UsageMeter: Sendable {
   private var generated = GeneratedText()
   /// The tier in the first events, for a stream that ends before its usage.
   private var serviceTier: String?
+  /// The searches and further model calls that the events show, for such a stream too.
+  private var webSearches = 0
+  private var furtherCalls: [TokenUsage.Part] = []
+  /// The model that has taken over in a fallback.
+  private var answeringModel: String?
 
   package init() {}
 
@@ -51,6 +56,10 @@ package struct UsageMeter: Sendable {
 
   package mutating func observe(_ event: ResponsesEvent) {
     if let usage = event.usage { reported = usage }
+    if event.type == "response.created" {
+      serviceTier = event.response.flatMap { PriceVariant($0).serviceTier }
+    }
+    if event.type == "response.web_search_call.completed" { webSearches += 1 }
     if let text = event.delta { count(text) }
   }
 
@@ -59,6 +68,20 @@ package struct UsageMeter: Sendable {
       (reported, isReportPartial) = (usage, event.type == "message_start")
     }
     if let text = event.delta { count(text) }
+    guard event.type == "content_block_start", let block = event.root.member("content_block")
+    else { return }
+    switch block.member("type")?.string {
+    case "web_search_tool_result": webSearches += 1
+    case let type? where ["advisor_tool_result", "fallback", "compaction"].contains(type):
+      guard furtherCalls.count < TokenUsage.maximumParts else { return }
+      answeringModel = block.member("to")?.member("model")?.string ?? answeringModel
+      let output = TokenEstimate.tokens(utf8Bytes: block.byteCount)
+      furtherCalls.append(
+        TokenUsage.Part(
+          model: type == "advisor_tool_result" ? "" : nil,
+          usage: TokenUsage(input: reported?.input ?? 0, output: output)))
+    default: break
+    }
   }
 
   mutating func observe(_ event: ModelEvent) {
@@ -82,6 +105,10 @@ package struct UsageMeter: Sendable {
     usage.total += max(0, output - usage.output)
     usage.output = max(output, usage.output)
     usage.parts = []
+    usage.webSearches = max(usage.webSearches, webSearches)
+    if !furtherCalls.isEmpty {
+      usage.replace(with: furtherCalls + [TokenUsage.Part(model: answeringModel, usage: usage)])
+    }
     return Reading(usage: usage, isEstimate: true)
   }
 }

@@ -116,7 +116,7 @@ package struct GenerationExchange: Sendable {
   ) async throws(APIError) -> PreparedRequest {
     // Chat Completions is the one API in which all local servers obey a schema.
     let api =
-      quirks.ignoresToolChoice && quirks.apis.contains(.chat) && request.forcesOneTool
+      quirks.ignoresToolChoice && quirks.apis.contains(.chat) && request.requiresToolCall
       ? .chat : quirks.api(for: request.api, request: request.root)
     var limits = ModelLimits()
     if api == .messages, request.api != api, !request.limitsOutput {

@@ -13,7 +13,7 @@ final class PreparedRequest {
   /// `nil` if the provider speaks the request's API.
   let translation: Translation?
   let ignoredFields: [String]
-  private let forcesOneTool: Bool
+  private let requiresToolCall: Bool
 
   /// - Parameters:
   ///   - model: The provider's name for the model.
@@ -29,8 +29,9 @@ final class PreparedRequest {
     path = request.isCompaction && api == .responses ? "responses/compact" : api.path
     self.quirks = quirks
     let draft: JSONDocument
-    forcesOneTool = (quirks.ignoresToolChoice || quirks.isUnidentified) && request.forcesOneTool
-    let enforcesToolChoice = quirks.ignoresToolChoice && forcesOneTool
+    requiresToolCall =
+      (quirks.ignoresToolChoice || quirks.isUnidentified) && request.requiresToolCall
+    let enforcesToolChoice = quirks.ignoresToolChoice && requiresToolCall
     if api == request.api, !enforcesToolChoice {
       draft = try request.forwardedBody(model: model)
       translation = nil
@@ -57,7 +58,7 @@ final class PreparedRequest {
   /// Whether the provider is unidentified, and a local server would mishandle the request silently.
   var needsServerCheck: Bool {
     guard quirks.isUnidentified else { return false }
-    if forcesOneTool { return true }
+    if requiresToolCall { return true }
     let root = body.root
     guard api == .responses else {
       return root.member("response_format")?.member("type")?.isString("json_object") == true

@@ -14,6 +14,8 @@ import Testing
        "input_cost_per_token_above_200k_tokens_flex": 3e-06, "provider_specific_entry": {"fast": 2}},
      "alias": {"alias_of": "a,\"}\\"},
      "negative": {"mode": "chat", "input_cost_per_token": -1, "output_cost_per_token": 0},
+     "per-query": {"mode": "rerank", "input_cost_per_token": 0, "output_cost_per_token": 0,
+       "input_cost_per_query": 0.002},
      "per-image": {"mode": "image_generation", "input_cost_per_token": 0, "output_cost_per_image": 1}}
     """#
 
@@ -33,7 +35,7 @@ import Testing
     #expect(catalog.limits(for: ["alias"]) == ModelLimits(output: 7))
   }
 
-  @Test(arguments: ["negative", "per-image"])
+  @Test(arguments: ["negative", "per-image", "per-query"])
   func aModelWithoutValidTokenPricesHasNone(name: String) throws {
     #expect(try read(Array(Self.text.utf8)).prices(for: [name]) == nil)
   }

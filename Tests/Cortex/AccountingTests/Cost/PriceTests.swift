@@ -102,7 +102,7 @@ extension PriceTable {
         {"model":"m","upstream":"b","input":10,"output":0}
         """)
     let quote = Quote(
-      PriceList(table: table), model: "m", variant: PriceVariant(),
+      PriceList(table: table), model: "m", RequestCost(promptTokens: 0),
       providers: try ProviderSet(named: "a", "b", "c").all)
     var record = UsageRecord(endpoint: .chat, model: "m", user: "u", start: .zero, promptTokens: 0)
     let total = TokenUsage(input: 4_000_000)

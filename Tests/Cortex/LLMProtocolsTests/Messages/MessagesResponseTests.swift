@@ -29,10 +29,15 @@ import Testing
 
   @Test(arguments: [
     ("length", "max_tokens"), ("content_filter", "refusal"), ("tool_calls", "end_turn"),
-    ("stop", "end_turn"), ("new", "end_turn"),
+    ("stop", "end_turn"), ("eos", "end_turn"),
   ])
   func stopReasons(finish: String, reason: String) throws {
     #expect(try message(#"{"content":"a"}"#, finish: finish)["stop_reason"]?.string == reason)
+  }
+
+  @Test func anUnknownFinishReasonIsAnError() {
+    let error = #expect(throws: APIError.self) { try message(#"{"content":"a"}"#, finish: "new") }
+    #expect(error?.status == 502)
   }
 
   @Test func reportsTheMatchedStopSequence() throws {

@@ -37,8 +37,10 @@ struct ModelCatalog: Sendable {
     guard name != "sample_spec", let mode = node.member("mode")?.string else { return }
     var prices = Self.prices(node, mode: mode)
     prices?.alwaysSearches = ["-search-preview", "-search-api"].contains(where: name.contains)
+    let limits = ModelLimits(node)
+    prices?.outputLimit = limits.output
     if prices != nil { pricedCount += 1 }
-    entries[name] = Entry(prices: prices, limits: ModelLimits(node))
+    entries[name] = Entry(prices: prices, limits: limits)
   }
 
   /// - Parameter names: The names that a model may have in the table; the first known one counts.
@@ -93,7 +95,11 @@ struct ModelCatalog: Sendable {
     prices.regionFactors["regional"] = factor(node.member("regional_endpoint_uplift_multiplier"))
     prices.webSearch = amount(
       node.member("search_context_cost_per_query")?.member("search_context_size_medium"))
-    return prices.isComplete ? prices : nil
+    // A model that is priced by queries or images can have the price 0 for its tokens.
+    let hasOtherUnit =
+      prices.isFree
+      && node.members.contains { $0.contains("cost") && amount($1, times: 1e6) != .zero }
+    return prices.isComplete && !hasOtherUnit ? prices : nil
   }
 
   /// Reads a name such as `input_cost_per_token_above_272k_tokens_priority`.

@@ -48,6 +48,8 @@ struct ModelPrices: Sendable {
   var fastFactor: Double?
   /// What multiplies all rates in a region.
   var regionFactors: [String: Double] = [:]
+  /// The most tokens that one call can generate, if that is known.
+  var outputLimit: Int?
   /// Whether these are the prices of an earlier version of the model.
   var isInherited = false
 

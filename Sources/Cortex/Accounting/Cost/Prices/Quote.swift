@@ -26,24 +26,28 @@ struct Quote: Sendable {
     let requested: PriceVariant
   }
 
+  /// What to assume of a model whose output limit is unknown.
+  private static let outputLimit = 32_000
+
   private let list: PriceList
   private let model: String?
+  private let otherModels: [String?]
   private let offers: [Offer]
 
-  init(_ list: PriceList, model: String?, variant: PriceVariant, providers: [Provider]) {
+  init(_ list: PriceList, model: String?, _ cost: RequestCost, providers: [Provider]) {
+    otherModels = cost.otherModels
     self.list = list
     self.model = model
     offers = providers.map {
-      Offer(provider: $0, prices: list.prices(of: model, at: $0), requested: $0.accepted(variant))
+      Offer(
+        provider: $0, prices: list.prices(of: model, at: $0), requested: $0.accepted(cost.variant))
     }
   }
 
-  var isFree: Bool { offers.allSatisfy { $0.prices?.isFree == true } }
+  var isFree: Bool { otherModels.isEmpty && offers.allSatisfy { $0.prices?.isFree == true } }
 
-  /// Returns the first price that the request needs and an upstream lacks.
-  ///
-  /// - Parameter otherModels: Those that the provider may run besides the request's own.
-  func gap(including otherModels: [String]) -> Gap? {
+  /// The first price that the request needs and an upstream lacks.
+  var gap: Gap? {
     for offer in offers {
       var gap = Gap(upstream: offer.provider.name, model: model)
       guard let prices = offer.prices else { return gap }
@@ -53,22 +57,36 @@ struct Quote: Sendable {
         gap.variant = ("inference_geo", name)
       }
       if gap.variant != nil { return gap }
-      if let other = otherModels.first(where: { list.prices(of: $0, at: offer.provider) == nil }) {
+      for case let other? in otherModels where list.prices(of: other, at: offer.provider) == nil {
         return Gap(upstream: offer.provider.name, model: other)
       }
     }
     return nil
   }
 
-  /// The highest cost at any upstream, whether or not the prompt gets cached.
-  func highestCost(of usage: TokenUsage) -> Money {
-    var cached = usage
-    cached.cacheWrite = usage.input
-    return offers.reduce(.zero) { highest, offer in
-      guard let prices = offer.prices else { return highest }
-      let costs = [usage, cached].map { charge($0, at: prices, of: offer, sent: offer.requested) }
-      return max(highest, costs[0].amount, costs[1].amount)
+  /// The highest cost at any upstream, if the prompt gets cached and each other model runs once.
+  ///
+  /// - Parameter unlimitedChoices: If set, that many outputs reach the model's own limit.
+  func highestCost(of usage: TokenUsage, unlimitedChoices: Int? = nil) -> Money {
+    func cost(at prices: ModelPrices, of offer: Offer) -> Money {
+      var usage = usage
+      if let choices = unlimitedChoices {
+        let limit = offer.provider.configuration.limits.output ?? prices.outputLimit
+        usage = TokenUsage(input: usage.input, output: choices * (limit ?? Self.outputLimit))
+      }
+      let uncached = charge(usage, at: prices, of: offer, sent: offer.requested).amount
+      usage.cacheWrite = usage.input
+      return max(uncached, charge(usage, at: prices, of: offer, sent: offer.requested).amount)
     }
+    return offers.reduce(.zero) { highest, offer in
+      max(highest, allPrices(of: offer).reduce(.zero) { $0 + cost(at: $1, of: offer) })
+    }
+  }
+
+  /// The prices of the request's model, and of the others that it names.
+  private func allPrices(of offer: Offer) -> [ModelPrices] {
+    let others = otherModels.map { $0.flatMap { list.prices(of: $0, at: offer.provider) } }
+    return ([offer.prices] + others).compactMap { $0 }
   }
 
   /// Returns what a model call costs, or `nil` if the upstream that served it has no price.
@@ -89,10 +107,13 @@ struct Quote: Sendable {
     var total = usage.parts.isEmpty ? charge(usage, at: prices, of: offer, sent: sent) : Charge()
     for part in usage.parts {
       let isOwn = part.model == nil || part.model == offer.provider.upstreamName(of: model)
-      let partPrices = isOwn ? prices : list.prices(of: part.model, at: offer.provider)
-      let next = charge(part.usage, at: partPrices ?? prices, of: offer, sent: sent)
-      total.amount = total.amount + next.amount
-      total.isEstimate = total.isEstimate || next.isEstimate || partPrices == nil
+      let known = isOwn ? prices : list.prices(of: part.model, at: offer.provider)
+      // An unknown model is charged as the dearest that the request names.
+      let charges = (known.map { [$0] } ?? allPrices(of: offer)).map {
+        charge(part.usage, at: $0, of: offer, sent: sent)
+      }
+      total.amount = total.amount + (charges.map(\.amount).max() ?? .zero)
+      if known == nil || charges.contains(where: \.isEstimate) { total.isEstimate = true }
     }
     total.amount = total.amount + prices.searchCost(of: usage)
     return total
