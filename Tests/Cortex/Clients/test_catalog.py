@@ -120,7 +120,8 @@ def litellm_cost(path, body):
     else:
         provider = "anthropic"
         parsed = litellm.ModelResponse(model=body["model"], usage=litellm.AnthropicConfig().calculate_usage(body["usage"], None))
-    return litellm.completion_cost(parsed, model=body["model"], custom_llm_provider=provider, service_tier=body.get("service_tier"))
+    return litellm.completion_cost(parsed, model=body["model"], custom_llm_provider=provider,
+                                   service_tier=body.get("service_tier"))
 
 
 def request(path, model, **more):
@@ -227,7 +228,8 @@ class Charges(CatalogCase):
         self.assertEqual(self.charge(self.claude(), ANTHROPIC, body, tools=tools), 0.453)
 
     def test_a_fallback_has_the_price_of_the_model_that_served(self):
-        body = message("claude-opus-5-5", claude_usage(iterations=[claude_usage(type="fallback_message", model="claude-opus-5-5")]))
+        attempt = claude_usage(type="fallback_message", model="claude-opus-5-5")
+        body = message("claude-opus-5-5", claude_usage(iterations=[attempt]))
         gateway = self.claude()
         for fallbacks in "default", [{"model": "claude-opus-5-5"}]:
             self.assertEqual(self.charge(gateway, ANTHROPIC, body, model="claude-fable-5", fallbacks=fallbacks), 0.44)
@@ -301,7 +303,8 @@ class Charges(CatalogCase):
                            (response("gpt-4.1", details={"cached_tokens": 50_000}, service_tier="priority"), 0),
                            (response("own"), 0.2), (response("gpt-5.5"), 0.56)):
             self.assertEqual(self.charge(gateway, RESPONSES, body), cost)
-        self.assertEqual(self.charge(gateway, RESPONSES, response("gpt-5.5-pro", service_tier="priority"), service_tier="fast"), 6.72)
+        priority = response("gpt-5.5-pro", service_tier="priority")
+        self.assertEqual(self.charge(gateway, RESPONSES, priority, service_tier="fast"), 6.72)
 
     def test_each_upstream_has_the_prices_of_its_provider(self):
         base = self.provider.url.removesuffix("/v1")
@@ -314,7 +317,8 @@ class Charges(CatalogCase):
                  round(10**5 * TABLE["azure/eu/gpt-6.2-sol"]["input_cost_per_token"]
                        + 2000 * TABLE["azure/eu/gpt-6.2-sol"]["output_cost_per_token"], 8))):
             upstreams = self.write("upstreams", [{"name": "cloud", "key_env": "OPENAI_API_KEY", **upstream}])
-            self.assertEqual(self.charge(self.with_catalog("--upstreams", upstreams), ANTHROPIC, message("m", claude_usage())), cost)
+            gateway = self.with_catalog("--upstreams", upstreams)
+            self.assertEqual(self.charge(gateway, ANTHROPIC, message("m", claude_usage())), cost)
 
     def test_a_local_model_never_gets_the_price_of_its_namesake(self):
         gateway = self.with_catalog("--upstream-profile", "llama.cpp", "--budget", 1)
@@ -339,7 +343,8 @@ class Charges(CatalogCase):
         events = [{"type": "message_start", "message": body},
                   *({"type": "content_block_start", "index": 0, "content_block": block} for block in blocks)]
         tools = [{"type": "advisor_20260301", "name": "advisor", "model": "claude-opus-5-5"}]
-        cost = self.charge(self.claude(), ANTHROPIC, body, shapes.stream(*CLAUDE.encode(events), done=False), stream=True, tools=tools)
+        stream = shapes.stream(*CLAUDE.encode(events), done=False)
+        cost = self.charge(self.claude(), ANTHROPIC, body, stream, stream=True, tools=tools)
         # Both models read the prompt, and the advice has 10,000 tokens.
         self.assertEqual(cost, 0.62)
 
@@ -390,7 +395,8 @@ class Limits(CatalogCase):
         for model, words, is_summarized in ("gpt-6.2-sol", 20_000, False), ("local", 1000, True):
             self.provider.requests.clear()
             history = [{"role": role, "content": "word " * words} for role in ("user", "assistant") * 3] + MESSAGES
-            self.assertEqual(self.wire(gateway).post(CHAT, {"model": model, "messages": history}, Cortex_Mode="true").response()[0], 200)
+            wire = self.wire(gateway).post(CHAT, {"model": model, "messages": history}, Cortex_Mode="true")
+            self.assertEqual(wire.response()[0], 200)
             self.assertEqual(len(self.provider.requests) > 1, is_summarized)
 
 

@@ -166,7 +166,8 @@ class Clouds(CostCase):
                      "https://aws-external-anthropic.eu-west-1.api.aws/v1", headers={"anthropic-workspace-id": "wrkspc_1"})
 
     def test_gpt_on_bedrock(self):
-        for endpoint, host in ("mantle", "bedrock-mantle.eu-west-1.api.aws"), ("runtime", "bedrock-runtime.eu-west-1.amazonaws.com"):
+        hosts = {"mantle": "bedrock-mantle.eu-west-1.api.aws", "runtime": "bedrock-runtime.eu-west-1.amazonaws.com"}
+        for endpoint, host in hosts.items():
             provider = openai.providers.bedrock(endpoint=endpoint, region="eu-west-1", access_key_id=AWS.access_key,
                                                 secret_access_key=AWS.secret_key, session_token=AWS.token)
             self.compare(lambda **more: openai.OpenAI(provider=provider, **more), "openai.gpt-6.2-sol", f"https://{host}/openai/v1")
@@ -190,7 +191,8 @@ class Clouds(CostCase):
         url = "https://shop.openai.azure.com"
         self.compare(lambda **more: openai.OpenAI(base_url=f"{url}/openai/v1", api_key=lambda: TOKEN, **more),
                      "gpt-6.2-sol", f"{url}/openai/v1")
-        self.compare(lambda **more: openai.AzureOpenAI(azure_endpoint=url, api_version="2025-04-01-preview", azure_ad_token=TOKEN, **more),
+        self.compare(lambda **more: openai.AzureOpenAI(azure_endpoint=url, api_version="2025-04-01-preview",
+                                                       azure_ad_token=TOKEN, **more),
                      "gpt-6.2-sol", url, type="azure", api_version="2025-04-01-preview")
         self.assertEqual(self.azure_scopes(), {"https://cognitiveservices.azure.com/.default"})
 
@@ -209,7 +211,8 @@ class Clouds(CostCase):
 
     def test_a_path_with_escapes_and_a_query_are_signed_without_the_clients_headers(self):
         gateway = self.behind({"base_url": "https://bedrock-mantle.eu-west-1.api.aws/openai/v1"})
-        self.wire(gateway).request("GET", "/v1/models/a%3Ab?z=1&a=b%20c", X_Amz_Date="19700101T000000Z", X_Amz_Other="1").response()
+        forged = {"X_Amz_Date": "19700101T000000Z", "X_Amz_Other": "1"}
+        self.wire(gateway).request("GET", "/v1/models/a%3Ab?z=1&a=b%20c", **forged).response()
         self.verify_signature(self.cloud.requests[0])
 
     def test_a_translated_request_has_the_version_that_vertex_knows(self):

@@ -221,6 +221,7 @@ class Observed(CostCase):
             gateway = self.priced("--upstream-apis", upstream.name)
             self.provider.reset()
             self.provider.script_model("gpt-4.1", self.stopping(upstream, "not_invented_yet"))
-            wire = self.wire(gateway).post(CHAT.path, {"model": "gpt-4.1", "messages": MESSAGES}, X_Api_Key="ada", Cortex_Mode="true")
+            request = {"model": "gpt-4.1", "messages": MESSAGES}
+            wire = self.wire(gateway).post(CHAT.path, request, X_Api_Key="ada", Cortex_Mode="true")
             self.assertIn("not_invented_yet", self.assert_error(wire, 502)["message"])
             self.assertNotIn(b"call_a", b"".join(request.body for request in self.provider.requests))

@@ -166,17 +166,17 @@ enum RedisSemaphoreScripts {
       return {page, texts, formatSeconds(clock())}
       """)
 
-  /// Defines `reclaim(now, staleAfter)`, which replaces the permits of stale holders with
-  /// tombstones. It works in batches of 1,000, and keeps at most 1,000 tombstones for a day.
+  /// Defines `reclaim(now, cutoff)`, which replaces the permits whose last heartbeat is before
+  /// `cutoff` with tombstones. It works in batches of 1,000, and keeps at most 1,000 tombstones for
+  /// a day.
   ///
   /// It also resets heartbeats that lie in the future to now, so that a client with a wrong clock
   /// does not keep its permit longer than others.
   private static let reclaiming = """
-    local function reclaim(now, staleAfter)
+    local function reclaim(now, cutoff)
       local count = 0
       repeat
-        local stale = redis.call(
-          'ZRANGEBYSCORE', inFlight, '-inf', '(' .. formatSeconds(now - staleAfter), 'LIMIT', 0, 1000)
+        local stale = redis.call('ZRANGEBYSCORE', inFlight, '-inf', '(' .. cutoff, 'LIMIT', 0, 1000)
         if #stale > 0 then
           -- Start with a write that fails when the server is out of memory. Such a server may also
           -- have refused heartbeats, so it must not reclaim anything.
@@ -218,16 +218,17 @@ enum RedisSemaphoreScripts {
 
     """
 
-  /// Reclaims stale permits, then fills or trims the queue.
+  /// Reclaims the permits whose last heartbeat is before a cutoff, then fills or trims the queue.
   ///
-  /// - ARGV: length, stale threshold in seconds, a UUID without its last 12 digits.
-  /// - Returns: `counts`.
+  /// - ARGV: length, stale threshold in seconds, a UUID without its last 12 digits, the cutoff as
+  ///   Unix time in seconds or '-inf'.
+  /// - Returns: {`counts`, the cutoff for the permits that are stale now}.
   static let reconcile = RedisScript(
     name: "reconcile",
     source: prelude + counting + reclaiming + """
       local limit, staleAfter, now = tonumber(ARGV[1]), tonumber(ARGV[2]), clock()
       local free = redis.call('LLEN', queue)
-      reclaim(now, staleAfter)
+      reclaim(now, ARGV[4])
       local target = math.max(0, limit - redis.call('ZCARD', inFlight))
       if free > target then
         if target == 0 then
@@ -255,7 +256,7 @@ enum RedisSemaphoreScripts {
         redis.call('HSET', metadata, 'length', ARGV[1])
       end
       refreshTTLs()
-      return counts(now, staleAfter)
+      return {counts(now, staleAfter), formatSeconds(now - staleAfter)}
       """)
 
   /// Takes a free permit.

@@ -61,28 +61,36 @@ package final class RedisSemaphoreStore: SemaphoreStore, NoticeBoard {
 
   // MARK: Permits
 
+  /// A second command reclaims the permits that were stale at the time of the first. A server that
+  /// freezes runs its pending commands when it wakes, and by then every holder looks stale.
   package func reconcile(
     _ key: NamespacedKey, length: Int, deadline: Duration
   ) async throws(StoreError) -> SemaphoreCounts {
-    // The script appends a 12-digit serial number.
-    let placeholder = Token.uuid().text.dropLast(12)
-    return SemaphoreCounts(
-      try await run(
-        RedisSemaphoreScripts.reconcile, key,
-        [String(length), seconds(reclaimAfter), String(placeholder)], deadline))
+    let (counts, cutoff) = try await reconcile(key, length, reclaimingBefore: "-inf", deadline)
+    guard counts.stale > 0, mayReclaim, let cutoff else { return counts }
+    return try await reconcile(key, length, reclaimingBefore: cutoff, deadline).counts
   }
 
-  /// The stale threshold for reclaiming. After an outage every holder looks dead, so reclaiming is
-  /// suspended until they have had time to reconnect.
-  private var reclaimAfter: Duration {
-    guard configuration.isReclaiming else { return Self.never }
+  private func reconcile(
+    _ key: NamespacedKey, _ length: Int, reclaimingBefore cutoff: String, _ deadline: Duration
+  ) async throws(StoreError) -> (counts: SemaphoreCounts, cutoff: String?) {
+    // The script appends a 12-digit serial number.
+    let placeholder = Token.uuid().text.dropLast(12)
+    let fields = try await run(
+      RedisSemaphoreScripts.reconcile, key,
+      [String(length), seconds(staleAfter), String(placeholder), cutoff], deadline
+    ).array
+    return (SemaphoreCounts(fields?.first ?? .null), fields?.last?.string)
+  }
+
+  /// After an outage every holder looks dead, so reclaiming is suspended until they have had time
+  /// to reconnect.
+  private var mayReclaim: Bool {
     let hasJustRecovered = connections.all.contains {
       $0.client.recentOutage?.explainsMissedHeartbeats(staleAfter: staleAfter) ?? false
     }
-    return hasJustRecovered ? Self.never : staleAfter
+    return configuration.isReclaiming && !hasJustRecovered
   }
-
-  private static let never = Duration.seconds(100 * 365 * 86_400)
 
   package func pop(
     _ key: NamespacedKey, length: Int, ahead: Int?, as holder: Holder, lifetime: Duration,

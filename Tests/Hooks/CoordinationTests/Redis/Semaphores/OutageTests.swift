@@ -48,6 +48,25 @@ import Testing
     }
   }
 
+  @Test func aCommandThatAFrozenServerRunsLateReclaimsNothing() async throws {
+    var configuration = RedisSemaphoreStore.Configuration.withoutTimeout
+    configuration.staleAfter = .seconds(1)
+    try await withSemaphoreRedis(stores: [configuration]) { queue in
+      let store = queue.store
+      let token = try await store.permit(key, of: 1, as: .pod("a", uid: "a"))
+      try await queue.server.pause()
+      let deadline = SystemTime().now + .milliseconds(100)
+      await #expect(throws: StoreError.self) {
+        try await store.reconcile(key, length: 2, deadline: deadline)
+      }
+      try await Task.sleep(for: configuration.staleAfter)
+      queue.server.resume()
+      let key = key
+      try await waitUntil("the late command has run") { try await store.counts(key).length == 2 }
+      #expect(try await store.heartbeat(key, token, as: .pod("a", uid: "a")) == .alive)
+    }
+  }
+
   /// Heartbeats still succeed, and no holder is reclaimed while writes are refused.
   @Test func aServerThatIsOutOfMemoryReclaimsNothing() async throws {
     try await withSemaphoreRedis { queue in
