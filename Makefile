@@ -84,13 +84,18 @@ test-races: ## Run the unit tests of the concurrent modules under ThreadSanitize
 	@PROGRAMS=.build/races/unoptimised scripts/test/run --filter '$(FILTER)' $(RACE_TESTS)
 
 .PHONY: test-models
-test-models: cortex-api ## Test cortex-api on llama-server and Ollama; RECORD=1 updates what `make test` replays
+test-models: cortex-api ## Test cortex-api on llama-server, Ollama and Open WebUI; RECORD=1 updates what `make test` replays
 	@scripts/setup/tools python3 ollama llama-server
 	@scripts/setup/python-environment >/dev/null
 	@scripts/setup/python-environment Tests/Cortex/Clients/frameworks.txt >/dev/null
 	@python3 -B Tests/Support/python/local_models.py
 	@MODELS=$(if $(filter-out 0,$(RECORD)),record,real) scripts/test/run --filter '$(FILTER)' \
 	  Cortex/Clients/test_{real_models,coding_clients}
+	@scripts/setup/tools chromium
+	@UV_EXCLUDE=Tests/Cortex/Clients/open_webui_excluded.txt \
+	  scripts/setup/python-environment Tests/Cortex/Clients/open_webui.txt >/dev/null
+	@MODELS=$(if $(filter-out 0,$(RECORD)),record,real) PYTHONPATH=Tests/Support/python \
+	  .build/venv/bin/python -B Tests/Cortex/Clients/open_webui.py
 	@$(DEMO_CORTEX) .build/models/test.gguf </dev/null
 	@$(DEMO_CORTEX) </dev/null
 	@MODELS=real scripts/test/run --jobs 1 --filter '$(FILTER)' Documents/test_{cortex,coding_clients}

@@ -46,6 +46,7 @@ nav:
       - docs/tutorials/build-cache.md
       - docs/tutorials/local-budget.md
       - docs/tutorials/coding-client.md
+      - docs/tutorials/chat-front-end.md
   - How-to guides:
       - docs/how-to/install.md
       - docs/how-to/gitops.md

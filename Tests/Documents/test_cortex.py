@@ -49,5 +49,6 @@ class Cortex(unittest.TestCase):
             f"{CATALOG_URL} &": '"$SCRATCH/catalog.json"'})
 
     def test_agents(self):
-        run_pages(self, "docs/how-to/llm-agents.md", PROVIDER + "serve cortex-api",
-                  substitutions=SERVE | {"curl -s ": "curl -sf "})
+        run_pages(self, "docs/how-to/llm-agents.md", PROVIDER, substitutions={
+            ".build/unoptimised/cortex-api --agent-models": "serve .build/unoptimised/cortex-api --agent-models",
+            "curl -s ": "curl -sf "})

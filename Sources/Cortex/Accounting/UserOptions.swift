@@ -37,6 +37,14 @@ package struct UserOptions: ParsableArguments, Sendable {
       """)
   package var keysFile: String?
 
+  @Option(
+    "agent-tools", .list(of: ToolGrant.allowed, parse: ToolGrant.init),
+    help: """
+      What agents may use for callers without an API key, such as web,search. Keys and the users in \
+      the keys file have their own grants.
+      """)
+  package var defaultTools: [ToolGrant] = []
+
   // Coding clients send their whole context with each request, so the default allows 200,000
   // tokens every three seconds.
   @Option(

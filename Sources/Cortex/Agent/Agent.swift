@@ -5,6 +5,13 @@ package import Logging
 /// with their results until the model calls no more tools.
 package struct Agent: Sendable {
   package var tools: ToolRegistry
+  /// Where the tools, and a front end that renders the answer, may send data.
+  package var egress = EgressPolicy()
+  /// Whether progress is sent as reasoning, which chat front ends show, instead of to
+  /// ``AgentOutput/report(progress:)``.
+  package var showsProgress = false
+  /// Whether the answer ends with a list of its sources, for a client that gets no annotations.
+  package var listsSources = false
   /// The operator's instructions, appended to the built-in system prompt.
   package var instructions: String
   package var limits: AgentLimits

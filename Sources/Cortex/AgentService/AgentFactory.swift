@@ -1,26 +1,29 @@
+package import Accounting
 import Agent
 import Core
 import HTTPClient
+package import LLMProtocols
 package import Logging
 package import NIOCore
 package import Providers
 package import ServiceKit
 import WebTools
 
-/// Builds an agent (a model that calls tools in a loop) for each request with the header
-/// `Cortex-Mode: true`.
+/// Builds an agent (a model that calls tools in a loop) for each request that asks for one,
+/// with the tools that its caller has been given.
 package final class AgentFactory: Sendable {
   package let remoteTools: RemoteTools
   /// Nil unless a search server is configured.
   let search: SearchTool?
   /// False if the operator has set one context size for all models.
   let usesModelContext: Bool
-  /// The agent with the tools that all requests share.
+  private let models: [ModelPattern]
+  /// An agent without tools.
   private let agent: Agent
   private let browserEndpoint: BrowserEndpoint?
-  private let lookup: GuardedResolver
-  /// Makes the tools that read pages, using the request's browser if there is one.
-  private let pageTools: @Sendable (AgentBrowser?) -> [any AgentTool]
+  private let web: GuardedWebClient.Configuration
+  private let connectors: [any Connector]
+  private let documents = DocumentLimiter()
   private let eventLoopGroup: any EventLoopGroup
 
   /// - Parameter network: Its proxy and its CAs apply to all of the agents' HTTPS requests.
@@ -32,37 +35,65 @@ package final class AgentFactory: Sendable {
     let metrics = AgentMetrics()
     usesModelContext = options.contextTokens == nil
     search = try Self.search(options, network, eventLoopGroup)
-    agent = Agent(
-      tools: ToolRegistry(search.map { [$0] } ?? []),
+    models = options.models
+    var agent = Agent(
+      tools: ToolRegistry([]),
       instructions: options.instructions ?? "", limits: options.limits,
       store: EncryptedAgentStore(blobs: blobs), logger: logger, report: { metrics.count($0) })
+    agent.egress.listedHosts = options.listedHosts
+    agent.egress.links = { WebAddress.all(in: $0).map(\.description) }
+    self.agent = agent
     browserEndpoint = options.browserURL.map {
       BrowserEndpoint($0, token: options.browserToken?.reveal)
     }
-    lookup = GuardedResolver(addressGuard: AddressGuard(allowed: options.allowedNetworks))
     var web = GuardedWebClient.Configuration()
-    web.lookup = lookup
+    web.lookup = GuardedResolver(addressGuard: AddressGuard(allowed: options.allowedNetworks))
     web.proxies = network.proxies
-    let client = GuardedWebClient(web, eventLoopGroup: eventLoopGroup)
-    let connectors = options.accounts.connectors(client)
-    let documents = DocumentLimiter()
-    pageTools = { browser in
-      let open = OpenURLTool(
-        connectors: connectors, client: client, limiter: documents, browser: browser)
-      return [open] + (browser.map { [BrowseTool($0)] } ?? [])
-    }
+    self.web = web
+    connectors = options.accounts.connectors(GuardedWebClient(web, eventLoopGroup: eventLoopGroup))
     remoteTools = RemoteTools(
       try Self.clients(options, network, eventLoopGroup), logger: logger)
     self.eventLoopGroup = eventLoopGroup
   }
 
-  /// Returns an agent for one request, with a browser session of its own.
-  func makeAgent() async -> (agent: Agent, browser: AgentBrowser?) {
-    let browser = browserEndpoint.map {
-      AgentBrowser($0, lookup: lookup, eventLoopGroup: eventLoopGroup)
+  /// Returns why a caller cannot run a model as an agent, with status 403, or nil if it can.
+  package func refusal(of model: String?, for caller: Caller) -> APIError? {
+    guard models.contains(where: { $0.matches(model ?? "") }) else {
+      let subject = models.isEmpty ? "Agents are off" : "This model cannot run as an agent"
+      return .forbidden("\(subject). The operator can name it in --agent-models.", param: "model")
     }
+    guard caller.tools.isEmpty else { return nil }
+    let remedy = caller.keyLabel == nil ? "--agent-tools" : "`cortex-api keys update --tools`"
+    return .forbidden("You have no tools for an agent. The operator can grant them with \(remedy).")
+  }
+
+  /// Returns an agent for one request, with a browser session of its own.
+  func makeAgent(with grants: Set<ToolGrant>) async -> (agent: Agent, browser: AgentBrowser?) {
+    let names = grants.map(\.description)
+    let granted = connectors.filter { names.contains($0.account) }
+    var policy = agent.egress
+    policy.hasAccounts = !granted.isEmpty || remoteTools.hasServer(in: grants)
+    policy.allowsOtherHosts = grants.contains(.web)
+    policy.allowsListedHosts = grants.contains(.web) || grants.contains(.listedHosts)
+    var web = web
+    web.allowsRedirect = policy.allowsRedirect
+    let client = GuardedWebClient(web, eventLoopGroup: eventLoopGroup)
+    // A page in a browser loads what it likes, from any host.
+    let browser = (policy.allowsOtherHosts ? browserEndpoint : nil).map {
+      AgentBrowser($0, lookup: web.lookup, eventLoopGroup: eventLoopGroup)
+    }
+    var tools: [any AgentTool] = []
+    if policy.allowsListedHosts || !granted.isEmpty {
+      tools.append(
+        OpenURLTool(
+          connectors: granted, withheld: connectors.filter { !names.contains($0.account) },
+          client: client, limiter: documents, browser: browser, policy: policy))
+    }
+    if let browser { tools.append(BrowseTool(browser, client: client, policy: policy)) }
+    if let search, grants.contains(.search) { tools.append(search) }
     var agent = agent
-    agent.tools = ToolRegistry(pageTools(browser) + agent.tools.all + (await remoteTools.tools()))
+    agent.egress = policy
+    agent.tools = ToolRegistry(tools + (await remoteTools.tools(of: grants)))
     return (agent, browser)
   }
 

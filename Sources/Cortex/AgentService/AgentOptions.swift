@@ -2,11 +2,26 @@ import Agent
 import ArgumentParser
 import Core
 import HTTPClient
+import LLMProtocols
 import ServiceKit
 import WebTools
 
-/// The options for the tools and limits of agents (`Cortex-Mode: true`).
+/// The options for the tools and limits of agents.
 package struct AgentOptions: ParsableArguments, Sendable {
+  @Option(
+    "agent-models",
+    .list(of: "names, each with at most one *, at its end", parse: ModelPattern.init),
+    help: """
+      The models that can run as an agent, under the name agent/MODEL. A trailing * matches any \
+      suffix. Without this, agents are off.
+      """)
+  var models: [ModelPattern] = []
+
+  @Option(
+    "agent-hosts", .list(of: "hosts such as docs.example.com or *.example.com", parse: host),
+    help: "The hosts that agents may open with any URL, even one that has private text.")
+  var listedHosts: [String] = []
+
   @Option(
     "loop-budget", .integer(in: 1...1000), help: "The maximum number of model calls per response.")
   private var maximumRounds = AgentLimits().maximumRounds
@@ -79,6 +94,12 @@ package struct AgentOptions: ParsableArguments, Sendable {
   @OptionGroup private var accountOptions: AgentAccountOptions
 
   package init() {}
+
+  private static func host(_ pattern: String) -> String? {
+    let name = pattern.trimmingPrefix("*.").lowercased()
+    return !name.contains("*") && WebAddress("https://\(name)")?.host == name
+      ? pattern.lowercased() : nil
+  }
 
   var accounts: AgentAccounts { accountOptions.accounts }
 

@@ -3,38 +3,57 @@ package import LLMProtocols
 
 /// A request for an agent's response, in any of the three APIs.
 package struct AgentRequest {
-  /// The request in Chat Completions, which the agent speaks.
+  /// Put before the name of a model, it selects that model's agent.
+  package static let modelPrefix = "agent/"
+
+  /// The request in Chat Completions, which the agent speaks. Its model has no ``modelPrefix``.
   package let chat: ChatCompletionRequest
   /// `nil` if the client speaks Chat Completions too.
   package let translation: Translation?
+  /// Whether the model's name has selected the agent, as in a chat front end, and not the header.
+  let isSelectedByName: Bool
+
+  /// Returns the model that a name such as `agent/gpt-4.1` refers to, or nil for any other name.
+  package static func model(named name: String?) -> String? {
+    guard let name, name.utf8.starts(with: modelPrefix.utf8) else { return nil }
+    return String(decoding: name.utf8.dropFirst(modelPrefix.utf8.count), as: UTF8.self)
+  }
 
   /// - Throws: Status 413 if the body is too large, or 400 if it is invalid or asks for something
   ///   that an agent cannot do.
   package init(
-    parsing bytes: [UInt8], as api: ModelAPI, defaultModel: String?, limits: RequestLimits
+    _ original: GenerationRequest, defaultModel: String?, limits: RequestLimits
   ) throws(APIError) {
-    if api == .chat {
-      chat = try ChatCompletionRequest(parsing: bytes, limits: limits)
+    var body = original.root.document
+    if original.api == .chat {
       translation = nil
     } else {
-      let original = try GenerationRequest(parsing: bytes, as: api, limits: limits)
       let translated = try original.translatedBody(
         to: .chat, identity: ResponseIdentity(model: original.model ?? defaultModel))
-      chat = try ChatCompletionRequest(parsing: translated.body.bytes, limits: limits)
+      body = translated.body
       translation = translated.translation
     }
+    var bytes = body.bytes
+    let model = Self.model(named: original.model)
+    if let model {
+      var edits = JSONObjectEdits(body.root)
+      edits.set("model", to: model)
+      do { bytes = try edits.applied() } catch { throw .invalidJSON(error) }
+    }
+    isSelectedByName = model != nil
+    chat = try ChatCompletionRequest(parsing: bytes, limits: limits)
     guard chat.choiceCount == 1 else {
-      throw APIError.invalidRequest("n must be 1 with Cortex-Mode: true.", param: "n")
+      throw APIError.invalidRequest("n must be 1 with an agent.", param: "n")
     }
     // Calls of legacy functions and custom tools have other formats, which the agent would drop.
     guard chat.root.nonNullMember("functions") == nil else {
       throw APIError.invalidRequest(
-        "functions cannot be used with Cortex-Mode: true: use tools.", param: "functions")
+        "functions cannot be used with an agent: use tools.", param: "functions")
     }
     let tools = chat.tools?.elements ?? []
     guard !tools.contains(where: { $0.member("type")?.string == "custom" }) else {
       throw APIError.invalidRequest(
-        "tools must be of type function with Cortex-Mode: true.", param: "tools")
+        "tools must be of type function with an agent.", param: "tools")
     }
   }
 }

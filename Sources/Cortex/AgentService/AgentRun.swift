@@ -3,6 +3,7 @@ import Agent
 package import Core
 import JSON
 package import LLMProtocols
+package import Logging
 package import Providers
 package import Streaming
 import WebTools
@@ -16,6 +17,8 @@ package final class AgentRun: EventSource {
   private let translation: Translation?
   private let bodyReservation: ByteBudget.Reservation?
   private let owner: String
+  /// The model's name in the response.
+  private let name: String
   private let model: ProviderModel
   private let tokens = TokenCounter()
 
@@ -24,31 +27,36 @@ package final class AgentRun: EventSource {
   ///   - agents: Provides the agent and its tools.
   ///   - exchange: Sends each of the agent's calls to its model.
   ///   - tracker: Reserves and charges each round.
-  ///   - owner: Identifies the user, whose stored results others must not see.
+  ///   - caller: Decides the tools. Others must not see what is stored for it.
+  ///   - logger: Gets one line for each tool call.
   ///   - bodyReservation: Is kept until the end, because every model call sends the body again.
   package init(
     _ request: AgentRequest, agents: AgentFactory, exchange: GenerationExchange,
-    tracker: UsageTracker?, owner: String, bodyReservation: ByteBudget.Reservation?
+    tracker: UsageTracker?, caller: Caller, logger: Logger,
+    bodyReservation: ByteBudget.Reservation?
   ) async {
     var exchange = exchange
     exchange.receivesTranslations = request.translation != nil
     model = ProviderModel(exchange: exchange, tracker: tracker, spent: tokens)
-    var (agent, browser) = await agents.makeAgent()
+    var (agent, browser) = await agents.makeAgent(with: caller.tools)
+    agent.showsProgress = request.isSelectedByName
+    agent.listsSources = request.isSelectedByName && request.translation != nil
     if agents.usesModelContext, let limit = await exchange.inputLimit() {
       // The rest is for the system prompt, the tools and the response.
       agent.limits.contextTokens = max(limit / 4 * 3, AgentLimits.minimumContextTokens)
     }
-    if let span = exchange.call.span {
-      agent.report = { [count = agent.report] report in
-        count(report)
-        let errorType = [.done, .cached].contains(report.outcome) ? nil : report.outcome.rawValue
-        span.recordToolCall(report.tool, duration: report.duration, errorType: errorType)
-      }
+    agent.report = { [count = agent.report, span = exchange.call.span] report in
+      count(report)
+      logger.info("tool call", metadata: report.metadata)
+      let errorType = [.done, .cached].contains(report.outcome) ? nil : report.outcome.rawValue
+      span?.recordToolCall(report.tool, duration: report.duration, errorType: errorType)
     }
     self.agent = agent
     self.browser = browser
     self.request = request.chat
-    self.owner = owner
+    // A turn that one key has suspended can hold what the owner's other keys must not read.
+    owner = (caller.tools.map(\.description).sorted() + [caller.account]).joined(separator: "\n")
+    name = (request.isSelectedByName ? AgentRequest.modelPrefix : "") + (model.call.model ?? "")
     self.bodyReservation = bodyReservation
     translation = request.translation
   }
@@ -81,9 +89,21 @@ package final class AgentRun: EventSource {
       if let browser { group.addTask { await browser.run() } }
       defer { group.cancelAll() }
       try await agent.respond(
-        request, for: owner, using: model, named: model.call.model ?? "", to: &output, spent: tokens
+        request, for: owner, using: model, named: name, to: &output, spent: tokens
       )
     }
+  }
+}
+
+extension ToolReport {
+  /// The fields of the log line, which has neither arguments nor results.
+  fileprivate var metadata: Logger.Metadata {
+    var metadata: Logger.Metadata = [
+      "tool": "\(tool)", "outcome": "\(outcome.rawValue)", "seconds": "\(duration / .seconds(1))",
+    ]
+    if let target { metadata["host"] = "\(target.host.prefix(255))" }
+    if case .account(let name) = target?.kind { metadata["account"] = "\(name)" }
+    return metadata
   }
 }
 

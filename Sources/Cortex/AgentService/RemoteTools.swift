@@ -1,3 +1,4 @@
+import Accounting
 import Agent
 import Core
 import Logging
@@ -23,10 +24,16 @@ package final class RemoteTools: Service {
     self.logger = logger
   }
 
-  /// Returns the tools of all available servers, in configuration order.
-  func tools() async -> [any AgentTool] {
+  /// Whether any of the grants is for a configured server.
+  func hasServer(in grants: Set<ToolGrant>) -> Bool {
+    clients.contains { grants.contains(.mcp($0.server.name)) }
+  }
+
+  /// Returns the tools of the granted servers that are available, in configuration order.
+  func tools(of grants: Set<ToolGrant>) async -> [any AgentTool] {
     await withTaskGroup(of: (index: Int, tools: [MCPTool]).self) { group in
-      for (index, client) in clients.enumerated() where isAvailable(client.server.name) {
+      for (index, client) in clients.enumerated()
+      where grants.contains(.mcp(client.server.name)) && isAvailable(client.server.name) {
         group.addTask { (index, await self.tools(of: client)) }
       }
       var found: [(index: Int, tools: [MCPTool])] = []

@@ -1,3 +1,4 @@
+package import Accounting
 import Core
 import JSON
 package import LLMProtocols
@@ -40,13 +41,19 @@ package struct ServerSearch: Sendable {
   /// Runs the search with the agents' search server.
   ///
   /// - Returns: The response body: a message, or its events if the request is streaming.
-  /// - Throws: Status 400 without a search server, 502 if it fails, or `CancellationError`.
-  package func run(with agents: AgentFactory, logger: Logger) async throws -> [UInt8] {
+  /// - Throws: Status 400 without a search server, 403 without the grant, 502 if it fails, or `CancellationError`.
+  package func run(with agents: AgentFactory, for caller: Caller, logger: Logger) async throws
+    -> [UInt8]
+  {
     guard let tool = agents.search else {
       var error = refusal
       error.error.message += " Start the gateway with --search-url to let it run the search."
       throw error
     }
+    guard caller.tools.contains(.search) else {
+      throw APIError.forbidden("You have not been given the tool search.", param: "tools")
+    }
+    logger.info("tool call", metadata: ["tool": "web_search", "host": "\(tool.host)"])
     do {
       let hits = try await withDeadline(.now + Self.timeout) {
         try await tool.search(query, isWanted: accepts).hits

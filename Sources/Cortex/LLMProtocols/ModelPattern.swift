@@ -1,6 +1,8 @@
 /// A model name, or a prefix of model names followed by `*`.
-package struct ModelPattern: Sendable, Hashable {
+package struct ModelPattern: Sendable, Hashable, CustomStringConvertible {
   package let text: String
+
+  package var description: String { text }
 
   /// Fails if `text` is empty or has a `*` before its end.
   package init?(_ text: String) {

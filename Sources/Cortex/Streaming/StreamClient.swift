@@ -28,10 +28,7 @@ package final class StreamClient {
   package func startKeepAlive(every interval: Duration) {
     var bytes = Self.encode(comment: "keep-alive")
     // Only an event resets Codex's idle timer. OpenAI's SDKs would pass it on to their caller.
-    let isCodex = ["originator", "user-agent"].contains {
-      exchange.request.headers.first(name: $0)?.lowercased().hasPrefix("codex") == true
-    }
-    if isCodex, endpoint == .responses {
+    if exchange.isFromCodex, endpoint == .responses {
       ServerSentEventEncoder.append(
         name: "keepalive", data: #"{"type":"keepalive"}"#.utf8, to: &bytes)
     }
@@ -89,5 +86,14 @@ package final class StreamClient {
     var bytes: [UInt8] = []
     ServerSentEventEncoder.appendComment(comment.utf8, to: &bytes)
     return bytes
+  }
+}
+
+extension HTTPExchange {
+  /// Whether the client is OpenAI's Codex.
+  package var isFromCodex: Bool {
+    ["originator", "user-agent"].contains {
+      request.headers.first(name: $0)?.lowercased().hasPrefix("codex") == true
+    }
   }
 }

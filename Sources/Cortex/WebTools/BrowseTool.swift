@@ -1,6 +1,7 @@
 package import Agent
 import ChromeDevTools
 package import JSON
+import NIOHTTP1
 import Synchronization
 
 /// The `browse` tool, with which the model drives one browser page that stays open between calls.
@@ -11,8 +12,16 @@ package final class BrowseTool: AgentTool {
 
   private let browser: AgentBrowser
   private let page = Mutex<Page?>(nil)
+  private let client: any WebClient
+  private let policy: EgressPolicy
 
-  package init(_ browser: AgentBrowser) { self.browser = browser }
+  /// - Parameter client: Checks a URL's redirects where `policy` limits them, because the browser
+  ///   follows all.
+  package init(_ browser: AgentBrowser, client: any WebClient, policy: EgressPolicy) {
+    self.browser = browser
+    self.client = client
+    self.policy = policy
+  }
 
   package let definition = ToolDefinition(
     name: "browse",
@@ -32,6 +41,18 @@ package final class BrowseTool: AgentTool {
       ],
       "required": ["action"],
     ], isSequential: true)
+
+  package func target(of arguments: JSONValue) -> ToolTarget? {
+    let host = page.withLock { $0 }.flatMap { WebAddress($0.url)?.host } ?? ""
+    switch arguments["action"]?.string.flatMap(Action.init) {
+    case .open:
+      let address = arguments["url"]?.string.flatMap { WebAddress($0) }
+      return address.map { ToolTarget(.link($0.description), host: $0.host) }
+    case .click, .back: return ToolTarget(.click, host: host)
+    case .fill: return ToolTarget(.input, host: host)
+    case .read, .screenshot, nil: return nil
+    }
+  }
 
   package func call(
     _ arguments: JSONValue, progress: @Sendable (String) -> Void
@@ -59,6 +80,13 @@ package final class BrowseTool: AgentTool {
         throw ToolError("url must start with http:// or https://.")
       }
       progress("opening \(address.host)")
+      if policy.isRestricted, policy.isListed(address.host) {
+        do throws(WebError) {
+          _ = try await client.send(WebRequest(.GET, address, limit: 1))
+        } catch {
+          throw ToolError("\(address) cannot be opened: \(error)")
+        }
+      }
       let page = try await openPage()
       guard try await browser.open(address, in: page)?.isDownload != true else {
         throw ToolError("This is a download: use open_url.")

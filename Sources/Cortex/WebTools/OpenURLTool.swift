@@ -16,16 +16,21 @@ package struct OpenURLTool: AgentTool {
   private static let maximumImageBytes = 8 << 20
 
   private let connectors: [any Connector]
+  /// Those whose accounts the caller has not been given. Their URLs are opened like any other.
+  private let withheld: [any Connector]
   private let client: any WebClient
   private let limiter: DocumentLimiter
   /// Without a browser, pages are read without running their scripts.
   private let browser: AgentBrowser?
+  private let policy: EgressPolicy
 
   /// The first connector that accepts a URL opens it. Share one limiter across the process.
   package init(
-    connectors: [any Connector], client: any WebClient, limiter: DocumentLimiter,
-    browser: AgentBrowser?
+    connectors: [any Connector], withheld: [any Connector], client: any WebClient,
+    limiter: DocumentLimiter, browser: AgentBrowser?, policy: EgressPolicy
   ) {
+    self.withheld = withheld
+    self.policy = policy
     self.connectors = connectors
     self.client = client
     self.limiter = limiter
@@ -48,6 +53,16 @@ package struct OpenURLTool: AgentTool {
       ],
       "required": ["url"],
     ], isCacheable: true, isPaged: true)
+
+  package func target(of arguments: JSONValue) -> ToolTarget? {
+    guard let address = arguments["url"]?.string.flatMap(WebLink.init)?.address else { return nil }
+    if let connector = connectors.first(where: { $0.canOpen(address) }) {
+      return ToolTarget(.account(connector.account), host: address.host)
+    }
+    var target = ToolTarget(.link(address.description), host: address.host)
+    target.missingAccount = withheld.first { $0.canOpen(address) }?.account
+    return target
+  }
 
   package func call(
     _ arguments: JSONValue, progress: @Sendable (String) -> Void
@@ -93,13 +108,16 @@ package struct OpenURLTool: AgentTool {
   }
 
   private func download(_ address: WebAddress, fragment: String?) async throws -> ToolResult {
+    // The fragment is the model's text, and a page's scripts could see where it is marked.
+    let marked = policy.isRestricted ? nil : fragment
     let response: WebResponse
     do throws(WebError) {
       response = try await fetch(address, limit: Self.firstDownloadBytes)
     } catch {
-      // Some sites respond only to browsers.
+      // Some sites respond only to browsers. But a browser would follow any redirect of a listed host.
       guard ![.refused, .cancelled].contains(error.kind),
-        let page = try await browser?.text(at: address, fragment: fragment),
+        !(policy.isRestricted && policy.isListed(address.host)),
+        let page = try await browser?.text(at: address, fragment: marked),
         let status = page.status
       else { throw Self.toolError(error, address) }
       return result(page.text, address, status, section: page.section)
@@ -107,7 +125,7 @@ package struct OpenURLTool: AgentTool {
     guard let browser, Self.documentLimit(response) == nil,
       ["text/html", "application/xhtml+xml"].contains(response.mediaType)
     else { return try await read(response, fragment: fragment) }
-    if let page = try await browser.text(at: response.address, fragment: fragment) {
+    if let page = try await browser.text(at: response.address, fragment: marked) {
       return result(
         page.text, response.address, page.status ?? response.status, section: page.section)
     }

@@ -30,6 +30,9 @@ package struct SearchTool: AgentTool {
     self.path = path
   }
 
+  /// The search server's host, in lower case.
+  package var host: String { upstream.configuration.origin.host.lowercased() }
+
   package let definition = ToolDefinition(
     name: "web_search",
     description: """
@@ -44,6 +47,10 @@ package struct SearchTool: AgentTool {
       ],
       "required": ["query"],
     ], isCacheable: true)
+
+  package func target(of arguments: JSONValue) -> ToolTarget? {
+    ToolTarget(.search, host: host)
+  }
 
   package func call(
     _ arguments: JSONValue, progress: @Sendable (String) -> Void

@@ -12,6 +12,7 @@ import http_client
 import shapes
 from local_process import Process
 from scripted_server import ScriptedServer
+from servers import AGENTS
 from test_openai import SDK
 from testbed import PROGRAMS, free_port
 
@@ -82,6 +83,10 @@ class AgentCase(SDK):
     """A gateway whose agents may open a site on this machine."""
 
     options = ("--agent-networks", "127.0.0.1/32", "--tool-cache-ttl-seconds", "0")
+
+    @classmethod
+    def start(cls, *options, **variables):
+        return super().start(*options, **{**AGENTS, **cls.variables, **variables})
 
     @classmethod
     def setUpClass(cls):

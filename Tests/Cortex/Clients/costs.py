@@ -9,7 +9,7 @@ import pathlib
 import sysconfig
 import tempfile
 
-from servers import Case, Gateway
+from servers import AGENTS, Case, Gateway
 from testbed import TIMEOUT
 
 MESSAGES = [{"role": "user", "content": "Hello."}]
@@ -20,13 +20,15 @@ CATALOG = pathlib.Path(sysconfig.get_path("purelib"), "litellm/model_prices_and_
 
 
 def key(secret, owner=None, **fields):
-    return {"sha256": hashlib.sha256(secret.encode()).hexdigest(), "owner": owner or secret, **fields}
+    return {"sha256": hashlib.sha256(secret.encode()).hexdigest(), "owner": owner or secret, "tools": ["web"], **fields}
 
 
 KEYS = (key("ada"), key("bob"))
 
 
 class CostCase(Case):
+    variables = AGENTS
+
     def setUp(self):
         super().setUp()
         self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
@@ -37,12 +39,12 @@ class CostCase(Case):
 
     def priced(self, *options, prices=(PRICE,), keys=KEYS, **more):
         gateway = Gateway(self.provider, "--prices", self.write("prices", prices),
-                          "--api-keys-file", self.write("keys", keys), *options, **more)
+                          "--api-keys-file", self.write("keys", keys), *options, **{**self.variables, **more})
         self.addCleanup(gateway.stop)
         return gateway
 
     def with_catalog(self, *options, catalog=CATALOG, **more):
-        gateway = Gateway(self.provider, "--model-catalog", catalog, *options, **more)
+        gateway = Gateway(self.provider, "--model-catalog", catalog, *options, **{**self.variables, **more})
         self.addCleanup(gateway.stop)
         return gateway
 

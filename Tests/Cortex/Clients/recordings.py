@@ -18,7 +18,7 @@ import urllib.parse
 
 import shapes
 from provider import Provider
-from servers import Gateway
+from servers import AGENTS, Gateway
 from testbed import TIMEOUT
 
 MODE = os.environ.get("MODELS", "replay")
@@ -90,9 +90,9 @@ class RecordedCase(unittest.TestCase):
 
     @contextlib.contextmanager
     def gateway(self, **variables):
-        """Runs a subtest with a new gateway, which has default settings except for `variables`."""
+        """Runs a subtest with a new gateway, which has agents and otherwise defaults, except for `variables`."""
         with self.subTest(**variables):
-            gateway = Gateway(self.provider, **variables)
+            gateway = Gateway(self.provider, **AGENTS, **variables)
             try:
                 yield gateway
                 gateway.assert_running()

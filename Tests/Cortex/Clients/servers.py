@@ -21,6 +21,10 @@ os.environ.pop("SSL_CERT_FILE", None)
 os.environ.setdefault("SSL_CERT_DIR", "/etc/ssl/certs")
 
 
+# The variables that turn agents on, for callers without a key.
+AGENTS = {"AGENT_MODELS": "*", "AGENT_TOOLS": "web,search"}
+
+
 class Gateway(Process):
     """A gateway process on ephemeral ports, in front of a provider."""
 
@@ -52,6 +56,10 @@ class Gateway(Process):
 
     def wait_until_ready(self):
         self.wait_until(lambda: self.monitor_page("/readyz").status == 200, "the gateway is ready")
+
+    def log(self, message):
+        """Returns the log lines that have this message."""
+        return [line for line in map(json.loads, self.output.splitlines()) if line["message"] == message]
 
     def assert_running(self):
         if self.process.poll() is not None:

@@ -138,8 +138,7 @@ class Pages(AgentCase):
 
     def test_unsupported_agent_requests_are_rejected(self):
         with self.assertRaises(openai.BadRequestError) as caught:
-            self.client.embeddings.create(
-                model="text-embedding-3-small", input="x", extra_headers={"Cortex-Mode": "true"})
+            self.client.completions.create(model="gpt-4.1", prompt="x", extra_headers={"Cortex-Mode": "true"})
         self.assertEqual(caught.exception.code, "cortex_mode")
         for name, value in {
                 "n": 2, "functions": [ADD["function"]],
@@ -325,7 +324,7 @@ class RemoteTools(AgentCase):
         file.write_text(json.dumps({"mcpServers": {"things": {
             "url": f"http://127.0.0.1:{port}/mcp", "headers": {"X-Key": "${THINGS_KEY}"}}}}))
         cls.options = (*AgentCase.options, "--mcp-servers", str(file))
-        cls.variables = {"THINGS_KEY": "s3cret"}
+        cls.variables = {"THINGS_KEY": "s3cret", "AGENT_TOOLS": "web,mcp:things"}
         super().setUpClass()
 
     def setUp(self):
@@ -463,7 +462,8 @@ class BrowserGuard(AgentCase):
 class PromptInjection(AgentCase):
     """Only one address is allowed, and its site is untrusted."""
 
-    variables = {"SYSTEM_PROMPT": "Be kind.", "GITHUB_TOKEN": "ghp_s3cret"}
+    variables = {"SYSTEM_PROMPT": "Be kind.", "GITHUB_TOKEN": "ghp_s3cret", "AGENT_TOOLS": "web,github",
+                 "AGENT_HOSTS": "127.0.0.1,169.254.169.254"}
 
     def test_page_content_is_marked_as_untrusted(self):
         self.site.pages["/"] = "text/html", (
@@ -510,6 +510,7 @@ class Connectors(AgentCase):
             "GITHUB_TOKEN": GITHUB_TOKEN, "GITHUB_URL": cls.services.url,
             "SLACK_BOT_TOKEN": SLACK_TOKEN, "SLACK_URL": cls.services.url,
             "GOOGLE_SERVICE_ACCOUNT_KEY": str(folder / "key.json"), "GOOGLE_URL": cls.services.url,
+            "AGENT_TOOLS": "github,slack,google",
         }
         super().setUpClass()
 

@@ -161,6 +161,12 @@ class DefaultModels(CodingClients, CostCase):
         self.assertEqual(self.codex(gateway), "Paris")
         self.assert_charged_for(gateway, "gpt-6.1-sol")
 
+    def test_codex_asks_once_when_its_budget_is_spent(self):
+        gateway = self.with_catalog("--upstream-profile", "openai", "--budget", 0)
+        with self.assertRaisesRegex(AssertionError, "budget of 0 USD per month is spent"):
+            self.codex(gateway, "-c", "model_providers.cortex.stream_max_retries=5")
+        self.assertEqual(gateway.metrics()['cortex_budget_refusals_total{reason="spent"}'], 1)
+
     def test_codex_gets_a_long_answer_from_claude(self):
         words = [f"w{number}" for number in range(12_000)]
         gateway = self.serve("anthropic", self.claude_with(words))

@@ -10,7 +10,7 @@ import anthropic
 import openai
 
 import shapes
-from servers import CLIENT_KEY, Case
+from servers import AGENTS, CLIENT_KEY, Case
 from testbed import TIMEOUT, eventually
 
 PROMPT = [{"role": "user", "content": "How does it begin?"}]
@@ -29,6 +29,8 @@ OVERFLOW = {"error": {
 
 
 class Profiles(Case):
+    variables = AGENTS
+
     def setUp(self):
         super().setUp()
         self.model = self.id().rsplit(".test_")[-1]

@@ -9,7 +9,7 @@ import openai
 
 import shapes
 from hosted import MESSAGES, Reply
-from servers import CLIENT_KEY, Case
+from servers import AGENTS, CLIENT_KEY, Case
 from testbed import TIMEOUT
 
 SHORT, LONG = {"type": "ephemeral"}, {"type": "ephemeral", "ttl": "1h"}
@@ -18,7 +18,7 @@ REPLY = Reply([("text", "Hi.")])
 
 
 class PromptCaching(Case):
-    variables = {"UPSTREAM_PROFILE": "anthropic"}
+    variables = {"UPSTREAM_PROFILE": "anthropic", **AGENTS}
 
     def setUp(self):
         super().setUp()

@@ -25,11 +25,11 @@ class TeamCase(CostCase):
         return done.stdout.strip() if check else done.stderr
 
     def create(self, owner, *options):
-        return self.keys("create", "--owner", owner, *options)
+        return self.keys("create", "--owner", owner, "--tools=web", *options)
 
     def serve(self, *options, prices=(PRICE,), **more):
         gateway = Gateway(self.provider, "--prices", self.write("prices", prices),
-                          "--api-keys-file", self.directory / "keys.json", *options, **more)
+                          "--api-keys-file", self.directory / "keys.json", "--agent-models=*", *options, **more)
         self.addCleanup(gateway.stop)
         return gateway
 
@@ -93,6 +93,7 @@ class Keys(TeamCase):
         self.assertEqual(self.status(gateways[0], other), 200)
 
     def test_each_request_is_logged_once_without_its_content(self):
+        self.keys("team", "search")
         secret = self.create("ada", "--name=laptop", "--team=search")
         gateway = self.serve()
         for one, stream in ((secret, False), (secret, True), ("sk-unknown", False)):
@@ -109,6 +110,7 @@ class Keys(TeamCase):
 class Budgets(TeamCase):
     def test_a_team_shares_a_budget_and_spend_is_broken_down(self):
         self.keys("team", "search", "--budget=0.6")
+        self.keys("team", "ads")
         laptop, ci = (self.create("ada", "--team=search", "--name", name) for name in ("laptop", "ci"))
         bob, eve = self.create("bob", "--team=search", "--budget=9"), self.create("eve", "--team=ads")
         for redis in (None, self.redis()):

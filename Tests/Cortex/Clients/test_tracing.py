@@ -13,7 +13,7 @@ import hosted
 import shapes
 from agents import Site
 from provider import Provider
-from servers import SERVER_KEY, Case
+from servers import AGENTS, SERVER_KEY, Case
 from testbed import eventually, free_port
 
 SECRET = "confidential"
@@ -169,7 +169,7 @@ class Tracing(Case):
     def test_agent(self):
         site = self.enterContext(Site())
         site.pages[f"/{SECRET}"] = ("text/plain", SECRET)
-        gateway = self.start("--agent-networks", "127.0.0.1/32", "--upstream-apis", "chat")
+        gateway = self.start("--agent-networks", "127.0.0.1/32", "--upstream-apis", "chat", **AGENTS)
         for api, stream in [(hosted.CHAT, False), (hosted.RESPONSES, True), (hosted.MESSAGES, True)]:
             call = ("open_url", json.dumps({"url": f"{site.url}/{SECRET}"}))
             self.provider.enqueue(shapes.chat(tools=[call]), shapes.chat(SECRET))

@@ -8,6 +8,24 @@ from testbed import PROGRAMS, TIMEOUT, free_port
 
 
 class Tokens(ServerTest):
+    def test_the_access_log_names_the_credential_and_the_client(self):
+        tokens = [{"token": "s3cret-a", "name": "ci", "rights": ["read", "write"]}, {"token": "s3cret-b", "rights": ["read"]}]
+        server = self.start_with_tokens("--access-log", tokens=tokens)
+        server.request("PUT", "/a", b"x", bearer("s3cret-a"))
+        server.request("MOVE", "/a", headers=basic("s3cret-a") | {"Destination": "/b", "X-Forwarded-For": "192.0.2.7"})
+        server.request("GET", "/b", headers=bearer("s3cret-b"))
+        server.request("GET", "/b", headers=bearer("s3cret-c"))
+
+        def lines():
+            found = [line for line in map(json.loads, server.output.splitlines()) if "key" in line]
+            return len(found) == 4 and found
+
+        names = "method", "credential", "client", "destination", "forwarded_for"
+        self.assertCountEqual([[line.get(name) for name in names] for line in server.wait_until(lines, "all are logged")], [
+            ["PUT", "ci", "127.0.0.1", None, None], ["MOVE", "ci", "127.0.0.1", "b", "192.0.2.7"],
+            ["GET", "entry 2", "127.0.0.1", None, None], ["GET", "unknown", "127.0.0.1", None, None]])
+        self.assertNotIn("s3cret", server.output)
+
     def test_rights_apply_per_method_and_prefix(self):
         tokens = [{"token": token, "prefix": "a/", "rights": [right]}
                   for token, right in (("reader", "read"), ("writer", "write"), ("lister", "list"))]

@@ -22,6 +22,8 @@ metrics:
   cortex_spend_total{model,user}: "Money spent, in USD or the currency of the prices file."
   cortex_unpriced_requests_total{model,user}: "Requests served without a price."
   cortex_estimated_charges_total: "Charges for which the price of another model or tier stood in for a missing one. The log names the model."
+  cortex_budget_used_ratio{name,scope,team}: "The part of a budget that is spent in its period, once it has been used. `scope` is `user`, `key` or `team`."
+  cortex_keys_outdated: "1 while the keys file is missing or invalid, and the last good keys apply."
   cortex_prices_outdated{source}: "1 while the latest version of the `catalog` or the prices `file` cannot be loaded, and the last good one applies."
   cortex_budget_refusals_total{reason}: "Requests rejected by a spending limit. `reason` is `spent`, `reserved` (by requests in flight) or `unpriced` (the model has no price)."
   cortex_unshared_requests_total: "Budget checks that a replica made alone, because Redis was unavailable."
@@ -45,11 +47,12 @@ tables:
       /v1/batches, …: "Also `messages/batches`, `fine_tuning`, `evals`, `videos`, `assistants` and `threads`. They are stored objects too. Creating them, or short-lived keys, requires `--allow-uncounted` and a key for all models."
       GET /: "On the monitor address, the operator's page."
       GET /spend: "On the monitor address, the spend of every user and team. If `has_more` is true, pass `last_id` as `after`."
+      GET /spend.csv: "On the monitor address, the spend of a `period` by team, user, key, end user, model and upstream."
   Headers:
     columns: ["Header", "In", "Meaning"]
     rows:
       Authorization: ["request", "`Bearer` and the API key. `x-api-key` and `api-key` also work."]
-      Cortex-Mode: ["request", "`true` runs an agent."]
+      Cortex-Mode: ["request", "`true` runs an agent, as does the model name `agent/MODEL`."]
       X-Session-Id: ["request", "Keeps requests on one upstream. Without a session or `prompt_cache_key`, the first user message selects the upstream."]
       Cortex-Ignored-Fields: ["response", "The top-level fields and cache markers that the gateway dropped. Dropped citations are not listed."]
       X-RateLimit-Remaining-Tokens: ["response", "The rest of the user's token budget."]
@@ -132,16 +135,20 @@ tables:
   API keys file:
     columns: ["Key", "Meaning"]
     note: >-
-      `cortex-api keys` edits this file, which has the form `{"teams": {"NAME": {"budget": 200}}, "keys": [ENTRY, …]}`. If a new version has an invalid entry, only its revocations apply.
+      `cortex-api keys` edits this file, which has the form `{"teams": {"NAME": {"budget": 200}}, "users": {"NAME": {"tools": […]}}, "keys": [ENTRY, …]}`. `users` are those of a service mesh. If a new version has an invalid entry, only its revocations apply.
     rows:
       sha256: "The key's SHA-256 hash in hexadecimal."
       owner: "The user's name. An owner's keys share budgets, unless they set their own."
       name: "Identifies the key in logs and reports. The default is the start of its hash."
-      team: "The team whose budget its requests must fit in too. A team can have `budget` and `budget_period`."
+      team: "One of `teams`, whose budget its requests must fit in too. A team can have `budget`, `budget_period` and `tools`."
       requests_per_minute: "The most requests in any minute, on all replicas together."
       token_limit: "This key's tokens per interval."
       budget: "This key's spending limit."
       budget_period: "`day` or `month`, in UTC."
+      budget_since: "The month in which `keys update` gave the key a budget. In that month, its earlier spend still counts."
+      tools: "What [agents](../how-to/llm-agents.md#grant-tools) may use for it, besides the tools of its team. None by default."
+      user_header: "The header in which the key may name a person. That person is then charged, as `OWNER/PERSON`."
+      user_budget: "The spending limit of each such person. The default is `--budget`."
       models: "The allowed models, all by default. A trailing `*` matches any suffix."
       expires: "The last valid day in UTC (`2027-01-31`), or a timestamp (`2027-01-31T12:00:00Z`)."
   Prices file:

@@ -49,6 +49,7 @@ tables:
     rows:
       "token": "The token. It can have several entries."
       "sha256": "The token's hexadecimal SHA-256 digest, instead of `token`."
+      "name": "Identifies the token in the access log. The default is the number of its first entry."
       "prefix": "The key prefix that the entry covers. The default is all keys."
       "rights": "Any of `read`, `write` and `list`. `write` includes deleting and locking. A listing's `prefix` must begin with the entry's prefix."
   Clients:

@@ -23,7 +23,7 @@ package struct AccountSpend: Sendable {
     writer.field(isTeam ? "team" : "user", name)
     writer.field("cost", total.cost)
     write("model", totals(by: \.model), to: &writer)
-    if isTeam { return }
+    if isTeam { return write("user", totals(by: \.endUser), to: &writer) }
     write("key", totals(by: \.key), to: &writer)
     write("end_user", totals(by: \.endUser), to: &writer)
   }
@@ -36,6 +36,7 @@ package struct AccountSpend: Sendable {
           object.field("cost", totals.cost)
           object.field("requests", totals.requests)
           object.field("input_tokens", totals.inputTokens)
+          object.field("cached_input_tokens", totals.cachedTokens)
           object.field("output_tokens", totals.outputTokens)
         }
       }

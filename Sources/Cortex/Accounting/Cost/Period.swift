@@ -45,6 +45,12 @@ struct Period: Sendable, Hashable {
     }
   }
 
+  /// The month before the one in which this period lies.
+  var previousMonth: Period {
+    let secondDay = APIKeysReader.unixTime(endOf: "\(name.prefix(7))-01") ?? 0
+    return Period(.month, containing: max(secondDay - 2 * 86_400, 0))
+  }
+
   /// The Unix time at which the period that contains `time` ends.
   static func end(of length: Length, containing time: Int64) -> Int64 {
     let period = Period(length, containing: time)

@@ -17,7 +17,7 @@ final class SpendLimiter: Sendable {
   struct Hold: Sendable {
     /// Nil if the gateway has no prices.
     fileprivate let quote: Quote?
-    /// One for the caller's budget, and one for that of the caller's team.
+    /// One for each of the caller's budgets.
     fileprivate var shares: [Share]
 
     var isPriced: Bool { quote != nil }
@@ -29,7 +29,8 @@ final class SpendLimiter: Sendable {
   fileprivate struct Share: Sendable {
     let budget: MoneyBudget
     var reservation: TokenReservation
-    let entry: LedgerEntry
+    /// Nil for the key that speaks for a person, whose account already has the charge.
+    let entry: LedgerEntry?
   }
 
   /// However much its output limit allows, a request holds at most this fraction of a budget, unless
@@ -83,10 +84,21 @@ final class SpendLimiter: Sendable {
     MoneyBudget(limit: defaultLimit, id: account, account: account)
   }
 
-  /// Returns the caller's own budget, followed by that of the caller's team.
+  /// Returns the budget of a person whom a key speaks for.
+  func budget(ofPerson account: String, key: APIKey) -> MoneyBudget {
+    guard let (limit, period) = key.userBudget else { return budget(ofAccount: account) }
+    return MoneyBudget(limit: limit, period: period, id: account, account: account)
+  }
+
+  /// Returns the caller's own budget, followed by those that it shares with others: that of a key
+  /// which speaks for people, and that of its team.
   func budgets(of caller: Caller) -> [MoneyBudget] {
-    let own = caller.key?.budget ?? budget(ofAccount: caller.account)
-    return caller.key?.teamBudget.map { [own, $0] } ?? [own]
+    guard let key = caller.key else { return [budget(ofAccount: caller.account)] }
+    var budgets = caller.isPerson ? [budget(ofPerson: caller.account, key: key)] : []
+    if let own = key.budget { budgets.append(own) }
+    if budgets.isEmpty { budgets.append(budget(ofAccount: caller.account)) }
+    if let team = key.teamBudget { budgets.append(team) }
+    return budgets
   }
 
   /// Reads what has been charged to a budget in this period. Returns `nil` if it has no limit.
@@ -131,16 +143,23 @@ final class SpendLimiter: Sendable {
         "These \(cost.choices) choices could cost more than your whole budget. "
           + "Lower n or max_tokens.")
     }
-    let row = LedgerRow(model: model, key: caller.key?.label, endUser: caller.endUser)
     let shares = budgets.map { budget in
       let fraction = Money(billionths: (budget.limit ?? .zero).billionths / Self.parallelRequests)
       return Share(
         budget: budget,
         reservation: reservation(in: budget, of: max(expected, min(highest, fraction))),
-        entry: LedgerEntry(
-          account: budget.account, row: budget.isOfTeam ? LedgerRow(model: model) : row, time: now))
+        entry: entry(in: budget, of: caller, model: model))
     }
     return Hold(quote: quote, shares: shares)
+  }
+
+  private func entry(in budget: MoneyBudget, of caller: Caller, model: String?) -> LedgerEntry? {
+    if budget.scope == .key, caller.isPerson { return nil }
+    let row =
+      budget.scope == .team
+      ? LedgerRow(model: model, endUser: caller.name)
+      : LedgerRow(model: model, key: caller.keyLabel, team: caller.team, endUser: caller.endUser)
+    return LedgerEntry(account: budget.account, row: row, time: now)
   }
 
   /// Reserves the cost of a request in all of the caller's budgets, or in none.
@@ -187,7 +206,9 @@ final class SpendLimiter: Sendable {
     for share in hold.shares {
       var reservation = share.reservation
       reservation.ledgerEntry = share.entry
+      reservation.ledgerEntry?.row.upstream = record.provider ?? ""
       reservation.ledgerEntry?.inputTokens = usage.input
+      reservation.ledgerEntry?.cachedTokens = usage.cachedInput
       reservation.ledgerEntry?.outputTokens = usage.output
       await limiter.settle(reservation, used: charge?.amount.billionths ?? 0)
     }
@@ -200,7 +221,7 @@ final class SpendLimiter: Sendable {
   private func reservation(in budget: MoneyBudget, of amount: Money) -> TokenReservation {
     let period = Period(budget.period ?? defaultPeriod, containing: now)
     return TokenReservation(
-      "\(period.name):\(budget.id)", account: budget.account,
+      budget.counter(in: period), account: budget.account,
       limit: TokenLimit(
         tokens: (budget.limit ?? .maximum).billionths, interval: period.length.maximum),
       estimate: min(amount, budget.limit ?? .zero).billionths, required: 1)
@@ -209,8 +230,9 @@ final class SpendLimiter: Sendable {
   private func exhausted(_ budget: MoneyBudget) -> APIError {
     let length = budget.period ?? defaultPeriod
     let end = HTTPDate.text(Period.end(of: length, containing: now))
+    let owner = [.team: "team's ", .key: "API key's "][budget.scope] ?? ""
     let message =
-      "Your \(budget.isOfTeam ? "team's " : "")budget of \(budget.limit ?? .zero) \(currency ?? "") "
+      "Your \(owner)budget of \(budget.limit ?? .zero) \(currency ?? "") "
       + "per \(length) is spent. It resets on \(end)."
     var error = APIError(
       status: 402, ErrorObject(message, type: "insufficient_quota", code: "insufficient_quota"))

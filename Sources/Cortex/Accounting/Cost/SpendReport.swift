@@ -2,19 +2,24 @@ import Core
 import JSON
 package import LLMProtocols
 import NIOHTTP1
+package import Prometheus
 package import ServiceKit
 
-/// Reports spend: a caller's own at `GET /v1/spend`, and that of all users at `GET /spend` on the
-/// monitor address.
+/// Reports spend: a caller's own at `GET /v1/spend`, and that of all users at `GET /spend` and
+/// `/spend.csv` on the monitor address.
 package struct SpendReport: Sendable {
   /// The spend of all users and teams in one period, and their budgets now.
   package struct Overview: Sendable {
     package let period: String
+    /// The month before the period, such as `2026-12`.
+    package let previousMonth: String
     /// Nil if the gateway has no prices, and so records only requests and tokens.
     package let currency: String?
     package var accounts: [AccountSpend] = []
     package var budgets: [(name: String, balance: Balance)] = []
   }
+
+  private typealias Budgets = [MoneyBudget: (name: String, team: String?)]
 
   /// The number of users per response of the monitor address.
   private static let pageSize = 500
@@ -30,8 +35,8 @@ package struct SpendReport: Sendable {
     let period = try Self.period(query)
     var writer = begin("spend", period)
     try await spend(of: caller.account, in: period).write(to: &writer)
-    for budget in limiter.budgets(of: caller) {
-      writer.key(budget.isOfTeam ? "team_budget" : "budget")
+    for (index, budget) in limiter.budgets(of: caller).enumerated() {
+      writer.key(index == 0 ? "budget" : "\(budget.scope)_budget")
       guard let balance = try await read({ try await limiter.balance(of: budget) }) else {
         writer.null()
         continue
@@ -51,39 +56,101 @@ package struct SpendReport: Sendable {
   /// Reads everything for the operator's page. It throws as ``body(for:query:)`` does.
   package func overview(query: String?) async throws(APIError) -> Overview {
     let period = try Self.period(query)
-    var overview = Overview(period: period.name, currency: limiter.currency)
-    var budgets: [MoneyBudget: String] = [:]
-    for key in keys?.current.all ?? [] {
-      let account = Caller(key).account
-      budgets[key.budget ?? limiter.budget(ofAccount: account)] =
-        key.budget == nil ? key.owner : "\(key.owner) · \(key.label)"
-      if let budget = key.teamBudget { budgets[budget] = "Team \(key.team ?? "")" }
-    }
-    for id in try await read({ try await ledger.accounts(in: period, after: "", limit: .max) }) {
-      let account = try await spend(of: id, in: period)
-      overview.accounts.append(account)
-      if !account.isTeam, !id.hasPrefix("owner:") {
-        budgets[limiter.budget(ofAccount: id)] = account.name
-      }
-    }
-    for (budget, name) in budgets {
-      guard let balance = try await read({ try await limiter.balance(of: budget) }) else {
-        continue
-      }
-      overview.budgets.append((name, balance))
-    }
+    var overview = Overview(
+      period: period.name, previousMonth: period.previousMonth.name, currency: limiter.currency)
+    overview.accounts = try await spend(in: period)
+    let budgets = budgets(of: overview.accounts.map(\.id))
+    overview.budgets = try await read { try await balances(budgets) }.map { ($0.name, $0.balance) }
     return overview
   }
 
-  /// Returns one page of all users' spend.
+  /// Returns `cortex_budget_used_ratio` for each budget that has been used in its period. It is empty
+  /// if Redis does not respond within two seconds.
+  package func metrics() async -> [MetricFamily] {
+    guard limiter.currency != nil else { return [] }
+    let month = Period(.month, containing: Int64(SystemTime().unixSeconds))
+    let balances = try? await withDeadline(.now + .seconds(2)) {
+      try await self.balances(budgets(of: ledger.accounts(in: month, after: "", limit: .max)))
+    }
+    let name = MetricName(sanitizing: "cortex_budget_used_ratio")
+    var shares: [[MetricLabel]: Double] = [:]
+    for budget in balances ?? [] where budget.balance.share > 0 {
+      let labels = [("name", budget.name), ("scope", budget.scope.rawValue), ("team", budget.team)]
+        .compactMap { try? MetricLabel($0, $1) }
+      // Keys that were written by hand can have the same name.
+      shares[labels] = max(shares[labels] ?? 0, budget.balance.share)
+    }
+    let samples = shares.map { Sample(name, labels: $0.key, value: $0.value) }
+    let help = "The part of a budget that is spent in its current period, from 0 to 1."
+    return [MetricFamily(name, .gauge, help: help, samples: samples)]
+  }
+
+  /// Returns the budgets of all keys and teams, and of the other users among `accounts`.
+  private func budgets(of accounts: [String]) -> Budgets {
+    var budgets: Budgets = [:]
+    var speakers: [String: APIKey] = [:]
+    for key in keys?.current.all ?? [] {
+      budgets[key.budget ?? limiter.budget(ofAccount: Caller(key).account)] =
+        (key.budget == nil ? key.owner : "\(key.owner) · \(key.label)", key.team)
+      if let budget = key.teamBudget { budgets[budget] = ("Team \(key.team ?? "")", key.team) }
+      if key.userHeader != nil { speakers["person:\(key.owner)"] = key }
+    }
+    for id in accounts where !id.hasPrefix("team:") && !id.hasPrefix("owner:") {
+      let key = speakers[String(id.prefix { $0 != "/" })]
+      let budget = key.map { limiter.budget(ofPerson: id, key: $0) }
+      budgets[budget ?? limiter.budget(ofAccount: id)] = (Caller.name(ofAccount: id), key?.team)
+    }
+    return budgets
+  }
+
+  private typealias NamedBalance = (
+    name: String, team: String, scope: MoneyBudget.Scope, balance: Balance
+  )
+
+  /// Reads the budgets that have a limit, a hundred in each round trip.
+  private func balances(_ budgets: Budgets) async throws -> [NamedBalance] {
+    try await withThrowingTaskGroup(of: NamedBalance?.self) { group in
+      var balances: [NamedBalance] = []
+      for (index, (budget, owner)) in budgets.filter({ $0.key.limit != nil }).enumerated() {
+        if index >= 100, case let balance?? = try await group.next() { balances.append(balance) }
+        group.addTask {
+          try await limiter.balance(of: budget).map {
+            (owner.name, owner.team ?? "", budget.scope, $0)
+          }
+        }
+      }
+      for try await case let balance? in group { balances.append(balance) }
+      return balances
+    }
+  }
+
+  /// Returns one page of all users' spend as JSON.
   package func respond(to request: MonitorRequest) async -> MonitorResponse {
     do throws(APIError) {
       return MonitorResponse(contentType: "application/json", body: try await list(request.query))
     } catch {
-      return MonitorResponse(
-        status: HTTPResponseStatus(statusCode: error.status), contentType: "application/json",
-        body: error.error.encoded)
+      return Self.response(for: error)
     }
+  }
+
+  /// Returns all users' spend as a CSV file.
+  package func export(_ request: MonitorRequest) async -> MonitorResponse {
+    do throws(APIError) {
+      let period = try Self.period(request.query)
+      return MonitorResponse(
+        contentType: "text/csv; charset=utf-8",
+        body: SpendTable.encode(
+          try await spend(in: period), in: period, currency: limiter.currency),
+        headers: ["Content-Disposition": "attachment; filename=spend-\(period.name).csv"])
+    } catch {
+      return Self.response(for: error)
+    }
+  }
+
+  private static func response(for error: APIError) -> MonitorResponse {
+    MonitorResponse(
+      status: HTTPResponseStatus(statusCode: error.status), contentType: "application/json",
+      body: error.error.encoded)
   }
 
   private func list(_ query: String?) async throws(APIError) -> [UInt8] {
@@ -125,6 +192,14 @@ package struct SpendReport: Sendable {
     do { return try await body() } catch {
       throw .unavailable("Spend cannot be read, because Redis is unavailable.")
     }
+  }
+
+  private func spend(in period: Period) async throws(APIError) -> [AccountSpend] {
+    var accounts: [AccountSpend] = []
+    for id in try await read({ try await ledger.accounts(in: period, after: "", limit: .max) }) {
+      accounts.append(try await spend(of: id, in: period))
+    }
+    return accounts
   }
 
   private func spend(of id: String, in period: Period) async throws(APIError) -> AccountSpend {

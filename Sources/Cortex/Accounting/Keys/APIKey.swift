@@ -23,6 +23,12 @@ struct APIKey: Sendable {
   let models: [ModelPattern]?
   /// The Unix time from which the key is invalid, if it expires.
   let expiry: Int64?
+  /// What an agent may use for this key, including the grants of its team.
+  let tools: Set<ToolGrant>
+  /// The request header in which the key names the person that it speaks for, if it may.
+  let userHeader: String?
+  /// What each such person may spend per `period`. If `nil`, they have the default budget.
+  let userBudget: (limit: Money, period: Period.Length?)?
 
   /// The start of the hash.
   var id: String { keyHash.abbreviation }

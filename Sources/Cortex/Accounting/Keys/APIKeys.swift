@@ -5,6 +5,8 @@ import ServiceKit
 /// `docs/reference/cortex-api.md` describes the format. The file has only the SHA-256 hash of each
 /// key. A fast hash is enough because keys, unlike passwords, have at least 128 random bits.
 struct APIKeys: Sendable {
+  /// The start of every key that `cortex-api keys` creates.
+  static let prefix = "sk-cortex-"
   static let maximumBytes = 8 << 20
   static let maximumKeys = 10_000
   /// Longer keys are rejected without hashing them.
@@ -12,12 +14,14 @@ struct APIKeys: Sendable {
 
   /// The entries in file order.
   let all: [APIKey]
+  /// The grants of users whom a service mesh identifies, by name.
+  let userTools: [String: Set<ToolGrant>]
   private let keysByHash: [SHA256Hash: APIKey]
 
   /// - Parameter hasPrices: Whether a price table is configured, which money budgets need.
   /// - Throws: Every problem in the file. No entry of an invalid file is used.
   init(parsing bytes: [UInt8], hasPrices: Bool = true) throws(ConfigurationError) {
-    keysByHash = try APIKeysReader.read(bytes, hasPrices: hasPrices)
+    (keysByHash, userTools) = try APIKeysReader.read(bytes, hasPrices: hasPrices)
     all = keysByHash.values.sorted { $0.entryNumber < $1.entryNumber }
   }
 

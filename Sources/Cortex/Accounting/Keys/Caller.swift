@@ -7,15 +7,18 @@ package struct Caller: Sendable {
     case key(APIKey)
   }
 
-  package static let anonymous = Caller(name: "anonymous", account: "anonymous")
+  package static let anonymous = Caller(anonymousWith: [])
 
-  /// The user's name in metrics and logs.
+  /// The user's name in metrics and logs. That of a person whom a key speaks for is `OWNER/PERSON`.
   package let name: String
   /// The ID under which the user's spend is recorded: `owner:NAME` for all API keys of one owner,
-  /// `user:NAME` for a service mesh user, or `anonymous`.
+  /// `person:NAME` for someone whom a key speaks for, `user:NAME` for a service mesh user, or
+  /// `anonymous`.
   package let account: String
   /// The ID under which the user's LLM tokens are counted.
   package let budgetKey: String
+  /// What an agent may use for this caller.
+  package let tools: Set<ToolGrant>
   /// On whose behalf the request says that it is made. It only breaks down the spend.
   package var endUser: String? {
     // The client chooses its length, and a caller is kept for as long as its response streams.
@@ -25,19 +28,56 @@ package struct Caller: Sendable {
   }
   private let credential: Credential?
 
+  /// Someone who has sent no credential.
+  package init(anonymousWith tools: Set<ToolGrant>) {
+    self.init(name: "anonymous", account: "anonymous", tools: tools)
+  }
+
   /// A user whom the service mesh has authenticated.
-  package init(meshUser name: String) { self.init(name: name, account: "user:\(name)") }
+  package init(meshUser name: String, tools: Set<ToolGrant>) {
+    self.init(name: name, account: "user:\(name)", tools: tools)
+  }
 
   /// The owner of an API key, with that key's limits.
-  init(_ key: APIKey) { self.init(name: key.owner, account: "owner:\(key.owner)", key: key) }
+  init(_ key: APIKey) {
+    self.init(
+      name: key.owner, account: "owner:\(key.owner)", budgetKey: key.budgetKey, tools: key.tools,
+      key: key)
+  }
 
-  private init(name: String, account: String, key: APIKey? = nil) {
+  /// A person whom a key speaks for. The key's token limit, if it has one, is for all of them.
+  private init(person name: String, key: APIKey) {
+    self.init(
+      name: name, account: "person:\(name)", budgetKey: key.tokenLimit == nil ? nil : key.budgetKey,
+      tools: key.tools, key: key)
+  }
+
+  private init(
+    name: String, account: String, budgetKey: String? = nil, tools: Set<ToolGrant>,
+    key: APIKey? = nil
+  ) {
     self.name = name
     self.account = account
-    budgetKey = key?.budgetKey ?? account
+    self.budgetKey = budgetKey ?? account
+    self.tools = tools
     credential = key.map(Credential.key)
   }
 
+  /// Returns the person whom this caller's key has named in its ``userHeader``.
+  package func speaking(for person: String) -> Caller {
+    key.map { Caller(person: "\($0.owner)/\(person)", key: $0) } ?? self
+  }
+
+  /// Returns the same caller with the limits of a newer version of its key.
+  func updated(with key: APIKey) -> Caller {
+    var caller = isPerson ? Caller(person: name, key: key) : Caller(key)
+    caller.endUser = endUser
+    return caller
+  }
+
+  var isPerson: Bool { account.utf8.starts(with: "person:".utf8) }
+  /// The header that names a person, if the caller's key may speak for people.
+  package var userHeader: String? { key?.userHeader }
   var key: APIKey? { if case .key(let key) = credential { key } else { nil } }
   /// The name or ID of the API key, if the caller has one.
   package var keyLabel: String? { key?.label }

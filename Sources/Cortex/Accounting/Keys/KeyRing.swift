@@ -30,6 +30,17 @@ package final class KeyRing: Sendable {
 
   var current: APIKeys { file.value }
 
+  /// Why the latest version of the file is not in use; nil if it is.
+  package var failure: String? { file.failure }
+
+  /// Returns the grants of a user whom a service mesh has identified, or nil if the file has none.
+  package func tools(ofUser name: String) -> Set<ToolGrant>? { current.userTools[name] }
+
+  /// Returns the ID that `cortex-api keys list` shows, or showed, for a key that it has created.
+  package static func id(of secret: String) -> String? {
+    secret.hasPrefix(APIKeys.prefix) ? SHA256Hash(of: secret).abbreviation : nil
+  }
+
   /// Returns the owner of the key that a client has sent.
   ///
   /// - Throws: Status 401 if the key is unknown, revoked or expired.
@@ -45,8 +56,7 @@ package final class KeyRing: Sendable {
   /// - Throws: Status 401 if the key is revoked or expired, or 403 if it has lost the model.
   package func refreshed(_ caller: Caller, using model: String?) throws(APIError) -> Caller {
     guard let hash = caller.key?.keyHash else { return caller }
-    var refreshed = Caller(try valid(current[hash]))
-    refreshed.endUser = caller.endUser
+    let refreshed = caller.updated(with: try valid(current[hash]))
     guard model == nil || refreshed.mayUse(model) else {
       throw .forbidden("You are no longer allowed to use this model.")
     }

@@ -8,26 +8,26 @@ import ServiceKit
 package struct KeysCommand: ParsableCommand {
   package static let configuration = CommandConfiguration(
     commandName: "keys",
-    abstract: "Create, list and revoke API keys. A running gateway follows the file.",
-    subcommands: [Create.self, List.self, Revoke.self, Team.self])
+    abstract: "Create, list, change and revoke API keys. A running gateway follows the file.",
+    subcommands: [Create.self, List.self, Update.self, Revoke.self, Team.self, User.self])
 
   package init() {}
 
-  /// These do not come from the environment, where `BUDGET` is the gateway's default.
-  struct BudgetOptions: ParsableArguments {
-    @Option(help: "The amount that it may spend per period. The gateway then needs prices.")
-    var budget: String?
-    @Option(help: "The period of --budget: day or month.")
-    var budgetPeriod: String?
-
-    func write(to entry: inout JSONObject) throws(UsageError) {
-      if let budgetPeriod { entry["budget_period"] = .string(budgetPeriod) }
-      guard let budget else { return }
-      guard let amount = Money(parsing: budget) else {
-        throw UsageError("budget", value: budget, allowed: Money.allowed)
-      }
-      entry["budget"] = .number(amount.description)
+  /// Returns the key that `text` names, or all keys of the owner that it names.
+  ///
+  /// - Throws: If there is none, or `text` is ambiguous. It may be a secret, so errors omit it.
+  private static func find(_ text: String, in keys: [APIKey]) throws(FatalError) -> [APIKey] {
+    let hash = SHA256Hash(of: text)
+    let named = keys.filter {
+      $0.keyHash == hash || [$0.id, $0.label, "\($0.owner)/\($0.label)"].contains(text)
     }
+    let owned = keys.filter { $0.owner == text }
+    if named.count + min(owned.count, 1) == 1 { return named + owned }
+    let count = Set((named + owned).map(\.keyHash)).count
+    guard count == 1 else {
+      throw FatalError("\(count) keys match: use an ID from `cortex-api keys list`")
+    }
+    return named
   }
 
   struct Create: ParsableCommand {
@@ -37,36 +37,60 @@ package struct KeysCommand: ParsableCommand {
     @OptionGroup var file: KeysFile
     @Option(help: "The user's name.")
     var owner: String
-    @Option(help: "A name that tells the owner's keys apart, such as laptop.")
-    var name: String?
-    @Option(help: "The team whose budget it also spends.")
-    var team: String?
-    @Option(help: "The last valid day in UTC, such as 2027-01-31.")
-    var expires: String?
-    @Option(help: "The allowed models, separated by commas. A trailing * matches any suffix.")
-    var models: String?
-    @Option(help: "The most requests in any minute.")
-    var requestsPerMinute: Int?
-    @Option(help: "The tokens that it may use per interval.")
-    var tokenLimit: Int?
-    @OptionGroup var budget: BudgetOptions
+    @OptionGroup var options: KeyOptions
 
     func run() throws {
-      let secret = "sk-cortex-" + RandomID().text
-      var entry = JSONObject()
-      entry["owner"] = .string(owner)
-      entry["name"] = name.map(JSONValue.string)
-      entry["team"] = team.map(JSONValue.string)
-      entry["expires"] = expires.map(JSONValue.string)
-      entry["models"] = models.map {
-        .array($0.split(separator: ",").map { .string(String($0.trimmingBlanks())) })
+      let secret = APIKeys.prefix + RandomID().text
+      try file.edit { contents, keys in
+        var entry = JSONObject()
+        entry["owner"] = .string(owner)
+        try options.write(to: &entry, teams: contents.teams, others: keys)
+        entry["sha256"] = .string(SHA256Hash(of: secret).text)
+        contents.keys.append(.object(entry))
       }
-      entry["requests_per_minute"] = requestsPerMinute.map { .number("\($0)") }
-      entry["token_limit"] = tokenLimit.map { .number("\($0)") }
-      try budget.write(to: &entry)
-      entry["sha256"] = .string(SHA256Hash(of: secret).text)
-      try file.edit { contents, _ in contents.keys.append(.object(entry)) }
       print(secret)
+    }
+  }
+
+  struct Update: ParsableCommand {
+    static let configuration = CommandConfiguration(
+      abstract: "Change the given fields of a key. It keeps its secret and its spend.")
+
+    @OptionGroup var file: KeysFile
+    @Argument(help: "The key itself, its ID, its name, or OWNER/NAME.")
+    var key: String
+    @OptionGroup var options: KeyOptions
+
+    func run() throws {
+      var lines: [String] = []
+      try file.edit { contents, keys in
+        let matches = try find(key, in: keys)
+        guard let old = matches.first, matches.count == 1 else {
+          throw FatalError("\(matches.count) keys match: use an ID from `cortex-api keys list`")
+        }
+        let others = keys.filter { $0.keyHash != old.keyHash }
+        let before = contents.keys[old.entryNumber - 1]
+        var entry = before.object ?? JSONObject()
+        try options.write(to: &entry, teams: contents.teams, others: others)
+        lines = ["updated \(old.owner)/\(options.name ?? old.label)"]
+        if old.budget == nil, entry["budget"] != nil {
+          if others.contains(where: { $0.owner == old.owner && $0.budget == nil }) {
+            lines.append("its budget counts from now; other keys share what it has spent so far")
+          } else {
+            let now = Int64(SystemTime().unixSeconds)
+            entry["budget_since"] = .string(Period(.month, containing: now).name)
+          }
+        }
+        if old.budget != nil, entry["budget"] == nil {
+          entry["budget_since"] = nil
+          lines.append("it now shares its owner's budget, which has its own count")
+        }
+        if entry["budget_period"] != before["budget_period"] {
+          lines.append("if this changes the period, its budget counts from now")
+        }
+        contents.keys[old.entryNumber - 1] = .object(entry)
+      }
+      print(lines.joined(separator: "\n"))
     }
   }
 
@@ -80,6 +104,7 @@ package struct KeysCommand: ParsableCommand {
       let (contents, keys) = try file.read()
       let header = [
         "ID", "OWNER", "NAME", "TEAM", "EXPIRES", "REQUESTS/MIN", "BUDGET", "TEAM BUDGET", "MODELS",
+        "TOOLS",
       ]
       let rows = zip(keys.all, contents.keys).map { key, entry in
         let isExpired = key.isExpired(at: Int64(SystemTime().unixSeconds))
@@ -88,6 +113,7 @@ package struct KeysCommand: ParsableCommand {
           isExpired ? "expired" : entry["expires"]?.string,
           key.requestsPerMinute?.description, text(key.budget), text(key.teamBudget),
           key.models?.map(\.text).joined(separator: ",") ?? "*",
+          key.tools.isEmpty ? nil : key.tools.map(\.description).sorted().joined(separator: ","),
         ]
         return cells.map { $0 ?? "-" }
       }
@@ -104,41 +130,50 @@ package struct KeysCommand: ParsableCommand {
       abstract: "Remove a key, which also ends its open streams and sessions.")
 
     @OptionGroup var file: KeysFile
-    @Argument(help: "The key's ID, its name, or OWNER/NAME.")
+    @Argument(help: "The key itself, its ID, its name, OWNER/NAME, or an owner for all their keys.")
     var key: String
 
     func run() throws {
-      var message = ""
+      var matches: [APIKey] = []
       try file.edit { contents, keys in
-        let matches = keys.filter { [$0.id, $0.label, "\($0.owner)/\($0.label)"].contains(key) }
-        guard let match = matches.first, matches.count == 1 else {
-          throw FatalError("\(matches.count) keys match: use an ID from `cortex-api keys list`")
-        }
-        contents.keys.remove(at: match.entryNumber - 1)
-        message = "revoked \(match.owner)/\(match.label)"
+        matches = try find(key, in: keys)
+        for match in matches.reversed() { contents.keys.remove(at: match.entryNumber - 1) }
       }
-      print(message)
+      for match in matches { print("revoked \(match.owner)/\(match.label)") }
     }
   }
 
   struct Team: ParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Set the budget that all keys of a team share.")
+      abstract: "Add a team, or change the budget and the tools that its keys share.")
 
     @OptionGroup var file: KeysFile
     @Argument(help: "The team's name.")
     var name: String
-    @OptionGroup var budget: BudgetOptions
+    @OptionGroup var options: SharedKeyOptions
 
     func run() throws {
-      guard budget.budget != nil else {
-        throw UsageError("budget", value: nil, allowed: Money.allowed)
-      }
       try file.edit { contents, _ in
         var entry = contents.teams[name]?.object ?? JSONObject()
-        try budget.write(to: &entry)
+        try options.write(to: &entry)
         contents.teams[name] = .object(entry)
       }
+    }
+  }
+
+  struct User: ParsableCommand {
+    static let configuration = CommandConfiguration(
+      abstract: "Set the tools of a user whom a service mesh identifies, in place of --agent-tools."
+    )
+
+    @OptionGroup var file: KeysFile
+    @Argument(help: "The user's name, as in X-Auth-Request-User.")
+    var name: String
+    @Option(help: "What agents may use for the user, separated by commas: \(ToolGrant.allowed).")
+    var tools: String
+
+    func run() throws {
+      try file.edit { contents, _ in contents.users[name] = ["tools": JSONValue(list: tools)] }
     }
   }
 }

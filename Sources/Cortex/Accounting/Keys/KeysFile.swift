@@ -11,14 +11,18 @@ struct KeysFile: ParsableArguments {
   struct Contents {
     var keys: [JSONValue] = []
     var teams = JSONObject()
+    var users = JSONObject()
 
     /// One line for each team and key, so that the file is easy to read and to compare.
     var encoded: [UInt8] {
       func text(_ value: JSONValue) -> String { String(decoding: value.encoded, as: UTF8.self) }
-      let teams = teams.members.map { "\n  \(text(.string($0.key))): \(text($0.value))" }.joined(
-        separator: ",")
+      func lines(_ object: JSONObject) -> String {
+        object.members.map { "\n  \(text(.string($0.key))): \(text($0.value))" }
+          .joined(separator: ",")
+      }
+      let users = users.members.isEmpty ? "" : "\"users\": {\(lines(users))\n}, "
       let keys = keys.map { "\n  \(text($0))" }.joined(separator: ",")
-      return Array("{\"teams\": {\(teams)\n}, \"keys\": [\(keys)\n]}\n".utf8)
+      return Array("{\"teams\": {\(lines(teams))\n}, \(users)\"keys\": [\(keys)\n]}\n".utf8)
     }
   }
 
@@ -31,10 +35,10 @@ struct KeysFile: ParsableArguments {
       let bytes = try SmallFile.read(path, limit: APIKeys.maximumBytes)
       let keys = try APIKeys(parsing: bytes)
       let root = try JSONValue(JSONDocument(parsing: bytes).root)
-      return (
-        Contents(keys: root["keys"]?.array ?? [], teams: root["teams"]?.object ?? JSONObject()),
-        keys
-      )
+      let contents = Contents(
+        keys: root["keys"]?.array ?? [], teams: root["teams"]?.object ?? JSONObject(),
+        users: root["users"]?.object ?? JSONObject())
+      return (contents, keys)
     } catch {
       throw FatalError("the keys file \(path) cannot be used: \(error)")
     }

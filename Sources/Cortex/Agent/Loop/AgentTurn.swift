@@ -8,6 +8,7 @@ import Logging
 struct AgentTurn<Model: AgentModel>: Sendable {
   /// How often one round is repeated after a rejection. Each overflow halves the conversation.
   private static var maximumRecoveries: Int { 8 }
+  private static var maximumNotices: Int { 10 }
 
   private let request: ChatCompletionRequest
   /// The caller's identity. Only the same caller can resume a turn that waits for client tools.
@@ -21,8 +22,12 @@ struct AgentTurn<Model: AgentModel>: Sendable {
   private let rounds: RoundRequest
   private let delimiter = UntrustedText.newDelimiter()
   private let deadline: ContinuousClock.Instant
+  private let egress: EgressGuard
   private var conversation: Conversation
   private var writer: ResponseWriter
+  /// The URLs that tools have read, in order.
+  private var sources: [String] = []
+  private var notices: Set<String> = []
 
   init(
     _ request: ChatCompletionRequest, owner: String, name: String, agent: Agent, model: Model,
@@ -47,11 +52,14 @@ struct AgentTurn<Model: AgentModel>: Sendable {
     conversation = await SuspendedTurn.restore(
       request.messages.elements.map { AgentMessage($0) }, of: owner, from: agent.store)
     conversation.note(delimiter: delimiter)
+    egress = await EgressGuard(
+      agent.egress, conversation: conversation, owner: owner, store: agent.store)
     writer = ResponseWriter(
       ChunkEncoder(
         id: "chatcmpl-\(SuspendedTurn.newSecret())", model: name,
         created: Int(Date().timeIntervalSince1970),
-        includesUsage: request.includesUsage || !request.isStreaming))
+        includesUsage: request.includesUsage || !request.isStreaming),
+      blocksEmbeds: agent.egress.isRestricted)
   }
 
   /// Whether server-side tools have been called, which may have had side effects.
@@ -77,6 +85,14 @@ struct AgentTurn<Model: AgentModel>: Sendable {
   private mutating func end(
     _ reason: String, after response: AccumulatedChoice, _ output: inout some AgentOutput
   ) async throws {
+    if !sources.isEmpty {
+      if agent.listsSources, !wantsJSON {
+        let list = "Sources:\n" + sources.map { "- \($0)" }.joined(separator: "\n")
+        try await output.send(writer.paragraph(list, isReasoning: false))
+      }
+      try await output.send(writer.citations(of: sources))
+    }
+    await egress.responseEnded(with: writer.text)
     for data in try writer.end(reason, after: response, usage: spent.reading.usage) {
       try await output.send(data)
     }
@@ -128,17 +144,37 @@ struct AgentTurn<Model: AgentModel>: Sendable {
     // A failure would now waste the tools' work, so allow retries.
     model.deadline = deadline
     let runner = ToolRunner(
-      tools: tools, limits: agent.limits, store: agent.store, logger: agent.logger,
+      tools: tools, egress: egress, limits: agent.limits, store: agent.store, logger: agent.logger,
       report: agent.report)
-    let results = try await runner.run(calls, before: deadline, to: &output)
+    let results = try await runner.run(calls, before: deadline) { try await tell($0, &output) }
+    let limit = agent.limits.maximumResultBytes
+    egress.roundEnded(with: results, limit: limit)
+    for source in results.filter({ $0.call != nil }).compactMap(\.source)
+    where source.hasPrefix("http") && !sources.contains(source) {
+      sources.append(source)
+    }
     for (call, result) in zip(calls, results) {
       conversation.append(
         result.message(
-          callID: call.id, delimiter: delimiter, limit: agent.limits.maximumResultBytes))
+          callID: call.id, delimiter: delimiter, limit: limit))
     }
     guard let images = ImageMessage.make(results, limits: agent.limits) else { return }
     conversation.append(images)
     conversation.dropImages(keepingLast: 2)
+  }
+
+  /// A notice becomes part of the answer, unless that must be JSON.
+  private mutating func tell(
+    _ message: ToolRunner.Message, _ output: inout some AgentOutput
+  ) async throws {
+    switch message {
+    case .progress(let text) where agent.showsProgress:
+      try await output.send(writer.paragraph(text, isReasoning: true))
+    case .progress(let text): try await output.report(progress: text)
+    case .notice(let text):
+      guard notices.count < Self.maximumNotices, notices.insert(text).inserted else { return }
+      try await output.send(writer.paragraph("> \(text)", isReasoning: wantsJSON))
+    }
   }
 
   // MARK: Model requests
@@ -148,9 +184,9 @@ struct AgentTurn<Model: AgentModel>: Sendable {
     isFirst: Bool, canCall: Bool, _ output: inout some AgentOutput
   ) async throws -> AccumulatedChoice {
     try await compact(to: agent.limits.contextTokens, &output)
-    writer.nextRound()
     var recoveries = 0
     while true {
+      writer.nextRound()
       do {
         return try await callModel(isFirst: isFirst, canCall: canCall, &output)
       } catch let error as APIError {
@@ -176,13 +212,14 @@ struct AgentTurn<Model: AgentModel>: Sendable {
     let choice = try await spent.call(model, body, promptTokens: conversation.tokens) { chunk in
       if buffersOutput {
         buffered.append(chunk)
-      } else if let data = writer.forward(chunk) {
-        try await output.send(data)
+      } else {
+        try await output.send(writer.forward(chunk))
       }
     }
     for chunk in buffered where choice.toolCalls.isEmpty {
-      if let data = writer.forward(chunk) { try await output.send(data) }
+      try await output.send(writer.forward(chunk))
     }
+    try await output.send(writer.flush())
     return choice
   }
 
@@ -206,7 +243,7 @@ struct AgentTurn<Model: AgentModel>: Sendable {
 
   private mutating func compact(to tokens: Int, _ output: inout some AgentOutput) async throws {
     guard conversation.tokens > tokens else { return }
-    try await output.report(progress: "summarizing the conversation")
+    try await tell(.progress("summarizing the conversation"), &output)
     try await ConversationCompactor(
       model: model, modelName: request.model, spent: spent, delimiter: delimiter
     )
@@ -216,5 +253,11 @@ struct AgentTurn<Model: AgentModel>: Sendable {
   private var wantsJSON: Bool {
     let type = request.root.nonNullMember("response_format")?.member("type")?.string
     return type != nil && type != "text"
+  }
+}
+
+extension AgentOutput {
+  fileprivate mutating func send(_ data: [UInt8]?) async throws {
+    if let data { try await send(data) }
   }
 }

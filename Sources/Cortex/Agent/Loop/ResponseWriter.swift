@@ -9,42 +9,105 @@ struct ResponseWriter: Sendable {
   private static let signatureKeys = ["reasoning_details", "extra_content", "thinking_blocks"]
   private static let withheldKeys = signatureKeys + ["role", "tool_calls", "function_call"]
 
+  /// The members that a front end renders as Markdown.
+  private static let textKeys = ["reasoning_content", "reasoning", "content", "refusal"]
+
   /// Whether the client has received anything of the current round.
   private(set) var hasRoundOutput = false
+  /// The content that the client has received.
+  private(set) var text = ""
   private let encoder: ChunkEncoder
+  /// By member. Nil if the model's output is forwarded unchanged.
+  private var filters: [String: EmbedFilter]?
   private var hasRole = false
   /// Whether the next text needs a paragraph break after the text of an earlier round.
   private var needsBreak = false
-  private var hasText = false
 
-  init(_ encoder: ChunkEncoder) { self.encoder = encoder }
+  /// - Parameter blocksEmbeds: Whether to send only text, and only through an `EmbedFilter`.
+  init(_ encoder: ChunkEncoder, blocksEmbeds: Bool) {
+    self.encoder = encoder
+    filters = blocksEmbeds ? [:] : nil
+  }
 
   /// Returns the client's chunk for a model chunk, without tool calls or the finish reason. Returns
   /// nil if nothing remains.
   mutating func forward(_ chunk: ChatCompletionChunk) -> [UInt8]? {
     guard let choice = chunk.choices.first(where: { $0.index == 0 }), let delta = choice.delta
     else { return nil }
-    let members = delta.members.filter { key, value in
-      !Self.withheldKeys.contains(key) && !value.isNull
-        && !(value.isString && value.rawBytes.count == 2)
+    var texts: [(key: String, text: String)] = []
+    var others: [(key: String, value: JSONNode)] = []
+    for (key, value) in delta.members where !Self.withheldKeys.contains(key) && !value.isNull {
+      if filters == nil, key != "content" || !value.isString {
+        if !(value.isString && value.rawBytes.count == 2) { others.append((key, value)) }
+      } else if Self.textKeys.contains(key) {
+        // Mistral sends a list of parts.
+        let text = value.string ?? value.elements.compactMap { $0.member("text")?.string }.joined()
+        texts.append((key, filters?[key, default: EmbedFilter()].add(text) ?? text))
+      }
     }
-    guard !members.isEmpty else { return nil }
-    hasRoundOutput = true
-    return encoder.delta(logprobs: choice.node.nonNullMember("logprobs")?.rawBytes) { output in
+    let data = self.chunk(texts, others, logprobs: choice.node.nonNullMember("logprobs"))
+    hasRoundOutput = hasRoundOutput || data != nil
+    return data
+  }
+
+  /// Returns the chunk with the text that filters have kept, if any. Call it after each model call.
+  mutating func flush() -> [UInt8]? {
+    chunk(Self.textKeys.map { ($0, filters?[$0]?.finish() ?? "") })
+  }
+
+  /// Starts a model call, and discards what filters have kept of one that failed.
+  mutating func nextRound() {
+    needsBreak = !text.isEmpty
+    hasRoundOutput = false
+    filters?.removeAll()
+  }
+
+  /// Returns a chunk with a paragraph of the agent's own, which may quote the model or a page.
+  mutating func paragraph(_ paragraph: String, isReasoning: Bool) -> [UInt8]? {
+    let safe = EmbedFilter.filter(Array(paragraph.utf8))
+    if isReasoning { return chunk([("reasoning_content", "\n\n\(safe)\n\n")]) }
+    needsBreak = !text.isEmpty
+    return chunk([("content", safe)])
+  }
+
+  /// Returns a chunk that cites URLs for the whole text, in the form of OpenAI's web search.
+  mutating func citations(of urls: [String]) -> [UInt8] {
+    encoder.delta { output in
       addRole(to: &output)
-      for (key, value) in members {
-        output.key(key)
-        if key == "content", let text = value.string {
-          output.string(needsBreak ? "\n\n\(text)" : text)
-          (needsBreak, hasText) = (false, true)
-        } else {
-          output.raw(value.rawBytes)
+      output.array("annotations") { list in
+        for url in urls {
+          let citation: JSONValue = [
+            "url": .string(url), "title": .string(url), "start_index": 0,
+            "end_index": .number(String(text.unicodeScalars.count)),
+          ]
+          let annotation: JSONValue = ["type": "url_citation", "url_citation": citation]
+          annotation.write(to: &list)
         }
       }
     }
   }
 
-  mutating func nextRound() { (needsBreak, hasRoundOutput) = (hasText, false) }
+  private mutating func chunk(
+    _ texts: [(key: String, text: String)], _ others: [(key: String, value: JSONNode)] = [],
+    logprobs: JSONNode? = nil
+  ) -> [UInt8]? {
+    let texts = texts.filter { !$0.text.isEmpty }
+    guard !texts.isEmpty || !others.isEmpty else { return nil }
+    return encoder.delta(logprobs: logprobs?.rawBytes) { output in
+      addRole(to: &output)
+      for (key, value) in others {
+        output.key(key)
+        output.raw(value.rawBytes)
+      }
+      for (key, part) in texts {
+        let part = key == "content" && needsBreak ? "\n\n\(part)" : part
+        output.field(key, part)
+        guard key == "content" else { continue }
+        text += part
+        needsBreak = false
+      }
+    }
+  }
 
   /// Returns one chunk with the complete calls of the client's tools, and their extension fields.
   mutating func calls(in message: AgentMessage, named names: Set<String>) throws -> [UInt8] {
@@ -69,7 +132,8 @@ struct ResponseWriter: Sendable {
     let message = try response.messageValue()
     let last = encoder.delta(finishReason: reason) { output in
       addRole(to: &output)
-      for key in Self.signatureKeys {
+      // Signed reasoning cannot be filtered. Providers need it back only with the results of calls.
+      for key in Self.signatureKeys where filters == nil || reason == "tool_calls" {
         guard let value = message[key], value != .null else { continue }
         output.field(key, json: value)
       }

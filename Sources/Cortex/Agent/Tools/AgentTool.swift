@@ -4,6 +4,9 @@ package import JSON
 package protocol AgentTool: Sendable {
   var definition: ToolDefinition { get }
 
+  /// Returns where a call would send its arguments, or nil if it would send nothing.
+  func target(of arguments: JSONValue) -> ToolTarget?
+
   /// Runs the tool. The task is cancelled on timeout or when the result is no longer needed.
   ///
   /// - Parameter arguments: A JSON object. It has not been validated against the schema.
@@ -24,7 +27,8 @@ package struct ToolDefinition: Sendable, Hashable {
   package var description: String
   /// A JSON Schema of type `object`.
   package var parameters: JSONValue
-  /// Whether results may be cached by arguments and shared between users.
+  /// Whether results may be cached by arguments and shared between users who have the same
+  /// account.
   package var isCacheable: Bool
   /// Whether calls of this tool run one at a time, in order. Other calls run concurrently.
   package var isSequential: Bool

@@ -4,8 +4,10 @@ import JSON
 struct ToolOutput: Sendable {
   let images: [ToolResult.Image]
   private let preamble: String
-  private let source: String?
-  private let excerpt: Excerpt
+  let source: String?
+  let excerpt: Excerpt
+  /// The call that has returned this. Nil for a note about a failure.
+  var call: (arguments: JSONValue, target: ToolTarget?)?
 
   /// - Parameters:
   ///   - result: The tool's result.

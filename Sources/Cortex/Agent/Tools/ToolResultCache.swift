@@ -7,10 +7,12 @@ enum ToolResultCache {
   static let maximumTextBytes = 1 << 20
 
   /// Returns the cache key for a call. It does not depend on the order of the arguments.
-  static func secret(_ tool: String, _ arguments: JSONValue) -> String {
+  static func secret(_ tool: String, _ arguments: JSONValue, target: ToolTarget?) -> String {
+    // A caller without the account can make the same call, and must get the public result.
+    let account = if case .account(let name) = target?.kind { name } else { "" }
     var writer = JSONWriter()
     write(arguments, to: &writer)
-    return "tool:\(tool):\(writer.string)"
+    return "tool:\(tool):\(account):\(writer.string)"
   }
 
   private static func write(_ value: JSONValue, to writer: inout JSONWriter) {

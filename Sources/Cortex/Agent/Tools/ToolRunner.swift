@@ -8,6 +8,7 @@ import Synchronization
 /// becomes a result that the model can read.
 struct ToolRunner: Sendable {
   let tools: ToolRegistry
+  let egress: EgressGuard
   let limits: AgentLimits
   let store: (any AgentStore)?
   let logger: Logger
@@ -15,15 +16,26 @@ struct ToolRunner: Sendable {
 
   private typealias IndexedCall = (offset: Int, element: AccumulatedChoice.ToolCall)
 
-  enum Event: Sendable {
+  /// What the user should know about a call.
+  enum Message: Sendable {
     case progress(String)
+    /// Says that a call was refused or restricted, and why.
+    case notice(String)
+  }
+
+  private enum Event: Sendable {
+    case message(Message)
     case result(Int, ToolOutput)
   }
 
-  /// Returns the results in call order. `output` receives the tools' progress messages.
+  private struct Refusal: Error {
+    let reason: String
+  }
+
+  /// Returns the results in call order. `tell` receives messages as they arise.
   func run(
     _ calls: [AccumulatedChoice.ToolCall], before deadline: ContinuousClock.Instant,
-    to output: inout some AgentOutput
+    tell: (Message) async throws -> Void
   ) async throws -> [ToolOutput] {
     var results = [ToolOutput](
       repeating: note("This call was skipped: too many at once. Call it again."),
@@ -38,7 +50,7 @@ struct ToolRunner: Sendable {
       }
       for await next in events {
         switch next {
-        case .progress(let text): try await output.report(progress: text)
+        case .message(let message): try await tell(message)
         case .result(let index, let result): results[index] = result
         }
       }
@@ -58,8 +70,7 @@ struct ToolRunner: Sendable {
         guard let sequence = pendingSequences.next() else { return }
         group.addTask {
           for (index, call) in sequence {
-            let progress = BoundedProgress { send.yield(.progress($0)) }
-            let result = await run(call, before: deadline) { progress.report($0) }
+            let result = await run(call, before: deadline) { send.yield(.message($0)) }
             send.yield(.result(index, result))
           }
         }
@@ -87,26 +98,27 @@ struct ToolRunner: Sendable {
 
   private func run(
     _ call: AccumulatedChoice.ToolCall, before deadline: ContinuousClock.Instant,
-    progress: @escaping @Sendable (String) -> Void
+    tell: @escaping @Sendable (Message) -> Void
   ) async -> ToolOutput {
     let start = ContinuousClock.now
-    let (result, outcome) = await outcome(of: call, before: deadline, progress: progress)
+    var target: ToolTarget?
+    let (result, outcome) = await outcome(of: call, target: &target, before: deadline, tell: tell)
     // Keep names that the model invented out of metric labels.
     let name = tools[call.name] == nil ? "unknown" : call.name
-    report(ToolReport(tool: name, outcome: outcome, duration: .now - start))
+    report(ToolReport(tool: name, target: target, outcome: outcome, duration: .now - start))
     return result
   }
 
   private func outcome(
-    of call: AccumulatedChoice.ToolCall, before deadline: ContinuousClock.Instant,
-    progress: @escaping @Sendable (String) -> Void
+    of call: AccumulatedChoice.ToolCall, target: inout ToolTarget?,
+    before deadline: ContinuousClock.Instant, tell: @escaping @Sendable (Message) -> Void
   ) async -> (ToolOutput, ToolReport.Outcome) {
+    let name = call.name.oneLine(to: 64)
     guard let tool = tools[call.name] else {
-      return (
-        note(
-          "Unknown tool \"\(call.name.prefix(64))\". Available tools: "
-            + "\(tools.names.joined(separator: ", "))."), .refused
-      )
+      let reason = "it does not exist, or the user has not been given it."
+      tell(.notice("\(name) was refused: \(reason)"))
+      let available = tools.names.joined(separator: ", ")
+      return (note("Unknown tool \"\(name)\": \(reason) Available tools: \(available)."), .refused)
     }
     let text = call.arguments.isEmpty ? "{}" : call.arguments
     guard var arguments = try? JSONValue(parsing: text), arguments.object != nil else {
@@ -114,16 +126,38 @@ struct ToolRunner: Sendable {
         note("The arguments are not a JSON object. Send one that fits the schema."), .refused
       )
     }
+    target = tool.target(of: arguments)
+    let host = target?.host.oneLine(to: 100) ?? ""
     do {
       var offset: Int?
       if tool.definition.isPaged {
         offset = try ToolArguments(arguments).integer("offset", in: 0...Int(Int32.max)) ?? 0
         arguments["offset"] = nil
       }
-      let (result, outcome) = try await result(
-        of: tool, arguments, before: deadline, progress: progress)
-      return (ToolOutput(result, capacity: limits.maximumResultBytes, offset: offset), outcome)
+      let progress = BoundedProgress { tell(.progress($0)) }
+      var (result, outcome) = try await result(of: tool, arguments, target, before: deadline) {
+        progress.report($0)
+      }
+      if let account = target?.missingAccount {
+        let notice =
+          "\(host) was read without the account \(account), which the user has not been given."
+        tell(.notice(notice))
+        result.preamble = "[\(notice)]\n" + result.preamble
+      }
+      var output = ToolOutput(result, capacity: limits.maximumResultBytes, offset: offset)
+      output.call = (arguments, target)
+      return (output, outcome)
+    } catch let refusal as Refusal {
+      tell(.notice("\(name) on \(host) was refused: \(refusal.reason)"))
+      return (note("Refused: \(refusal.reason) Do not try to get around this."), .refused)
     } catch let failure as ToolError {
+      if let account = target?.missingAccount {
+        let reason = "the user has not been given the account \(account)."
+        tell(.notice("\(name) on \(host) has failed, and \(reason)"))
+        return (
+          note("Failed: \(failure.description) Also, \(reason)", source: failure.source), .failed
+        )
+      }
       return (note("Failed: \(failure.description)", source: failure.source), .failed)
     } catch is DeadlineExceededError {
       return (note("Failed: the call timed out. Request less, or try another way."), .timedOut)
@@ -136,17 +170,22 @@ struct ToolRunner: Sendable {
     }
   }
 
-  /// Returns the cached result, or calls the tool.
+  /// Returns the cached result, or calls the tool, if the policy allows it.
   private func result(
-    of tool: any AgentTool, _ arguments: JSONValue, before deadline: ContinuousClock.Instant,
-    progress: @escaping @Sendable (String) -> Void
+    of tool: any AgentTool, _ arguments: JSONValue, _ target: ToolTarget?,
+    before deadline: ContinuousClock.Instant, progress: @escaping @Sendable (String) -> Void
   ) async throws -> (ToolResult, ToolReport.Outcome) {
-    let isCacheable = tool.definition.isCacheable && limits.cacheTTL > .zero
-    let key = isCacheable ? ToolResultCache.secret(tool.definition.name, arguments) : nil
-    if let key, let bytes = await store?.read(key), let cachedResult = ToolResultCache.decode(bytes)
-    {
-      return (cachedResult, .cached)
+    var key: String?
+    var cached: ToolResult?
+    if tool.definition.isCacheable, limits.cacheTTL > .zero {
+      let secret = ToolResultCache.secret(tool.definition.name, arguments, target: target)
+      cached = await store?.read(secret).flatMap(ToolResultCache.decode)
+      key = secret
     }
+    if let target, let reason = egress.refusal(of: target, isCached: cached != nil) {
+      throw Refusal(reason: reason)
+    }
+    if let cached { return (cached, .cached) }
     let result = try await withDeadline(min(deadline, .now + limits.toolTimeout)) {
       try await tool.call(arguments, progress: progress)
     }

@@ -35,7 +35,7 @@ struct AdmittedRequest<Request> {
   func agentRun(of agents: AgentFactory) async -> AgentRun where Request == AgentRequest {
     await AgentRun(
       request, agents: agents, exchange: exchange(for: request.chat.root), tracker: context.usage,
-      owner: context.caller.budgetKey, bodyReservation: context.body.reservation)
+      caller: context.caller, logger: context.toolLogger, bodyReservation: context.body.reservation)
   }
 
   /// Forwards the request, with the provider's name for the model. An upload has no failover.

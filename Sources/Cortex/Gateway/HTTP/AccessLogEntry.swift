@@ -2,6 +2,8 @@
 struct AccessLogEntry {
   /// The status of the last response that was begun, if any.
   var status: Int?
+  /// The ID of an API key that was not accepted.
+  var refusedKey: String?
   var provider: String?
   /// The provider's `x-request-id`, which its support asks for.
   var providerRequestID: String?

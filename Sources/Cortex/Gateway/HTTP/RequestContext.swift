@@ -33,6 +33,8 @@ final class RequestContext {
   var call: ProviderCall
   /// Set by `AuthenticationMiddleware`.
   var caller = Caller.anonymous
+  /// Whether the client has asked for an agent. Set by `GenerationHandler`.
+  var wantsAgent = false
   /// Set by `AdmissionControl`, unless the request is free.
   var usage: UsageTracker?
   /// What to charge and report, as far as it is known.
@@ -65,16 +67,34 @@ final class RequestContext {
   var endpoint: Endpoint { call.endpoint }
   var allowedMethods: [HTTPMethod] { operation?.methods ?? [.GET, .HEAD] }
 
-  /// Whether the client has asked for an agent, instead of the model's own response.
-  var wantsAgent: Bool { headers.first(name: "cortex-mode")?.lowercased() == "true" }
+  var hasAgentHeader: Bool { headers.first(name: "cortex-mode")?.lowercased() == "true" }
+
+  var requestLimits: RequestLimits {
+    RequestLimits(json: .init(bytes: body.limits.maximumBytes, depth: 128, values: 1 << 20))
+  }
+
+  /// The log fields that say which request this is, and whose.
+  var identity: Logger.Metadata {
+    var metadata: Logger.Metadata = ["request": "\(id)"]
+    if !call.account.isEmpty { metadata["user"] = "\(caller.name)" }
+    if let key = caller.keyLabel ?? log.refusedKey { metadata["key"] = "\(key)" }
+    if let team = caller.team { metadata["team"] = "\(team)" }
+    return metadata
+  }
+
+  /// A logger for the request's tool calls, which adds its ``identity``.
+  var toolLogger: Logger {
+    var logger = logger
+    for (name, value) in identity { logger[metadataKey: name] = value }
+    return logger
+  }
 
   /// Reads the whole body and parses it, off the event loop if it is large.
   func parseBody<Value>(
     _ parse: (_ bytes: [UInt8], _ limits: RequestLimits) throws(APIError) -> Value
   ) async throws -> Value {
     let bytes = try await body.collect(for: caller)
-    let limits = RequestLimits(
-      json: .init(bytes: body.limits.maximumBytes, depth: 128, values: 1 << 20))
+    let limits = requestLimits
     return try await CPUOffload.run(byteCount: bytes.count) { () throws(APIError) in
       try parse(bytes, limits)
     }

@@ -1,16 +1,22 @@
 import Accounting
 import AgentService
 import LLMProtocols
+import Providers
 
-/// Serves a generation request with `Cortex-Mode: true`, by running an agent with tools.
+/// Serves a generation request for a model named `agent/…`, or with `Cortex-Mode: true`, by running
+/// an agent with tools.
 struct AgentHandler: Sendable {
   let admission: AdmissionControl
   let agents: AgentFactory
   let defaultModel: String?
 
-  func respond(to context: RequestContext, api: ModelAPI) async throws -> Response {
-    let request = try await context.parseBody { bytes, limits throws(APIError) in
-      try AgentRequest(parsing: bytes, as: api, defaultModel: defaultModel, limits: limits)
+  func respond(to original: GenerationRequest, _ context: RequestContext) async throws -> Response {
+    let limits = context.requestLimits
+    let request = try await CPUOffload.run(byteCount: context.body.count) { () throws(APIError) in
+      try AgentRequest(original, defaultModel: defaultModel, limits: limits)
+    }
+    if let refusal = agents.refusal(of: request.chat.model ?? defaultModel, for: context.caller) {
+      throw refusal
     }
     let admitted = try await admission.admit(request, context)
     ProviderResponder.report(

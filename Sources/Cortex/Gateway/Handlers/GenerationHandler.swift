@@ -16,13 +16,15 @@ struct GenerationHandler: Sendable {
   let admission: AdmissionControl
   let providers: ProviderSet
   let responder: ProviderResponder
-  let agents: AgentFactory
+  let agent: AgentHandler
 
   func respond(to context: RequestContext, api: ModelAPI) async throws -> EventualResponse {
     let answer: Answer
     // The parsed request ends with this scope, because reading the response can take minutes.
     do {
-      let admitted = try await admission.admit(parse(context, api: api), context)
+      let request = try await parse(context, api: api)
+      if context.wantsAgent { return .ready(try await agent.respond(to: request, context)) }
+      let admitted = try await admission.admit(request, context)
       // With failover, the response waits for the first output, which can take minutes too.
       if admitted.request.isStreaming, providers.hasSeveralRoutes {
         // The closure keeps the request, so it must also keep its share of the byte budget.
@@ -41,6 +43,9 @@ struct GenerationHandler: Sendable {
       try GenerationRequest(parsing: bytes, as: api, limits: limits)
     }
     request.isCompaction = context.endpoint == .other
+    context.wantsAgent =
+      !request.isCompaction
+      && (context.hasAgentHeader || AgentRequest.model(named: request.model) != nil)
     return request
   }
 
@@ -54,7 +59,8 @@ struct GenerationHandler: Sendable {
       guard let search = ServerSearch(request, refusedWith: refusal) else { throw refusal }
       let body: [UInt8]
       do {
-        body = try await search.run(with: agents, logger: context.logger)
+        body = try await search.run(
+          with: agent.agents, for: context.caller, logger: context.toolLogger)
       } catch {
         // No provider has failed, so the metrics must not count the search's error.
         context.outcome.recordFailure(refusal)

@@ -1,5 +1,6 @@
 import Accounting
 import Core
+import HTTPServer
 import LLMProtocols
 import Logging
 import Metrics
@@ -37,17 +38,15 @@ struct AccessLogMiddleware: Sendable {
 
   private func metadata(for context: RequestContext) -> Logger.Metadata {
     let entry = context.log
-    var metadata: Logger.Metadata = [
-      "request": "\(context.id)", "endpoint": "\(context.endpoint.rawValue)",
-      "status": "\(entry.status ?? 0)",
-      "seconds": "\((SystemTime().now - context.start) / .seconds(1))",
-    ]
+    var metadata = context.identity
+    metadata["endpoint"] = "\(context.endpoint.rawValue)"
+    metadata["status"] = "\(entry.status ?? 0)"
+    metadata["seconds"] = "\((SystemTime().now - context.start) / .seconds(1))"
+    context.exchange.addClient(to: &metadata)
+    if context.wantsAgent { metadata["agent"] = "true" }
     if context.endpoint == .other {
       metadata["path"] = "\(context.call.method.rawValue) \(context.call.path.prefix(128))"
     }
-    if !context.call.account.isEmpty { metadata["user"] = "\(context.caller.name)" }
-    if let key = context.caller.keyLabel { metadata["key"] = "\(key)" }
-    if let team = context.caller.team { metadata["team"] = "\(team)" }
     if let charged = context.usage?.charged, charged.usage.total > 0 {
       metadata["input_tokens"] = "\(charged.usage.input)"
       metadata["output_tokens"] = "\(charged.usage.output)"

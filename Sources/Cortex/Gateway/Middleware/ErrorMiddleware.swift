@@ -4,6 +4,7 @@ import LLMProtocols
 import Logging
 import NIOHTTP1
 import Providers
+import Streaming
 
 /// Turns a thrown error into an error response.
 struct ErrorMiddleware: Sendable {
@@ -30,6 +31,9 @@ struct ErrorMiddleware: Sendable {
 
   private func response(for failure: APIError, _ context: RequestContext) -> Response {
     context.log.failure = failure.logLabel
+    var failure = failure
+    // Codex repeats a request five times after a 402, and ignores `x-should-retry`.
+    if failure.status == 402, context.exchange.isFromCodex { failure.status = 400 }
     return .error(failure, headers: headers(for: failure, context))
   }
 

@@ -148,7 +148,7 @@ enum OpenAPIDocument {
 
   private static let parameters = #"""
     "CortexMode": {"name": "Cortex-Mode", "in": "header",
-      "description": "With true, an agent responds that can search the web and open URLs.",
+      "description": "With true, an agent responds, as it does for the model agent/MODEL.",
       "schema": {"type": "string", "default": "false"}},
     "AnthropicVersion": {"name": "anthropic-version", "in": "header",
       "description": "Selects Anthropic's format on paths that both vendors' APIs have.",

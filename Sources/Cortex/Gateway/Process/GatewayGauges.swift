@@ -16,6 +16,9 @@ struct GatewayGauges: Sendable {
       Gauge(label: "cortex_prices_outdated", dimensions: [("source", source)])
         .record(failure == nil ? 0 : 1)
     }
+    if let keys = accountant.keys {
+      Gauge(label: "cortex_keys_outdated").record(keys.failure == nil ? 0 : 1)
+    }
     let all = providers.all
     Gauge(label: "cortex_failing_providers").record(all.count { !$0.health.failingModels.isEmpty })
     Gauge(label: "cortex_queued_requests").record(

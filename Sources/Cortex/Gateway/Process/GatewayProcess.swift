@@ -53,13 +53,16 @@ package struct GatewayProcess: Sendable {
       totalBytes: options.maximumBodyBytesInFlight)
     let gauges = GatewayGauges(
       bodyBudget: bodyLimits.budget, providers: providers, accountant: accountant)
-    routes.addMetrics(telemetry.registry, readiness: readiness) { gauges.record() }
+    routes.addMetrics(
+      telemetry.registry, readiness: readiness, refresh: { gauges.record() },
+      families: { await accountant.spendReport.metrics() })
     routes.addHealth()
     routes.addReadiness(readiness)
     let tracing = RequestTracing(
       tracer: telemetry.tracer, isExporting: telemetry.exporter != nil)
     let pool = ProviderPool(providers, tracing: tracing) { catalog?.limits(for: $0) }
     routes.add("/spend") { await accountant.spendReport.respond(to: $0) }
+    routes.add("/spend.csv") { await accountant.spendReport.export($0) }
     let page = OperatorPage(
       accountant: accountant, providers: providers, sharesSpend: redis != nil)
     routes.add("/") { await page.respond(to: $0) }
@@ -80,6 +83,7 @@ package struct GatewayProcess: Sendable {
       authentication: AuthenticationMiddleware(
         trustsUserHeader: options.users.trustsUserHeader, keys: accountant.keys,
         allowsAnonymous: options.users.allowsAnonymous || options.users.reliesOnLoopback,
+        defaultTools: Set(options.users.defaultTools),
         rejectsBrowserOrigins: options.users.reliesOnLoopback),
       router: Router(
         options, admission: admission, accountant: accountant, providers: providers, agents: agents),

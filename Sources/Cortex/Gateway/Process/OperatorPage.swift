@@ -34,13 +34,17 @@ struct OperatorPage: Sendable {
           let text = "The latest prices of the \(source) are not in use: \(reason.oneLine(to: 300))"
           html.element("p", ["class": "banner", "role": "status"], text)
         }
+        if let reason = accountant.keys?.failure {
+          let text = "The keys file cannot be used, so earlier keys still work: \(reason.oneLine())"
+          html.element("p", ["class": "banner", "role": "status"], text)
+        }
         html.element("div", ["class": "panels"]) { html in
           table(
             "Upstreams", ["Upstream", "Slots in use", "Queued", "Status"], providers.all.map(row),
             &html)
           guard let overview else { return }
           let budgets = overview.budgets.sorted {
-            (share($1.balance), $0.name) < (share($0.balance), $1.name)
+            ($1.balance.share, $0.name) < ($0.balance.share, $1.name)
           }
           table(
             "Budgets", ["Budget of", "Spent", "Limit", "Used"],
@@ -71,7 +75,11 @@ struct OperatorPage: Sendable {
       let scope = sharesSpend ? "on all replicas" : "on this replica since it started"
       html.element(
         "p", ["class": "quiet", "id": "count"], "Spend in \(overview.period) (UTC), \(scope).")
-      html.markup(#"<nav><a href="?period=day">Today</a><a href="?">This month</a></nav>"#)
+      html.element("nav") { html in
+        html.markup(#"<a href="?period=day">Today</a><a href="?">This month</a>"#)
+        html.element("a", ["href": "?period=\(overview.previousMonth)"], overview.previousMonth)
+        html.element("a", ["href": "spend.csv?period=\(overview.period)"], "CSV")
+      }
     }
     func write(_ kind: String, _ sums: [(String, SpendTotals)], _ html: inout HTMLWriter) {
       let sorted = Dictionary(sums, uniquingKeysWith: +).sorted {
@@ -139,16 +147,12 @@ struct OperatorPage: Sendable {
   }
 
   private func row(_ name: String, _ balance: Balance) -> Row {
-    let share = share(balance)
+    let share = balance.share
     let cells = [
       name, text(balance.spent), "\(text(balance.limit)) per \(balance.period)",
       share < 1 ? "\(Int(share * 100)) %" : "Spent",
     ]
     return (cells, share < 0.8 ? "good" : share < 1 ? "queued" : "bad")
-  }
-
-  private func share(_ balance: Balance) -> Double {
-    balance.spent < balance.limit ? balance.spent.approximation / balance.limit.approximation : 1
   }
 
   /// Rounds to two decimal places.

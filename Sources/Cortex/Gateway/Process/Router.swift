@@ -7,7 +7,6 @@ import Providers
 final class Router: Sendable {
   private let generation: GenerationHandler
   private let tokenCount: TokenCountHandler
-  private let agent: AgentHandler
   private let realtime: RealtimeHandler
   private let passthrough: PassthroughHandler
   private let models: ModelsHandler
@@ -22,28 +21,27 @@ final class Router: Sendable {
       reader: BufferedResponseReader(totalBytes: options.maximumBodyBytesInFlight))
     self.admission = admission
     spend = accountant.spendReport
+    let agent = AgentHandler(
+      admission: admission, agents: agents, defaultModel: options.provider.model)
     generation = GenerationHandler(
-      admission: admission, providers: providers, responder: responder, agents: agents)
+      admission: admission, providers: providers, responder: responder, agent: agent)
     tokenCount = TokenCountHandler(admission: admission)
-    agent = AgentHandler(admission: admission, agents: agents, defaultModel: options.provider.model)
     realtime = RealtimeHandler(admission: admission, keys: accountant.keys)
     passthrough = PassthroughHandler(
       admission: admission, providers: providers, responder: responder)
-    models = ModelsHandler(admission: admission, providers: providers)
+    models = ModelsHandler(admission: admission, providers: providers, agents: agents)
   }
 
   func respond(to context: RequestContext) async throws -> EventualResponse {
     try await admission.checkHead(context)
     let path = context.call.path
     let api = ModelAPI.allCases.first { $0.path == path }
-    if context.wantsAgent {
-      // The client could otherwise mistake a plain response for one that an agent has researched.
-      guard let api else {
-        throw APIError.invalidRequest(
-          "Cortex-Mode: true requires POST /v1/chat/completions, /v1/responses or /v1/messages.",
-          code: "cortex_mode")
-      }
-      return .ready(try await agent.respond(to: context, api: api))
+    // Front ends send the header on every path. Only here could the client mistake a plain response
+    // for one that an agent has researched.
+    if context.hasAgentHeader, path == "completions" || context.endpoint == .realtime {
+      throw APIError.invalidRequest(
+        "Cortex-Mode: true requires POST /v1/chat/completions, /v1/responses or /v1/messages.",
+        code: "cortex_mode")
     }
     if let api { return try await generation.respond(to: context, api: api) }
     switch context.endpoint {

@@ -13,6 +13,8 @@ package struct GuardedWebClient: WebClient {
     /// Proxies for `https` URLs. A proxy receives the checked IP address, not the host name.
     package var proxies: ProxyRules?
     package var userAgent = "Mozilla/5.0 (compatible; cortex-api)"
+    /// Decides by the names of the two hosts whether a redirect is followed or refused.
+    package var allowsRedirect: @Sendable (_ from: String, _ to: String) -> Bool = { _, _ in true }
 
     package init() {}
   }
@@ -32,6 +34,10 @@ package struct GuardedWebClient: WebClient {
       let response = try await perform(request, before: deadline)
       guard request.redirects > 0, let next = Redirect(response, to: request) else {
         return response
+      }
+      guard configuration.allowsRedirect(request.address.host, next.address.host) else {
+        throw WebError(
+          .refused, "It redirects to \(next.address.host), which the operator has not listed.")
       }
       next.apply(to: &request)
     }
@@ -119,7 +125,7 @@ extension WebError {
 
 /// An HTTP redirect (RFC 9110, section 15.4).
 private struct Redirect {
-  private let address: WebAddress
+  let address: WebAddress
 
   /// Returns nil if the response is not a redirect that the client follows.
   init?(_ response: WebResponse, to request: WebRequest) {

@@ -3,6 +3,9 @@ package import Agent
 /// Lets the agent's `open_url` tool read the URLs of one service, such as GitHub, through its API,
 /// because its web pages require a login or show less.
 package protocol Connector: Sendable {
+  /// The name of its account, such as `github`.
+  var account: String { get }
+
   /// Whether this connector handles the URL. It makes no request.
   func canOpen(_ address: WebAddress) -> Bool
 

@@ -54,6 +54,18 @@ struct AccessControl: Sendable {
     }
   }
 
+  /// Names a request's credential for the log, without revealing it. Returns nil if it has none.
+  func credential(of context: borrowing RequestContext) -> String? {
+    // The header's value may be a secret that the proxy shares with this server.
+    if let trustedHeader,
+      context.exchange.request.headers.first(name: trustedHeader)?.isEmpty == false
+    {
+      return "header \(trustedHeader)"
+    }
+    guard let tokens, let authorization = context.headers.authorization else { return nil }
+    return Credentials(authorization).flatMap { tokens.value.name(of: $0.token) } ?? "unknown"
+  }
+
   func allows(_ permission: Permission, _ key: String, for context: borrowing RequestContext)
     -> Bool
   {

@@ -20,7 +20,7 @@ struct TokenTable: Sendable {
     }
   }
 
-  private let entries: [(digest: [UInt8], grant: Grant)]
+  private let entries: [(digest: [UInt8], name: String?, grant: Grant)]
 
   /// Loads the `--tokens-file`, and throws if it is unreadable or invalid.
   static func file(at path: String, logger: Logger) throws(FatalError) -> ReloadingFile<TokenTable>
@@ -34,20 +34,23 @@ struct TokenTable: Sendable {
   /// Parses a JSON object with a `tokens` array.
   ///
   /// Each entry has a `token`, or its hexadecimal `sha256` so that the file holds no secret. It
-  /// also has `rights`, an array of `read`, `write` and `list`, and an optional key `prefix`. A
-  /// token may have several entries.
+  /// also has `rights`, an array of `read`, `write` and `list`, an optional key `prefix`, and
+  /// an optional `name` for logs. A token may have several entries.
   init(parsing bytes: [UInt8]) throws(ConfigurationError) {
-    var entries: [(digest: [UInt8], grant: Grant)] = []
-    let fields = ["token", "sha256", "prefix", "rights"]
+    var entries: [(digest: [UInt8], name: String?, grant: Grant)] = []
+    let fields = ["token", "sha256", "name", "prefix", "rights"]
     try ConfigurationObject.read(bytes, fields: ["tokens"], quotesUnknownFields: false) { file in
       file.forEach("tokens", count: 0...Self.maximumEntries, fields: fields) { entry, _ in
         let digest = Self.digest(of: entry)
+        let name = entry.optional("name", toBe: "a string of 1 to 256 bytes") { (name: String) in
+          (1...256).contains(name.utf8.count) ? name : nil
+        }
         let prefix = entry.optional("prefix", as: String.self, toBe: "a string")
         let permissions = entry.required("rights", toBe: "a list of any of read, write and list") {
           (rights: Set<Permission>) in rights.isEmpty ? nil : rights
         }
         guard let digest, let permissions else { return }
-        entries.append((digest, Grant(prefix: prefix ?? "", permissions: permissions)))
+        entries.append((digest, name, Grant(prefix: prefix ?? "", permissions: permissions)))
       }
     }
     self.entries = entries
@@ -71,6 +74,16 @@ struct TokenTable: Sendable {
     let digest = Self.digest(token)
     let grants = entries.filter { $0.digest.equalsInConstantTime(digest) }.map { $0.grant }
     return grants.isEmpty ? nil : grants
+  }
+
+  /// Returns a token's name, or else the number of its first entry, or nil if it is unknown.
+  ///
+  /// Operators choose tokens, so a part of the digest could be enough to guess one.
+  func name(of token: String) -> String? {
+    let digest = Self.digest(token)
+    let matches = entries.enumerated().filter { $0.element.digest.equalsInConstantTime(digest) }
+    return matches.compactMap(\.element.name).first
+      ?? matches.first.map { "entry \($0.offset + 1)" }
   }
 
   private static func digest(_ token: String) -> [UInt8] {

@@ -19,6 +19,7 @@ struct TransferHandler {
 
   func respond(_ key: ObjectKey, _ context: inout RequestContext) async throws {
     let transfer = try TransferRequest(context.exchange.request, from: key)
+    context.destination = transfer.destination
     let conditions = try context.headers.writeCondition()
     if key.isDirectory { try access.check(.list, key.text, for: context) }
     let source = try await resource(transfer.source, transfer.sourceRights, context)

@@ -34,7 +34,7 @@ package struct ServingOptions: ParsableArguments, Sendable {
   @Option("max-value-bytes", .bytes(in: 1...(5 << 40)), help: "The maximum size of a value.")
   private var valueLimit = 5 << 30
 
-  @Flag("access-log", help: "Log every request, with its key.")
+  @Flag("access-log", help: "Log every request, with its key, credential and client address.")
   var logsEveryRequest = false
 
   @Flag(

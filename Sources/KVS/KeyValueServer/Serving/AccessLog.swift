@@ -4,10 +4,10 @@ import NIOHTTP1
 import ObjectStore
 import ServiceKit
 
-/// Logs storage backend errors and, optionally, every request. Never logs values, tokens or
-/// headers.
+/// Logs storage backend errors and, optionally, every request. Never logs values or tokens.
 struct AccessLog: Sendable {
   let logger: Logger
+  let access: AccessControl
   /// Whether requests are logged at info level instead of debug level.
   let logsEveryRequest: Bool
 
@@ -15,6 +15,9 @@ struct AccessLog: Sendable {
   func log(_ context: borrowing RequestContext, since start: ContinuousClock.Instant) {
     guard logsEveryRequest || logger.logLevel <= .debug else { return }
     var metadata = Self.metadata(context)
+    context.exchange.addClient(to: &metadata)
+    if let credential = access.credential(of: context) { metadata["credential"] = "\(credential)" }
+    if let destination = context.destination { metadata["destination"] = "\(destination)" }
     metadata["status"] = "\(context.status?.code ?? 0)"
     metadata["seconds"] = "\((.now - start).seconds)"
     metadata["bytes_in"] = "\(context.bytesReceived)"

@@ -42,7 +42,8 @@ final class KeyValueService: Sendable {
       maximumValueBytes: options.maximumValueBytes, lockHandler: locks, listing: listing)
     transfers = TransferHandler(store: store, access: access, listing: listing, locks: locks.locks)
     cors = options.access.cors
-    accessLog = AccessLog(logger: logger, logsEveryRequest: options.logsEveryRequest)
+    accessLog = AccessLog(
+      logger: logger, access: access, logsEveryRequest: options.logsEveryRequest)
     self.readiness = readiness
     self.metrics = metrics
   }

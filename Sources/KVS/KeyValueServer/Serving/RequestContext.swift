@@ -10,6 +10,8 @@ struct RequestContext {
   private let cors: CORSPolicy
   var headers = RequestHeaders()
   var target = RequestTarget.server
+  /// Where a COPY or MOVE goes.
+  var destination: ObjectKey?
   /// Nil until a response has been started.
   private(set) var status: HTTPResponseStatus?
   var bytesReceived = 0

@@ -18,6 +18,8 @@ struct TestTool: AgentTool {
     self.body = body
   }
 
+  func target(of arguments: JSONValue) -> ToolTarget? { nil }
+
   func call(
     _ arguments: JSONValue, progress: @Sendable (String) -> Void
   ) async throws -> ToolResult {

@@ -84,3 +84,25 @@ groups:
             Running replicas use the last good prices, but a new one does not become ready. The
             operator's page has the reason.
           runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#cortexpricesoutdated
+
+      - alert: CortexKeysOutdated
+        expr: max by (namespace) (cortex_keys_outdated) == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: cortex-api in {{ $labels.namespace }} cannot load its keys file
+          description: >-
+            Running replicas accept the last good keys, but a new one does not start. The operator's
+            page has the reason.
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#cortexkeysoutdated
+
+      - alert: CortexBudgetNearlySpent
+        expr: max by (namespace, scope, team, name) (max_over_time(cortex_budget_used_ratio[5m])) >= 0.8
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.name }} has spent {{ $value | humanizePercentage }} of a budget"
+          description: >-
+            Once it is spent, requests for models that have a price fail until its period ends.
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#cortexbudgetnearlyspent

@@ -132,3 +132,32 @@ tests:
         exp_samples:
           - labels: ALERTS{alertname="CortexPricesOutdated",alertstate="firing",namespace="shop",severity="warning",source="catalog"}
             value: 1
+
+  - name: The keys file is deleted
+    interval: 1m
+    input_series:
+      - series: cortex_keys_outdated{namespace="shop",pod="cortex-1"}
+        values: 0x10 1x10
+    promql_expr_test:
+      - expr: ALERTS
+        eval_time: 20m
+        exp_samples:
+          - labels: ALERTS{alertname="CortexKeysOutdated",alertstate="firing",namespace="shop",severity="warning"}
+            value: 1
+
+  - name: Two replicas report a budget that is running out
+    interval: 1m
+    input_series:
+      - series: cortex_budget_used_ratio{namespace="shop",pod="cortex-1",name="Team search",scope="team",team="search"}
+        values: 0.7x10 0.85x10
+      - series: cortex_budget_used_ratio{namespace="shop",pod="cortex-2",name="Team search",scope="team",team="search"}
+        values: 0.7x10 0.85x10
+    promql_expr_test:
+      - expr: ALERTS
+        eval_time: 10m
+        exp_samples: []
+      - expr: ALERTS
+        eval_time: 12m
+        exp_samples:
+          - labels: ALERTS{alertname="CortexBudgetNearlySpent",alertstate="firing",name="Team search",namespace="shop",scope="team",severity="warning",team="search"}
+            value: 1

@@ -27,7 +27,8 @@ final class MemorySpendLedger: SpendLedger {
       accounts[account, default: [:]][name] =
         totals
         + SpendTotals(
-          cost: cost, requests: 1, inputTokens: entry.inputTokens, outputTokens: entry.outputTokens)
+          cost: cost, requests: 1, inputTokens: entry.inputTokens, cachedTokens: entry.cachedTokens,
+          outputTokens: entry.outputTokens)
     }
   }
 

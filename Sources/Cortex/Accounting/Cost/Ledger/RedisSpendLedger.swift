@@ -3,7 +3,7 @@ import Redis
 /// Keeps the spend of all replicas in Redis.
 ///
 /// Each period has a sorted set of accounts, and a hash per account. Its fields are `cost:ROW`
-/// (in billionths), `requests:ROW`, `input:ROW` and `output:ROW`.
+/// (in billionths), `requests:ROW`, `input:ROW`, `cached:ROW` and `output:ROW`.
 struct RedisSpendLedger: SpendLedger {
   /// The prefix of the ledger and of money budgets.
   static let keyPrefix = "cortex:spend:"
@@ -18,12 +18,12 @@ struct RedisSpendLedger: SpendLedger {
   /// A sum that would overflow keeps its value: `pcall` ignores that error.
   static let recording = """
     local function record(cost)
-      if KEYS[4] and not redis.call('SET', KEYS[4], 1, 'NX', 'PX', ARGV[14]) then return false end
+      if KEYS[4] and not redis.call('SET', KEYS[4], 1, 'NX', 'PX', ARGV[15]) then return false end
       for index = 5, #KEYS do
         local totals, row = KEYS[index], ARGV[11]
         local function overflows(rows)
           return redis.call('HEXISTS', totals, 'cost:' .. row) == 0
-            and redis.call('HLEN', totals) >= 4 * rows
+            and redis.call('HLEN', totals) >= 5 * rows
         end
         if overflows(\(LedgerRow.maximumCount)) then
           row = string.match(row, '^.*\\t')
@@ -33,7 +33,8 @@ struct RedisSpendLedger: SpendLedger {
         redis.pcall('HINCRBY', totals, 'requests:' .. row, 1)
         redis.pcall('HINCRBY', totals, 'input:' .. row, ARGV[12])
         redis.pcall('HINCRBY', totals, 'output:' .. row, ARGV[13])
-        redis.call('PEXPIRE', totals, ARGV[14 + index - 5])
+        redis.pcall('HINCRBY', totals, 'cached:' .. row, ARGV[14])
+        redis.call('PEXPIRE', totals, ARGV[15 + index - 5])
       end
       return true
     end
@@ -58,11 +59,11 @@ struct RedisSpendLedger: SpendLedger {
     "\(keyPrefix){\(account.text)}:"
   }
 
-  /// The row, the input and output tokens, and each period's retention in ms.
+  /// The row, the input, output and cached tokens, and each period's retention in ms.
   static func arguments(for entry: LedgerEntry) -> [RESPArgument] {
     [
       .string(entry.row.name), .integer(Int64(entry.inputTokens)),
-      .integer(Int64(entry.outputTokens)),
+      .integer(Int64(entry.outputTokens)), .integer(Int64(entry.cachedTokens)),
     ]
       + retentions(of: entry)
   }
@@ -87,6 +88,7 @@ struct RedisSpendLedger: SpendLedger {
       case "cost": rows[row, default: SpendTotals()].cost = Money(billionths: value)
       case "requests": rows[row, default: SpendTotals()].requests = value
       case "input": rows[row, default: SpendTotals()].inputTokens = value
+      case "cached": rows[row, default: SpendTotals()].cachedTokens = value
       case "output": rows[row, default: SpendTotals()].outputTokens = value
       default: continue
       }

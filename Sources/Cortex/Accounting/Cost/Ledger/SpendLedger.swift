@@ -15,10 +15,11 @@ protocol SpendLedger: Sendable {
 /// What the ledger records about one charge, besides its amount.
 struct LedgerEntry: Sendable, Hashable {
   let account: String
-  let row: LedgerRow
+  var row: LedgerRow
   /// The day and the month in which the request was admitted.
   let periods: [Period]
   var inputTokens = 0
+  var cachedTokens = 0
   var outputTokens = 0
 
   /// - Parameter time: Unix seconds.
@@ -35,6 +36,8 @@ package struct SpendTotals: Sendable, Hashable {
   /// Each round of an agent counts as one.
   package var requests = 0
   package var inputTokens = 0
+  /// The part of `inputTokens` that was read from a prompt cache.
+  package var cachedTokens = 0
   package var outputTokens = 0
 
   /// Saturates instead of overflowing.
@@ -42,6 +45,7 @@ package struct SpendTotals: Sendable, Hashable {
     Self(
       cost: left.cost + right.cost, requests: left.requests + right.requests,
       inputTokens: left.inputTokens + min(right.inputTokens, .max - left.inputTokens),
+      cachedTokens: left.cachedTokens + min(right.cachedTokens, .max - left.cachedTokens),
       outputTokens: left.outputTokens + min(right.outputTokens, .max - left.outputTokens))
   }
 }

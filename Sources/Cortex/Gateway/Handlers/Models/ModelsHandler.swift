@@ -1,15 +1,17 @@
 import Accounting
+import AgentService
 import Core
 import LLMProtocols
 import Providers
 
 /// Serves `GET /v1/models` and `/v1/models/{id}` in OpenAI's or Anthropic's format, with the models
-/// of all providers that the caller may use.
+/// of all providers that the caller may use, and their agents.
 struct ModelsHandler: Sendable {
   private typealias Listing = Result<[ModelList.Model], any Error>
 
   let admission: AdmissionControl
   let providers: ProviderSet
+  let agents: AgentFactory
 
   func respond(to context: RequestContext) async throws -> Response {
     let client = admission.admitListing(context)
@@ -18,16 +20,30 @@ struct ModelsHandler: Sendable {
     let forwardedQuery = context.usesAnthropicFormat ? nil : context.call.query
     guard path == "models" else {
       let name = PercentEncoding.decodeText(path.dropFirst("models/".count).utf8) ?? ""
-      guard context.caller.mayUse(name) else { throw APIError.modelNotFound(name) }
-      let model = try await find(name, query: forwardedQuery, client)
+      let base = AgentRequest.model(named: name)
+      guard context.caller.mayUse(base ?? name),
+        base == nil || agents.refusal(of: base, for: context.caller) == nil
+      else { throw APIError.modelNotFound(name) }
+      var model = try await find(base ?? name, query: forwardedQuery, client)
+      if base != nil { model = Self.agent(of: model) }
       return .json(context.usesAnthropicFormat ? ModelsPage.encoded(model) : model.openAIEntry)
     }
     let query = try ModelsQuery(context.call.query)
     let candidates = try providers.candidates(for: nil)
-    let models = try await mergedList(of: candidates, query: forwardedQuery, client)
+    var models = try await mergedList(of: candidates, query: forwardedQuery, client)
       .filter { context.caller.mayUse($0.id) }
+    models += models.filter { agents.refusal(of: $0.id, for: context.caller) == nil }.map(
+      Self.agent)
     guard context.usesAnthropicFormat else { return .json(MergedModelList.encoded(models)) }
     return .json(try ModelsPage(models, query).encoded)
+  }
+
+  /// The provider's other fields are left out, because a front end would show its name for the model.
+  private static func agent(of model: ModelList.Model) -> ModelList.Model {
+    var agent = ModelList.Model(
+      id: AgentRequest.modelPrefix + model.id, created: model.created ?? 0, owner: "cortex-api")
+    agent.limits = model.limits
+    return agent
   }
 
   /// Requests one model. Servers such as llama.cpp lack that path, so the lists are the fallback.

@@ -25,6 +25,8 @@ package struct GitHubConnector: Connector {
     self.site = site
   }
 
+  package var account: String { "github" }
+
   package func canOpen(_ address: WebAddress) -> Bool { GitHubResource(address, site: site) != nil }
 
   package func open(

@@ -37,6 +37,8 @@ package struct GoogleDriveConnector: Connector {
       tokens: GoogleTokenCache(service(tokens), credentials, time: time), account: account)
   }
 
+  package var account: String { "google" }
+
   package func canOpen(_ address: WebAddress) -> Bool { DriveFile(address) != nil }
 
   package func open(

@@ -31,6 +31,8 @@ package struct SlackConnector: Connector {
       ServiceAPI(name: "Slack", client: client, base: api), files: files, token: token)
   }
 
+  package var account: String { "slack" }
+
   package func canOpen(_ address: WebAddress) -> Bool { SlackResource(address) != nil }
 
   package func open(

@@ -15,6 +15,10 @@ package struct MCPTool: AgentTool {
     self.definition = definition
   }
 
+  package func target(of arguments: JSONValue) -> ToolTarget? {
+    ToolTarget(.account("mcp:\(client.server.name)"), host: client.server.address.host)
+  }
+
   package func call(
     _ arguments: JSONValue, progress: @Sendable (String) -> Void
   ) async throws -> ToolResult {

@@ -1,4 +1,4 @@
-# Agent configuration (`Cortex-Mode: true`). Only accounts in the Secret are offered to agents.
+# Turns agents on; see docs/how-to/llm-agents.md. Only accounts in the Secret are offered to them.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -9,6 +9,11 @@ spec:
       containers:
         - name: cortex-api
           env:
+            - name: AGENT_MODELS
+              value: "*"
+            # For every user whom the mesh identifies. API keys have their own grants.
+            - name: AGENT_TOOLS
+              value: web,search,github,slack,google
             - name: MCP_SERVERS
               value: /etc/cortex-api/mcp_servers.json
             - name: GITHUB_TOKEN

@@ -1,0 +1,140 @@
+import Core
+import JSON
+import Synchronization
+
+/// Applies an ``EgressPolicy`` to the tool calls of one response.
+///
+/// For a caller with accounts, the model can open only URLs that it has not composed: those that the
+/// user wrote, and those that it has read. Once the conversation has private data, even the choice of
+/// a link can spell it out. Only the user's URLs then remain, and each is requested once.
+final class EgressGuard: Sendable {
+  private struct State {
+    var hasPrivateData = false
+    /// Set by a call to an account. The other calls of its round were made without its result.
+    var isAccountCalled = false
+    /// Whether a listed host has got text of the model, which its pages could show as a link.
+    var hasSentText = false
+    var linksRead: Set<String> = []
+    var requestedWithPrivateData: Set<String> = []
+  }
+
+  /// How long, and with how many bytes of links, a conversation is remembered as public.
+  private static let memory = (lifetime: Duration.seconds(86_400), bytes: 128 << 10)
+  private static let privateMark = Array("private".utf8)
+  /// Only the end of the user's messages is searched for URLs.
+  private static let maximumUserBytes = 1 << 20
+
+  private let policy: EgressPolicy
+  private let store: (any AgentStore)?
+  private let userLinks: Set<String>
+  /// Identifies the conversation in the store, by its owner and the answers so far.
+  private let historyKey: String
+  private let state: Mutex<State>
+
+  /// Clients send earlier turns back without saying what their tools returned. So a history counts as
+  /// private, unless `store` shows that its answers were made without private data.
+  init(
+    _ policy: EgressPolicy, conversation: Conversation, owner: String, store: (any AgentStore)?
+  ) async {
+    self.policy = policy
+    self.store = store
+    let messages = policy.hasAccounts ? conversation.messages : []
+    let written = messages.filter { $0.role == "user" && !$0.isHidden }.map(\.text)
+    let text = (conversation.instructions + written).joined(separator: "\n")
+    let end = String(decoding: text.utf8.suffix(Self.maximumUserBytes), as: UTF8.self)
+    userLinks = policy.hasAccounts ? Set(policy.links(end)) : []
+    let answers = messages.filter { $0.role == "assistant" }.map(\.text)
+    historyKey = answers.reduce(into: "history:\(owner)") { $0 += Self.keyPart($1) }
+    var state = State()
+    // The client's own tools may have read anything.
+    state.hasPrivateData = messages.contains { !["user", "assistant"].contains($0.role) }
+    if !answers.isEmpty, !state.hasPrivateData {
+      let record = await store?.read(historyKey) ?? Self.privateMark
+      state.hasPrivateData = record == Self.privateMark
+      state.linksRead = Set(
+        String(decoding: record, as: UTF8.self).split(separator: "\n").map(String.init))
+    }
+    self.state = Mutex(state)
+  }
+
+  private static func keyPart(_ answer: String) -> String { "\0" + answer.trimmingWhitespace() }
+
+  /// Returns why a call is refused, or nil after noting that it will be made.
+  ///
+  /// - Parameter isCached: Whether its result is known, so that nothing would be sent.
+  func refusal(of target: ToolTarget, isCached: Bool) -> String? {
+    state.withLock { state in
+      if case .account = target.kind {
+        state.isAccountCalled = true
+        return nil
+      }
+      let isListed = policy.isListed(target.host)
+      if case .link = target.kind, !(isListed ? policy.allowsListedHosts : policy.allowsOtherHosts)
+      {
+        return target.missingAccount.map { "the user has not been given the account \($0)." }
+          ?? "the user has not been given the tool web, which this host needs."
+      }
+      guard policy.hasAccounts else { return nil }
+      switch target.kind {
+      case .link(let url) where !isListed: return refusal(ofLink: url, isCached: isCached, &state)
+      case .link(let url) where userLinks.contains(url) || state.linksRead.contains(url): return nil
+      case .search where state.hasPrivateData && !isListed,
+        // A listed page can have the links and frames of other hosts.
+        .click where state.hasPrivateData, .input where state.hasPrivateData:
+        return "this conversation may have private data, which that could reveal. A new one can."
+      case .input where !isListed:
+        return "for a user with private accounts, text is entered only on hosts that are listed."
+      case .link, .input:
+        state.hasSentText = true
+        return nil
+      case .search, .click, .account: return nil
+      }
+    }
+  }
+
+  private func refusal(ofLink url: String, isCached: Bool, _ state: inout State) -> String? {
+    let remedy = "To have it opened, the user can write its URL in a message."
+    guard state.hasPrivateData else {
+      return userLinks.contains(url) || state.linksRead.contains(url)
+        ? nil : "the model composed this URL, so it could carry private text. \(remedy)"
+    }
+    guard userLinks.contains(url) else {
+      return "this conversation may have private data, which a choice of URLs can reveal. \(remedy)"
+    }
+    return isCached || state.requestedWithPrivateData.insert(url).inserted
+      ? nil : "this response has opened it already, and repeated requests can reveal private data."
+  }
+
+  /// Notes the links in the results of a round, of which the model sees `limit` bytes each.
+  func roundEnded(with results: [ToolOutput], limit: Int) {
+    guard policy.hasAccounts else { return }
+    let hasSentText = state.withLock { $0.hasSentText }
+    var links: Set<String> = []
+    // Errors quote the model, and a result may do so.
+    for result in results {
+      guard let call = result.call else { continue }
+      if hasSentText, call.target.map({ policy.isListed($0.host) }) ?? true { continue }
+      let written = call.arguments.object?.members.compactMap(\.value.string) ?? []
+      let read = Set(policy.links(result.excerpt.text(limit: limit)))
+      links.formUnion(read.subtracting(written.flatMap(policy.links)))
+    }
+    state.withLock { state in
+      state.linksRead.formUnion(links)
+      state.hasPrivateData = state.hasPrivateData || state.isAccountCalled
+    }
+  }
+
+  /// Records whether the conversation is still public after `answer`, for its next turn.
+  func responseEnded(with answer: String) async {
+    guard policy.hasAccounts, let store else { return }
+    let key = historyKey + Self.keyPart(answer)
+    let (isPrivate, links) = state.withLock { ($0.hasPrivateData, $0.linksRead) }
+    // Two conversations can have the same answers, while the reasoning of one has private text.
+    if !isPrivate, await store.read(key) == Self.privateMark { return }
+    var record = isPrivate ? Self.privateMark : []
+    for link in links where !isPrivate && record.count < Self.memory.bytes {
+      record += "\(link)\n".utf8
+    }
+    await store.write(record, under: key, for: Self.memory.lifetime)
+  }
+}
