@@ -70,7 +70,7 @@ class OpenWebUI(test_teams.TeamCase):
     def expect_answer(self, page):
         expect(page.get_by_text(ANSWER)).to_be_visible()
         page.get_by_text("1 Source").click()
-        expect(page.get_by_role("button", name=re.compile("/hours"))).to_be_visible()
+        expect(page.get_by_role("button", name="/hours")).to_be_visible()
 
     def test_one_person_spends_a_budget_and_the_other_goes_on(self):
         def post(path, name, **headers):

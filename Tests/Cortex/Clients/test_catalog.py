@@ -384,6 +384,7 @@ class Limits(CatalogCase):
         for headers, name in ({}, "max_output_tokens"), ({"anthropic_version": "2023-06-01"}, "max_tokens"):
             self.provider.enqueue(shapes.buffered({"data": listed}), shapes.buffered(listed[0]))
             models = json.loads(self.wire(gateway).request("GET", "/v1/models", **headers).response()[1])["data"]
+            models = [model for model in models if not model["id"].startswith("agent/")]
             self.assertEqual([(model.get("max_input_tokens"), model.get(name)) for model in models],
                              [(922_000, 128_000), (4096, None), (None, None)])
             self.assertEqual(json.loads(self.wire(gateway).request("GET", "/v1/models/gpt-6.2-sol", **headers).response()[1]),

@@ -6,6 +6,7 @@ import openai
 
 import shapes
 from raw import text
+from servers import AGENTS
 from steps import RESET, Slowly
 from test_errors import CHAT, OPEN, PROMPT, STREAM
 from testbed import eventually
@@ -68,6 +69,8 @@ class Health(HealthCase):
 
 
 class BeforeTheFirstOutput(HealthCase):
+    variables = AGENTS
+
     def test_failures_of_the_provider_fail_over(self):
         gateway = self.both()
         start = shapes.event({"type": "message_start", "message": {}}, "message_start")

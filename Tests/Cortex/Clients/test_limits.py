@@ -14,7 +14,7 @@ from websockets.sync.client import connect
 
 import shapes
 from budget_store import Redis
-from servers import Case, Gateway
+from servers import AGENTS, Case, Gateway
 from test_errors import CHAT, PROMPT, STREAM
 from testbed import TIMEOUT, eventually, size
 
@@ -427,7 +427,7 @@ class Costs(LimitCase):
 
     def test_disconnect_before_the_response_costs_the_prompt(self):
         long = {"model": "m", "messages": [{"role": "user", "content": "x" * 40_000}]}
-        with self.limited(1_000_000) as gateway:
+        with self.limited(1_000_000, **AGENTS) as gateway:
             for headers in ({}, {"Cortex_Mode": "true"}):
                 with self.subTest(**headers):
                     before, gate = self.left(gateway), self.gate()

@@ -8,7 +8,7 @@ import openai
 
 import shapes
 from raw import text
-from servers import CLIENT_KEY
+from servers import AGENTS, CLIENT_KEY
 from steps import RESET
 from test_errors import CHAT, OPEN, PROMPT, STREAM
 from testbed import eventually, free_port, size
@@ -137,6 +137,8 @@ class Upstreams(UpstreamsCase):
 
 
 class Balancing(UpstreamsCase):
+    variables = AGENTS
+
     def route(self, gateway, path, body, **headers):
         """Returns the provider and the key that got a request."""
         self.provider.reset()

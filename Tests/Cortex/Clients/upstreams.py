@@ -35,7 +35,7 @@ class UpstreamsCase(Case):
         self.publish(*entries)
         path = self.mount / "upstreams.json"
         path.symlink_to("..data/upstreams.json")
-        gateway = Gateway(self.provider, "--upstreams", path, **KEYS, **variables)
+        gateway = Gateway(self.provider, "--upstreams", path, **KEYS, **self.variables, **variables)
         self.addCleanup(gateway.stop)
         return gateway
 

@@ -73,6 +73,7 @@ class Gateway:
         applied = case.note(f"apply {folder}")
         [commands] = pages.commands(f"cluster/manifests/README.md#{NAME}")
         script = re.sub(r"(?<=apply -k )\S+", str(overlay), commands.text)
+        script = script.replace(f"make {NAME}", f"cd {overlay}").replace(".build/unoptimised", str(self.cluster.hooks.programs))
         self.key = self.cluster.client("env", "OPENAI_API_KEY=sk-provider", "bash", "-ec",
                                        f'{script}\necho "$key"').stdout.split()[-1]
         case.wait("all Pods to be ready", lambda: len(self.pods()) == REPLICAS and all(
