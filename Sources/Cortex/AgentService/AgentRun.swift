@@ -101,7 +101,12 @@ extension ToolReport {
     var metadata: Logger.Metadata = [
       "tool": "\(tool)", "outcome": "\(outcome.rawValue)", "seconds": "\(duration / .seconds(1))",
     ]
-    if let target { metadata["host"] = "\(target.host.prefix(255))" }
+    if let host = target?.host {
+      // The model may have put private text into the subdomain of a host that was refused.
+      let isWhole = outcome != .refused || host.last?.isNumber == true
+      let shown = isWhole ? host : host.split(separator: ".").suffix(2).joined(separator: ".")
+      metadata["host"] = "\(shown.prefix(255))"
+    }
     if case .account(let name) = target?.kind { metadata["account"] = "\(name)" }
     return metadata
   }

@@ -7,6 +7,7 @@ import Testing
     ("![a](//x/s) ![b][ref]", "! [a](//x/s) ! [b][ref]"),
     ("!<think></think>[a](x)", "! <think></think>[a](x)"),
     ("<img\nsrc=x> <svg/onload=x> <p style=x>", "< img\nsrc=x> < svg/onload=x> < p style=x>"),
+    ("<video>//x/s</video>", "< video>//x/s</video>"),
     ("<STYLE>@import 'x'</STYLE>", "< STYLE>@import 'x'</STYLE>"),
     ("``` Mermaid\na\n```\n~~~vega-lite", "```text  Mermaid\na\n```\n~~~text vega-lite"),
     ("Hi! [a](x) Set<Int> <stdio.h> 1 < 2 <é x>", "Hi! [a](x) Set<Int> <stdio.h> 1 < 2 <é x>"),

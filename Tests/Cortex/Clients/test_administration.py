@@ -77,14 +77,16 @@ class Commands(TeamCase):
         self.assertIn((key(leaked)["sha256"][:12], "127.0.0.1"), [(line["key"], line["client"]) for line in lines])
 
     def test_an_update_keeps_the_spend(self):
-        for owner, options in ("ada", ["--budget=0.4"]), ("bob", []):
+        for owner, options in ("ada", ["--budget=0.4"]), ("bob", []), ("chat", ["--user-header", HEADER]):
             secret = self.create(owner, *options)
             gateway = self.serve("--budget=0.4")
-            self.assertEqual([self.status(gateway, secret) for _ in range(3)], [200, 200, 402])
+            self.assertEqual([self.status(gateway, secret, **{HEADER: "a"}) for _ in range(3)], [200, 200, 402])
             self.keys("update", owner, "--budget=0.6", "--expires=2099-01-01", "--remove=tools")
             eventually(lambda: self.spend(gateway, secret)["budget"]["limit"] == 0.6, "the file is reloaded")
-            self.assertEqual([self.status(gateway, secret) for _ in range(2)], [200, 402])
+            self.assertEqual([self.status(gateway, secret, **{HEADER: name}) for name in "bc"], [200, 402])
         self.assertNotIn("web", self.keys("list"))
+        self.create("bob", "--name=new")
+        self.assertIn("counts from now", self.keys("update", "bob/new", "--budget=1"))
 
     def test_a_user_of_the_mesh_is_kept_by_other_commands(self):
         self.keys("user", "grace", "--tools=web,github")

@@ -94,9 +94,14 @@ final class SpendLimiter: Sendable {
   /// which speaks for people, and that of its team.
   func budgets(of caller: Caller) -> [MoneyBudget] {
     guard let key = caller.key else { return [budget(ofAccount: caller.account)] }
-    var budgets = caller.isPerson ? [budget(ofPerson: caller.account, key: key)] : []
-    if let own = key.budget { budgets.append(own) }
-    if budgets.isEmpty { budgets.append(budget(ofAccount: caller.account)) }
+    var budgets = [key.budget ?? budget(ofAccount: caller.account)]
+    if caller.isPerson {
+      // The key's spend is counted without a limit too, for a budget that it gets later.
+      let unlimited = MoneyBudget(
+        period: key.userBudget?.period, id: "key:\(key.keyHash.text)",
+        account: Caller(key).account, scope: .key)
+      budgets = [budget(ofPerson: caller.account, key: key), key.budget ?? unlimited]
+    }
     if let team = key.teamBudget { budgets.append(team) }
     return budgets
   }

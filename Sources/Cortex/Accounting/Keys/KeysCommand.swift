@@ -13,6 +13,10 @@ package struct KeysCommand: ParsableCommand {
 
   package init() {}
 
+  private static var month: String {
+    Period(.month, containing: Int64(SystemTime().unixSeconds)).name
+  }
+
   /// Returns the key that `text` names, or all keys of the owner that it names.
   ///
   /// - Throws: If there is none, or `text` is ambiguous. It may be a secret, so errors omit it.
@@ -45,6 +49,11 @@ package struct KeysCommand: ParsableCommand {
         var entry = JSONObject()
         entry["owner"] = .string(owner)
         try options.write(to: &entry, teams: contents.teams, others: keys)
+        let heir = keys.first { $0.owner == owner && $0.budget?.inheritedMonth == month }
+        if let heir, entry["budget"] == nil {
+          let warning = "until the month ends, this key also spends the budget of \(heir.label)"
+          _ = StandardStream.write("warning: \(warning), unless it has its own\n", to: 2)
+        }
         entry["sha256"] = .string(SHA256Hash(of: secret).text)
         contents.keys.append(.object(entry))
       }
@@ -73,12 +82,13 @@ package struct KeysCommand: ParsableCommand {
         var entry = before.object ?? JSONObject()
         try options.write(to: &entry, teams: contents.teams, others: others)
         lines = ["updated \(old.owner)/\(options.name ?? old.label)"]
-        if old.budget == nil, entry["budget"] != nil {
-          if others.contains(where: { $0.owner == old.owner && $0.budget == nil }) {
+        // What people have spent is always counted for their key.
+        if old.budget == nil, entry["budget"] != nil, old.userHeader == nil {
+          let sharing = others.filter { $0.budget == nil || $0.budget?.inheritedMonth == month }
+          if sharing.contains(where: { $0.owner == old.owner }) {
             lines.append("its budget counts from now; other keys share what it has spent so far")
           } else {
-            let now = Int64(SystemTime().unixSeconds)
-            entry["budget_since"] = .string(Period(.month, containing: now).name)
+            entry["budget_since"] = .string(month)
           }
         }
         if old.budget != nil, entry["budget"] == nil {

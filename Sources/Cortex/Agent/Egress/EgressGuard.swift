@@ -16,13 +16,17 @@ final class EgressGuard: Sendable {
     var hasSentText = false
     var linksRead: Set<String> = []
     var requestedWithPrivateData: Set<String> = []
+    var kept: (key: String, result: ToolResult)?
   }
 
   /// How long, and with how many bytes of links, a conversation is remembered as public.
   private static let memory = (lifetime: Duration.seconds(86_400), bytes: 128 << 10)
   private static let privateMark = Array("private".utf8)
-  /// Only the end of the user's messages is searched for URLs.
-  private static let maximumUserBytes = 1 << 20
+  /// Only this much of the newest messages is searched for URLs.
+  private static let maximumUserBytes = 256 << 10
+  /// Front ends put attached pages into the user's messages. The URLs of a message that has more than
+  /// this many count as read, and not as written by the user.
+  private static let maximumUserLinks = 8
 
   private let policy: EgressPolicy
   private let store: (any AgentStore)?
@@ -40,9 +44,14 @@ final class EgressGuard: Sendable {
     self.store = store
     let messages = policy.hasAccounts ? conversation.messages : []
     let written = messages.filter { $0.role == "user" && !$0.isHidden }.map(\.text)
-    let text = (conversation.instructions + written).joined(separator: "\n")
-    let end = String(decoding: text.utf8.suffix(Self.maximumUserBytes), as: UTF8.self)
-    userLinks = policy.hasAccounts ? Set(policy.links(end)) : []
+    var remaining = policy.hasAccounts ? Self.maximumUserBytes : 0
+    let texts = (conversation.instructions + written).reversed().map { text in
+      let end = text.utf8.suffix(remaining)
+      remaining -= end.count
+      return String(decoding: end, as: UTF8.self)
+    }
+    let links = await Self.links(in: texts.filter { !$0.isEmpty }, policy)
+    userLinks = Set(links.filter { $0.count <= Self.maximumUserLinks }.joined())
     let answers = messages.filter { $0.role == "assistant" }.map(\.text)
     historyKey = answers.reduce(into: "history:\(owner)") { $0 += Self.keyPart($1) }
     var state = State()
@@ -54,7 +63,16 @@ final class EgressGuard: Sendable {
       state.linksRead = Set(
         String(decoding: record, as: UTF8.self).split(separator: "\n").map(String.init))
     }
+    state.linksRead.formUnion(links.joined())
     self.state = Mutex(state)
+  }
+
+  /// Leaves the caller's event loop, because a long text takes a while.
+  private static func links(in texts: [String], _ policy: EgressPolicy) async -> [Set<String>] {
+    guard !texts.isEmpty else { return [] }
+    return await withTaskExecutorPreference(globalConcurrentExecutor) {
+      texts.map { Set(policy.links($0)) }
+    }
   }
 
   private static func keyPart(_ answer: String) -> String { "\0" + answer.trimmingWhitespace() }
@@ -93,7 +111,7 @@ final class EgressGuard: Sendable {
   }
 
   private func refusal(ofLink url: String, isCached: Bool, _ state: inout State) -> String? {
-    let remedy = "To have it opened, the user can write its URL in a message."
+    let remedy = "To have it opened, the user can write its URL in a message with few others."
     guard state.hasPrivateData else {
       return userLinks.contains(url) || state.linksRead.contains(url)
         ? nil : "the model composed this URL, so it could carry private text. \(remedy)"
@@ -105,8 +123,21 @@ final class EgressGuard: Sendable {
       ? nil : "this response has opened it already, and repeated requests can reveal private data."
   }
 
+  /// Keeps the latest result that may not be requested again, so that the model can read on in it.
+  func keep(_ result: ToolResult, of target: ToolTarget?, under key: String) {
+    state.withLock { state in
+      guard case .link(let url) = target?.kind, state.requestedWithPrivateData.contains(url)
+      else { return }
+      state.kept = (key, result)
+    }
+  }
+
+  func result(under key: String) -> ToolResult? {
+    state.withLock { $0.kept?.key == key ? $0.kept?.result : nil }
+  }
+
   /// Notes the links in the results of a round, of which the model sees `limit` bytes each.
-  func roundEnded(with results: [ToolOutput], limit: Int) {
+  func roundEnded(with results: [ToolOutput], limit: Int) async {
     guard policy.hasAccounts else { return }
     let hasSentText = state.withLock { $0.hasSentText }
     var links: Set<String> = []
@@ -115,8 +146,8 @@ final class EgressGuard: Sendable {
       guard let call = result.call else { continue }
       if hasSentText, call.target.map({ policy.isListed($0.host) }) ?? true { continue }
       let written = call.arguments.object?.members.compactMap(\.value.string) ?? []
-      let read = Set(policy.links(result.excerpt.text(limit: limit)))
-      links.formUnion(read.subtracting(written.flatMap(policy.links)))
+      let found = await Self.links(in: [result.excerpt.text(limit: limit)] + written, policy)
+      links.formUnion(found[0].subtracting(found.dropFirst().joined()))
     }
     state.withLock { state in
       state.linksRead.formUnion(links)

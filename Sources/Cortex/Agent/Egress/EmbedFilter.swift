@@ -5,8 +5,10 @@
 /// and turns diagrams into plain code. Code blocks are changed too, because parsers disagree on where
 /// they end.
 struct EmbedFilter: Sendable {
-  /// They load their content without any attribute.
-  private static let activeTags = ["script", "style"]
+  /// They can load something without any attribute. Open WebUI takes their content for a URL.
+  private static let activeTags = [
+    "script", "style", "video", "audio", "iframe", "embed", "object",
+  ]
   /// Front ends draw these code blocks, which can refer to images and data.
   private static let diagrams = ["mermaid", "vega"]
 
@@ -51,7 +53,9 @@ struct EmbedFilter: Sendable {
 
   /// Whether the text after a `<` starts a tag that has attributes, or may get them.
   private static func couldLoad(tag text: ArraySlice<UInt8>) -> Bool {
-    guard let first = text.first, ("a"..."z").contains(Unicode.Scalar(first | 0x20)) else { return false }
+    guard let first = text.first, ("a"..."z").contains(Unicode.Scalar(first | 0x20)) else {
+      return false
+    }
     let end = text.prefix(64).first { isSpace($0) || "/><".utf8.contains($0) }
     return end != UInt8(ascii: ">") || activeTags.contains { starts(text, with: $0) }
   }

@@ -148,7 +148,7 @@ struct AgentTurn<Model: AgentModel>: Sendable {
       report: agent.report)
     let results = try await runner.run(calls, before: deadline) { try await tell($0, &output) }
     let limit = agent.limits.maximumResultBytes
-    egress.roundEnded(with: results, limit: limit)
+    await egress.roundEnded(with: results, limit: limit)
     for source in results.filter({ $0.call != nil }).compactMap(\.source)
     where source.hasPrefix("http") && !sources.contains(source) {
       sources.append(source)

@@ -36,15 +36,18 @@ struct ResponseWriter: Sendable {
     else { return nil }
     var texts: [(key: String, text: String)] = []
     var others: [(key: String, value: JSONNode)] = []
+    var endsReasoning = false
     for (key, value) in delta.members where !Self.withheldKeys.contains(key) && !value.isNull {
       if filters == nil, key != "content" || !value.isString {
         if !(value.isString && value.rawBytes.count == 2) { others.append((key, value)) }
       } else if Self.textKeys.contains(key) {
         // Mistral sends a list of parts.
         let text = value.string ?? value.elements.compactMap { $0.member("text")?.string }.joined()
+        if key == "content", !text.isEmpty { endsReasoning = true }
         texts.append((key, filters?[key, default: EmbedFilter()].add(text) ?? text))
       }
     }
+    if endsReasoning { texts += finishReasoning() }
     let data = self.chunk(texts, others, logprobs: choice.node.nonNullMember("logprobs"))
     hasRoundOutput = hasRoundOutput || data != nil
     return data
@@ -52,7 +55,16 @@ struct ResponseWriter: Sendable {
 
   /// Returns the chunk with the text that filters have kept, if any. Call it after each model call.
   mutating func flush() -> [UInt8]? {
-    chunk(Self.textKeys.map { ($0, filters?[$0]?.finish() ?? "") })
+    let content = filters?["content"]?.finish() ?? ""
+    return chunk(finishReasoning() + [("content", content)])
+  }
+
+  /// Ends the unfinished lines of all members but the content, so that no later text continues them.
+  private mutating func finishReasoning() -> [(key: String, text: String)] {
+    Self.textKeys.compactMap { key in
+      guard key != "content", let rest = filters?[key]?.finish(), !rest.isEmpty else { return nil }
+      return (key, rest + "\n")
+    }
   }
 
   /// Starts a model call, and discards what filters have kept of one that failed.
@@ -91,7 +103,7 @@ struct ResponseWriter: Sendable {
     _ texts: [(key: String, text: String)], _ others: [(key: String, value: JSONNode)] = [],
     logprobs: JSONNode? = nil
   ) -> [UInt8]? {
-    let texts = texts.filter { !$0.text.isEmpty }
+    let texts = Dictionary(texts, uniquingKeysWith: +).filter { !$0.value.isEmpty }
     guard !texts.isEmpty || !others.isEmpty else { return nil }
     return encoder.delta(logprobs: logprobs?.rawBytes) { output in
       addRole(to: &output)
@@ -99,7 +111,7 @@ struct ResponseWriter: Sendable {
         output.key(key)
         output.raw(value.rawBytes)
       }
-      for (key, part) in texts {
+      for (key, part) in texts.sorted(by: <) {
         let part = key == "content" && needsBreak ? "\n\n\(part)" : part
         output.field(key, part)
         guard key == "content" else { continue }

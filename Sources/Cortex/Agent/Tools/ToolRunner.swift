@@ -175,12 +175,11 @@ struct ToolRunner: Sendable {
     of tool: any AgentTool, _ arguments: JSONValue, _ target: ToolTarget?,
     before deadline: ContinuousClock.Instant, progress: @escaping @Sendable (String) -> Void
   ) async throws -> (ToolResult, ToolReport.Outcome) {
-    var key: String?
-    var cached: ToolResult?
-    if tool.definition.isCacheable, limits.cacheTTL > .zero {
-      let secret = ToolResultCache.secret(tool.definition.name, arguments, target: target)
-      cached = await store?.read(secret).flatMap(ToolResultCache.decode)
-      key = secret
+    let key = ToolResultCache.secret(tool.definition.name, arguments, target: target)
+    let isCacheable = tool.definition.isCacheable && limits.cacheTTL > .zero
+    var cached = egress.result(under: key)
+    if cached == nil, isCacheable {
+      cached = await store?.read(key).flatMap(ToolResultCache.decode)
     }
     if let target, let reason = egress.refusal(of: target, isCached: cached != nil) {
       throw Refusal(reason: reason)
@@ -189,7 +188,8 @@ struct ToolRunner: Sendable {
     let result = try await withDeadline(min(deadline, .now + limits.toolTimeout)) {
       try await tool.call(arguments, progress: progress)
     }
-    if let key, result.isCacheable, result.images.isEmpty,
+    if tool.definition.isPaged { egress.keep(result, of: target, under: key) }
+    if isCacheable, result.isCacheable, result.images.isEmpty,
       result.text.utf8.count <= ToolResultCache.maximumTextBytes
     {
       await store?.write(ToolResultCache.encode(result), under: key, for: limits.cacheTTL)
