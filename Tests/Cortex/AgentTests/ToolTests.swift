@@ -85,13 +85,15 @@ struct ToolTests {
         reports.withLock { $0["\(report.tool) \(report.outcome.rawValue)", default: 0] += 1 }
       }
     }
-    #expect(try await agent.answer(question, by: model).choice().content == "sorry ")
+    let reason = "it does not exist, or the user has not been given it."
+    let answer = try await agent.answer(question, by: model).choice().content
+    #expect(answer == "> none was refused: \(reason)\n\nsorry ")
     let results = model.requests[1].messages.filter { $0["role"] == "tool" }.map(\.text)
     #expect(
       results == [
         "Failed: no such page", "Failed: the tool is currently unavailable.",
         "Failed: the call timed out. Request less, or try another way.",
-        "Unknown tool \"none\". Available tools: bad, worse, slow.",
+        "Unknown tool \"none\": \(reason) Available tools: bad, worse, slow.",
         "The arguments are not a JSON object. Send one that fits the schema.",
         "The arguments are not a JSON object. Send one that fits the schema.",
       ])

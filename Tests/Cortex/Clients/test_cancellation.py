@@ -172,7 +172,8 @@ class ClosingAnSDKStream(CostCase):
                    "the rest of the reservation is released")
         spend = eventually(lambda: (found := self.spend(gateway))["models"] and found, "it is charged")
         self.assertEqual(spend["models"], [
-            {"model": "gpt-4.1", "cost": cost, "requests": 1, "input_tokens": prompt, "output_tokens": 4}])
+            {"model": "gpt-4.1", "cost": cost, "requests": 1, "input_tokens": prompt, "cached_input_tokens": 0,
+             "output_tokens": 4}])
         self.assertEqual(spend["budget"]["spent"], cost)
         self.assertEqual(self.tokens(gateway, "output"), 4)
 

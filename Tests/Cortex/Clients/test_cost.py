@@ -27,7 +27,7 @@ class Cost(CostCase):
                 count += 1
                 self.assertEqual(self.spend(gateway)["models"], [{
                     "model": "gpt-4.1", "cost": count * 249 / 1000, "requests": count,
-                    "input_tokens": count * 19, "output_tokens": count * 23}])
+                    "input_tokens": count * 19, "cached_input_tokens": 0, "output_tokens": count * 23}])
         self.provider.enqueue(shapes.error(400))
         with self.assertRaises(openai.BadRequestError):
             self.chat(gateway)
@@ -47,7 +47,8 @@ class Cost(CostCase):
             for stream in False, True:
                 list(self.chat(gateway, model="local", stream=stream, service_tier="priority"))
             self.assertEqual(self.spend(gateway)["models"][1],
-                             {"model": "local", "cost": 0, "requests": 2, "input_tokens": 38, "output_tokens": 46})
+                             {"model": "local", "cost": 0, "requests": 2, "input_tokens": 38, "cached_input_tokens": 0,
+                              "output_tokens": 46})
             self.assertEqual(self.spend(gateway)["budget"]["spent"], 0.249)
 
     def test_usage_is_reported_without_prices(self):
@@ -57,7 +58,8 @@ class Cost(CostCase):
             report = gateway.monitor_page("/spend").json()
             self.assertIsNone(report["currency"])
             self.assertEqual(report["data"][0]["models"],
-                             [{"model": "gpt-4.1", "cost": 0, "requests": 1, "input_tokens": 19, "output_tokens": 23}])
+                             [{"model": "gpt-4.1", "cost": 0, "requests": 1, "input_tokens": 19, "cached_input_tokens": 0,
+                               "output_tokens": 23}])
             self.assertIn("gpt-4.1", gateway.monitor_page("/").text)
 
     def test_anthropic_cache_tokens_are_priced_for_any_client(self):

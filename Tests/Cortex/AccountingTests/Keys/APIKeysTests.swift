@@ -150,7 +150,7 @@ import Testing
         entry 2: "owner" appears twice; \
         entry 2: a field is unknown; \
         allowed: sha256, owner, token_limit, models, expires, budget, budget_period, name, team, \
-        requests_per_minute; \
+        requests_per_minute, tools, user_header, user_budget, budget_since; \
         entry 3: "owner" is missing
         """)
   }
