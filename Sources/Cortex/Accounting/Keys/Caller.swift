@@ -2,11 +2,6 @@ import LLMProtocols
 
 /// The authenticated user of a request, and that user's permissions.
 package struct Caller: Sendable {
-  /// Keeps the key on the heap, because every layer of a request copies its caller.
-  private indirect enum Credential {
-    case key(APIKey)
-  }
-
   package static let anonymous = Caller(anonymousWith: [])
 
   /// The user's name in metrics and logs. That of a person whom a key speaks for is `OWNER/PERSON`.
@@ -26,7 +21,7 @@ package struct Caller: Sendable {
       if let name = endUser, name.utf8.count > LedgerRow.maximumNameBytes { endUser = nil }
     }
   }
-  private let credential: Credential?
+  let key: APIKey?
 
   /// Someone who has sent no credential.
   package init(anonymousWith tools: Set<ToolGrant>) {
@@ -60,7 +55,7 @@ package struct Caller: Sendable {
     self.account = account
     self.budgetKey = budgetKey ?? account
     self.tools = tools
-    credential = key.map(Credential.key)
+    self.key = key
   }
 
   /// Returns the person whom this caller's key has named in its ``userHeader``.
@@ -78,7 +73,6 @@ package struct Caller: Sendable {
   var isPerson: Bool { account.utf8.starts(with: "person:".utf8) }
   /// The header that names a person, if the caller's key may speak for people.
   package var userHeader: String? { key?.userHeader }
-  var key: APIKey? { if case .key(let key) = credential { key } else { nil } }
   /// The name or ID of the API key, if the caller has one.
   package var keyLabel: String? { key?.label }
   package var team: String? { key?.team }

@@ -17,19 +17,18 @@ package struct PriceVariant: Sendable, Hashable {
 
   /// Reads a request, a response of OpenAI, or the usage in one of Anthropic.
   package init(_ node: JSONNode) {
-    func text(_ name: String, unless unspecific: String...) -> String? {
-      guard let value = node.member(name), !unspecific.contains(where: value.isString) else {
-        return nil
-      }
-      return value.string.map { $0.utf8.count > 64 ? String($0.unicodeScalars.prefix(64)) : $0 }
+    func text(_ name: String, unless unspecific: String) -> String? {
+      guard let text = node.member(name)?.string, text != unspecific else { return nil }
+      return text.utf8.count > 64 ? String(text.unicodeScalars.prefix(64)) : text
     }
     serviceTier = text("service_tier", unless: "auto")
     // Scale Tier is paid for in advance. `on_demand` is Groq's name.
-    if ["standard", "standard_only", "scale", "on_demand"].contains(serviceTier) {
+    if let tier = serviceTier, ["standard", "standard_only", "scale", "on_demand"].contains(tier) {
       serviceTier = Self.standardTier
     }
     speed = text("speed", unless: "standard")
-    region = text("inference_geo", unless: "global", "not_available", "")
+    region = text("inference_geo", unless: "global")
+    if region == "not_available" || region == "" { region = nil }
   }
 
   /// The name under which it is priced.

@@ -66,7 +66,7 @@ struct ModelCatalog: Sendable {
 
   /// For `claude-opus-5-2`, returns `claude-opus-5-1` and `claude-opus-5`.
   private static func earlierVersions(of name: String) -> [String] {
-    guard name.utf8.count <= 256 else { return [] }
+    guard name.utf8.count <= 256, name.containsBytes(of: "claude-") else { return [] }
     let words = name.split(separator: "-", omittingEmptySubsequences: false)
     guard words.count >= 4, words[words.count - 4].hasSuffix("claude"),
       let minor = UInt8(words[words.count - 1]), minor > 0, UInt8(words[words.count - 2]) != nil

@@ -40,6 +40,6 @@ package struct LedgerRow: Sendable, Hashable {
   }
 
   /// The row as a store keeps it.
-  var name: String { [model, key, team, upstream, endUser].joined(separator: "\t") }
-  var nameWithoutEndUser: String { [model, key, team, upstream, ""].joined(separator: "\t") }
+  var name: String { nameWithoutEndUser + endUser }
+  var nameWithoutEndUser: String { "\(model)\t\(key)\t\(team)\t\(upstream)\t" }
 }

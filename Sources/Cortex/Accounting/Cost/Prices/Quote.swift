@@ -2,8 +2,9 @@ import LLMProtocols
 import Providers
 
 /// The prices of one request at each upstream that may serve it. They are fixed at admission, so a
-/// reload of the prices does not affect requests in flight.
-struct Quote: Sendable {
+/// reload of the prices does not affect requests in flight. It is a class, because reservations are
+/// copied often.
+final class Quote: Sendable {
   /// What a model call has cost.
   struct Charge {
     var amount = Money.zero
@@ -85,8 +86,8 @@ struct Quote: Sendable {
 
   /// The prices of the request's model, and of the others that it names.
   private func allPrices(of offer: Offer) -> [ModelPrices] {
-    let others = otherModels.map { $0.flatMap { list.prices(of: $0, at: offer.provider) } }
-    return ([offer.prices] + others).compactMap { $0 }
+    let others = otherModels.compactMap { $0.flatMap { list.prices(of: $0, at: offer.provider) } }
+    return offer.prices.map { [$0] + others } ?? others
   }
 
   /// Returns what a model call costs, or `nil` if the upstream that served it has no price.
