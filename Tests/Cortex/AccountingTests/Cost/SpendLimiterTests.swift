@@ -95,7 +95,8 @@ import Testing
       #expect(models.count == 2 * LedgerRow.maximumCount + 1)
       #expect(models["m:\(LedgerRow.maximumCount)\tk\t\t\t"]?.requests == 1)
       #expect(
-        models["m:0\tk\t\t\tu"] == SpendTotals(cost: Money(billionths: 5), requests: 1, inputTokens: 3))
+        models["m:0\tk\t\t\tu"]
+          == SpendTotals(cost: Money(billionths: 5), requests: 1, inputTokens: 3))
       #expect(models["other"]?.requests == 2)
       #expect(try await ledger.accounts(in: period, after: "", limit: 9) == ["user:a"])
       #expect(try await ledger.accounts(in: period, after: "user:a", limit: 9) == [])

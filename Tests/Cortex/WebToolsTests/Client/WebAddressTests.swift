@@ -62,7 +62,9 @@ struct WebAddressTests {
   }
 
   @Test(arguments: [
-    ("See https://a.test/x?y=1#z, or (http://b.test).", ["https://a.test/x?y=1", "http://b.test/"]),
+    (
+      "See https://a.test/x?y=1#z, or (http://b.test).", ["https://a.test/x?y=1", "http://b.test/"]
+    ),
     ("[a](https://a.test/W_(b)) <https://c.test/>", ["https://a.test/W_(b)", "https://c.test/"]),
     ("[a](https://a.test/1)[b](https://a.test/2)", ["https://a.test/1", "https://a.test/2"]),
     ("Read **example.org/a**. Then stop.", ["https://example.org/a"]),
