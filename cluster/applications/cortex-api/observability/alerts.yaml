@@ -99,6 +99,7 @@ groups:
 
       - alert: CortexBudgetNearlySpent
         expr: max by (namespace, scope, team, name) (max_over_time(cortex_budget_used_ratio[5m])) >= 0.8
+        for: 1m
         labels:
           severity: warning
         annotations:

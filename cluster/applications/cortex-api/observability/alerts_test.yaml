@@ -157,7 +157,7 @@ tests:
         eval_time: 10m
         exp_samples: []
       - expr: ALERTS
-        eval_time: 12m
+        eval_time: 13m
         exp_samples:
           - labels: ALERTS{alertname="CortexBudgetNearlySpent",alertstate="firing",name="Team search",namespace="shop",scope="team",severity="warning",team="search"}
             value: 1
