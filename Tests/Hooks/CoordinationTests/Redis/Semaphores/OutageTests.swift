@@ -53,6 +53,7 @@ import Testing
     configuration.staleAfter = .seconds(1)
     try await withSemaphoreRedis(stores: [configuration]) { queue in
       let store = queue.store
+      let key = key
       let token = try await store.permit(key, of: 1, as: .pod("a", uid: "a"))
       try await queue.server.pause()
       let deadline = SystemTime().now + .milliseconds(100)
@@ -61,7 +62,6 @@ import Testing
       }
       try await Task.sleep(for: configuration.staleAfter)
       queue.server.resume()
-      let key = key
       try await waitUntil("the late command has run") { try await store.counts(key).length == 2 }
       #expect(try await store.heartbeat(key, token, as: .pod("a", uid: "a")) == .alive)
     }
