@@ -19,7 +19,7 @@ package struct ModelClient: Sendable {
   private let headers: HTTPHeaders
   private let providers: ProviderPool
 
-  /// - Parameter call: The client's request, whose path names the model for ``model(named:query:)``.
+  /// - Parameter call: The client's request, whose path may name a model.
   package init(_ call: ProviderCall, clientHeaders: HTTPHeaders, providers: ProviderPool) {
     clientCall = call
     headers = providers.headers(forwarding: clientHeaders)
