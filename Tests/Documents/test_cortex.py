@@ -52,3 +52,14 @@ class Cortex(unittest.TestCase):
         run_pages(self, "docs/how-to/llm-agents.md", PROVIDER, substitutions={
             ".build/unoptimised/cortex-api --agent-models": "serve .build/unoptimised/cortex-api --agent-models",
             "curl -s ": "curl -sf "})
+
+    def test_chat_front_end(self):
+        # A request like Open WebUI's stands for it here. Cortex/Clients/open_webui.py runs the real one.
+        request = """curl -sf "$OPENAI_API_BASE_URL/chat/completions" -H "Authorization: Bearer $key" \\
+            -H 'X-OpenWebUI-User-Email: ada@example.com' -d '{"model": "agent/gpt-4.1", "messages": []}'"""
+        run_pages(self, "docs/tutorials/chat-front-end.md", PROVIDER + CATALOG + "export OPENAI_API_KEY=sk-ours\n",
+                  after="""curl -f http://127.0.0.1:8081/spend | grep '"user":"chat/ada@example.com","cost":0.000222,'""",
+                  substitutions={
+                      ".build/unoptimised/cortex-api --api-keys-file": "serve .build/unoptimised/cortex-api --api-keys-file",
+                      f"{CATALOG_URL} &": '"$SCRATCH/catalog.json"',
+                      "open-webui serve --host 127.0.0.1 --port 3000": request})
