@@ -105,7 +105,7 @@ soak simulate fuzz: export ENABLE_TESTING = 1
 .PHONY: soak
 soak: ## Run the tests at full size, optimised, with their timing checks; takes hours
 	@export SOAK=1 && $(PREPARE_TESTS) $(ONLY)
-	@scripts/setup/tools chromedriver prometheus-3 vault syft
+	@scripts/setup/tools bazel chromedriver prometheus-3 vault syft
 	@for name in $(PRODUCTS); do scripts/release/image-root $$name; done
 	@scripts/build/with-progress build-soak swift build $(SOAK_BUILD) --product hippocampusPackageTests
 	@SOAK=1 PROGRAMS=.build/soak/release scripts/test/run --jobs 1 $(ONLY) --filter '$(FILTER)'

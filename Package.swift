@@ -126,11 +126,12 @@ let kvs: [Target] = [
   library(
     "KVS/ObjectStore",
     ["CLinux", "CloudCredentials", "CXXHash", "CZlib", .crypto, .lifecycle, .logging]),
-  library("KVS/KeyValueServer", ["HTTPServer", "ObjectStore", "OTLP", "ServiceKit"]),
+  library("KVS/BazelCache", exclude: ["Protocol"], ["ObjectStore", .protobuf]),
+  library("KVS/KeyValueServer", ["BazelCache", "HTTPServer", "OTLP", "ServiceKit"]),
   executable("KVS/http-kvs", ["KeyValueServer"]),
 
   tool("Tests/KVS/file-store-worker", ["ObjectStore"]),
-  tests("KVS/ObjectStore", fixtures: true, ["file-store-worker"]),
+  tests("KVS/ObjectStore", fixtures: true, ["BazelCache", "file-store-worker"]),
   tests("KVS/KeyValueServer"),
 ]
 
@@ -198,8 +199,8 @@ let testable: [Target] = [
   .target(
     name: "FuzzTargets",
     dependencies: [
-      "CSupervisor", "ExpositionFormats", "Gateway", "HookTestSupport", "HookWebhook",
-      "JSONPatchSupport", "ObjectStore",
+      "BazelCache", "CSupervisor", "ExpositionFormats", "Gateway", "HookTestSupport",
+      "HookWebhook", "JSONPatchSupport",
     ],
     path: "Tests/Fuzzing/FuzzTargets", swiftSettings: settings()),
   .systemLibrary(name: "CLibFuzzer", path: "Tests/Fuzzing/CLibFuzzer"),

@@ -50,14 +50,10 @@ package final class MemoryObjectStore: ObjectStore {
     let value = state.withLock { state in
       state.info(key, at: now) == nil ? nil : state.values[key]
     }
-    let result = request.evaluate(against: value?.info)
-    guard case .content(let info, let part) = result, let bytes = value?.bytes else {
-      return try await use(ReadResult(withoutContent: result))
+    guard let value else {
+      return try await use(ReadResult(withoutContent: request.evaluate(against: nil)))
     }
-    let range = part.range(of: info)
-    let content = bytes.getSlice(at: bytes.readerIndex + range.lowerBound, length: range.count)
-    return try await use(
-      .content(info, part, Content(content ?? ByteBuffer())))
+    return try await use(ReadResult(of: value.bytes, value.info, request))
   }
 
   package func head(
@@ -159,18 +155,4 @@ package final class MemoryObjectStore: ObjectStore {
   }
 
   private func release(_ count: Int) { state.withLock { $0.bytes -= count } }
-}
-
-/// Streams a value in chunks, as the other stores do.
-private final class Content: ObjectContent {
-  private static let chunkSize = 64 << 10
-  private var rest: ByteBuffer
-
-  init(_ bytes: ByteBuffer) { rest = bytes }
-
-  func next() async throws(ObjectStoreError) -> ByteBuffer? {
-    if Task.isCancelled { throw .cancelled }
-    guard rest.readableBytes > 0 else { return nil }
-    return rest.readSlice(length: min(Self.chunkSize, rest.readableBytes))
-  }
 }

@@ -6,6 +6,7 @@ import ExpositionFormats
 /// `Tests/Fuzzing/corpus/<name>`.
 package enum FuzzTarget: String, CaseIterable, Sendable {
   case admissionReview = "admission-review"
+  case bazel
   case bearerToken = "bearer-token"
   case gzip
   case html
@@ -29,6 +30,7 @@ package enum FuzzTarget: String, CaseIterable, Sendable {
   package func run(_ input: [UInt8]) async throws -> Bool {
     switch self {
     case .admissionReview: try await AdmissionReviewTarget.run(input)
+    case .bazel: try BazelTarget.run(input)
     case .bearerToken: try BearerTokenTarget.run(input)
     case .gzip: try GzipTarget.run(input)
     case .html: try HTMLTarget.run(input)

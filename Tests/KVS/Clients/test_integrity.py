@@ -113,7 +113,7 @@ class FullDisk(ServerTest):
     def test_a_full_or_removed_cache_costs_only_speed(self):
         store = self.enterContext(MinIO())
         server = self.start_on_small_disk("--store", f"s3://{store.bucket}", "--cache-dir", self.disk / "cache",
-                                          "--immutable-prefix", "cas/", environment=store.environment)
+                                          "--build-cache-prefix", "cas/", environment=store.environment)
         value = os.urandom(1 << 20)
         for number, damage in enumerate([self.fill_disk, self.fill_disk, lambda: shutil.rmtree(self.mounted / "cache")]):
             self.assertEqual(server.status("PUT", f"/cas/{number}", value), 200)

@@ -185,7 +185,7 @@ class OnEveryServer(LocksOnEveryStore):
             proxy.edit = lambda direction, data: data.replace(b"\xfe", b"?") if direction == corrupted_direction else data
 
         proxy = self.enterContext(FaultProxy(self.store.port))
-        server = self.replica("--cache-dir", self.folder(), "--immutable-prefix", "cas/", environment=(
+        server = self.replica("--cache-dir", self.folder(), "--build-cache-prefix", "cas/", environment=(
             self.store.environment | {"S3_ENDPOINT_URL": f"http://{proxy.address}"}))
         small, large = b"value\xfe", bytes(8 << 20) + b"\xfe"
         corrupt("upload")
@@ -200,11 +200,11 @@ class OnEveryServer(LocksOnEveryStore):
         self.assertEqual(server.request("GET", "/cas/a").body, small)
 
     def test_replicas_with_caches_serve_what_the_bucket_has(self):
-        a, b = (self.replica("--cache-dir", self.folder(), "--immutable-prefix", "cas/") for _ in range(2))
+        a, b = (self.replica("--cache-dir", self.folder(), "--build-cache-prefix", "cas/") for _ in range(2))
         for value in b"one", b"two":
             self.assertEqual(a.status("PUT", "/ac/key", value), 200)
             self.assertEqual([b.request("GET", "/ac/key").body for _ in range(2)], [value] * 2)
-        self.assertEqual([a.status("PUT", "/cas/key", value) for value in (b"one", b"one", b"two")], [200, 200, 409])
+        self.assertEqual([a.status("PUT", "/cas/key", value) for value in (b"two", b"one")], [200, 200])
         self.assertEqual([b.request("GET", "/cas/key").body for _ in range(2)], [b"one"] * 2)
         self.assertEqual(a.metric("kvs_cache_reads_total"), 0)
         self.assertEqual([b.metric(f'kvs_cache_reads_total{{result="{result}"}}')
@@ -330,4 +330,5 @@ class OnGarage(OnEveryServer, ServerTest):
         eventually(lambda: server.status("PUT", "/key", b"value") == 507, "the quota applies")
         self.assertEqual(server.status("UNLOCK", "/state", b'{"ID": "1"}'), 200)
         self.assertEqual(server.status("DELETE", "/key"), 200)
-        self.assertEqual(self.objects(), [])
+        remaining = self.store.client.list_objects_v2(Bucket=self.bucket)["Contents"]
+        self.assertEqual([entry["Key"] for entry in remaining], [".kvslocks/announced", ".kvslocks/enabled"])

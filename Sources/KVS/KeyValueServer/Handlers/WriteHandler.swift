@@ -56,7 +56,7 @@ struct WriteHandler {
       return try await context.send(text: "OK")
     }
     // A corrupt or unreadable value can still be deleted.
-    let current = try? await store.head(key, ReadRequest())
+    let current = try? await store.head(key, .uncached)
     try await lockHandler.locks.checkChange(
       of: key, id: RequestTarget.lockID(in: context.exchange.request.uri))
     try await store.delete(key, if: condition)

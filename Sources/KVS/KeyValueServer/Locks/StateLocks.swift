@@ -22,9 +22,19 @@ struct StateLocks: Sendable {
   private static let maximumAttempts = 8
 
   let store: any ObjectStore
+  /// The keys of build caches, which cannot be locked.
+  private let rebuildableKeys: KeyPrefixes
+  /// Nil for a local store, where looking for a lock costs no request.
+  private let announcement: LockAnnouncement?
   private let isUnlockPossible = Observed(false)
 
-  init(store: any ObjectStore) { self.store = store }
+  init(store: any ObjectStore, _ configuration: StoreConfiguration, clock: any TimeSource) {
+    self.store = store
+    rebuildableKeys = configuration.rebuildableKeys
+    announcement = configuration.location.bucket.map { _ in
+      LockAnnouncement(store: store, clock: clock)
+    }
+  }
 
   /// Returns whether a key or prefix is reserved for lock records.
   static func isReserved(_ name: String) -> Bool { name.utf8.starts(with: directory.utf8) }
@@ -33,7 +43,12 @@ struct StateLocks: Sendable {
   ///
   /// - Throws: An ``ErrorResponse`` (423) if another client holds the lock.
   func acquire(_ key: ObjectKey, for info: LockInfo) async throws {
+    if rebuildableKeys.contains(key) {
+      throw ErrorResponse.badRequest(
+        "a key below a --build-cache-prefix cannot be locked: keep state under another prefix")
+    }
     try await checkUnlockIsPossible()
+    try await announcement?.announce()
     try await changeRecord(of: key) { name, record in
       if let holder = record?.holder {
         guard holder.id == info.id else { throw ErrorResponse.locked(by: holder) }
@@ -102,6 +117,7 @@ struct StateLocks: Sendable {
   func checkChange(of key: ObjectKey, id: String?) async throws {
     let current: LockInfo?
     do {
+      if id == nil, try await !mayBeLocked(key) { return }
       current = try await holder(of: key)
     } catch let error as ObjectStoreError where error.kind == .denied && id == nil {
       // Store credentials that cannot read lock records cannot take locks either.
@@ -112,6 +128,10 @@ struct StateLocks: Sendable {
     } else if let id, try await lockedKey(id: id) == nil {
       throw ErrorResponse(.conflict, "the lock with this ID is no longer held: nothing was changed")
     }
+  }
+
+  private func mayBeLocked(_ key: ObjectKey) async throws -> Bool {
+    rebuildableKeys.contains(key) ? false : try await announcement?.mayHaveLocks() ?? true
   }
 
   /// Checks that none of the keys is locked.
@@ -191,7 +211,7 @@ struct StateLocks: Sendable {
 }
 
 /// The content of a lock record, as the source of a write.
-private final class RecordSource: ObjectSource {
+final class RecordSource: ObjectSource {
   private var bytes: ByteBuffer?
 
   init(_ bytes: [UInt8]) { self.bytes = ByteBuffer(bytes: bytes) }

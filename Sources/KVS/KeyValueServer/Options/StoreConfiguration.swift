@@ -1,3 +1,4 @@
+import BazelCache
 import Core
 import CoreMetrics
 import Crypto
@@ -25,9 +26,11 @@ package struct StoreConfiguration: Sendable, CustomStringConvertible {
   var prefix = ""
   /// The size limit of a directory, in bytes.
   var maximumBytes: Int?
-  var immutableKeys = KeyPrefixes([])
-  /// The directory of a bucket's local cache, and its size limit in bytes.
-  var cache: (directory: String, maximumBytes: Int)?
+  /// The keys of build caches.
+  var rebuildableKeys = KeyPrefixes([])
+  /// The directory of a bucket's local cache, its size limit in bytes, and how long it serves a
+  /// build cache's value without asking the bucket.
+  var cache: (directory: String, maximumBytes: Int, maximumAge: Duration)?
 
   /// The size limit, from which OpenTofu and Terraform state locks are exempt.
   var sizeLimit: SizeLimit? {
@@ -61,16 +64,21 @@ package struct StoreConfiguration: Sendable, CustomStringConvertible {
     // Exports the counter before the first eviction.
     Self.evictions.increment(by: 0)
     if !prefix.isEmpty { store = PrefixedObjectStore(store, prefix: prefix) }
-    if !immutableKeys.isEmpty { store = ImmutableObjectStore(store, keys: immutableKeys) }
+    return BazelCacheStore(
+      addingCache(to: store, logger: logger), rebuildableKeys: rebuildableKeys,
+      hasLifecycle: location.bucket != nil, hasLocalCache: cache != nil, logger: logger)
+  }
+
+  private func addingCache(to store: any ObjectStore, logger: Logger) -> any ObjectStore {
     guard let cache else { return store }
     // Another bucket's copies must never be served, and other files must never be evicted.
     let name = SHA256.hash(data: Array(description.utf8)).prefix(8).hexString
     var files = FileObjectStore.Configuration(directory: "\(cache.directory)/\(name)")
     files.sizeLimit = SizeLimit(bytes: cache.maximumBytes) { Self.evictions.increment() }
     let counters = CacheCounters()
-    return CachingObjectStore(store, in: files, immutableKeys: immutableKeys, logger: logger) {
-      counters.count($0)
-    }
+    return CachingObjectStore(
+      store, in: files, rebuildableKeys: rebuildableKeys, maximumAge: cache.maximumAge,
+      logger: logger, onEvent: counters.count)
   }
 
   private func makeBackend(
@@ -85,6 +93,7 @@ package struct StoreConfiguration: Sendable, CustomStringConvertible {
     case .bucket(let name):
       var settings = s3 ?? S3Configuration(bucket: name)
       settings.keyPrefix = prefix
+      settings.rebuildableKeys = rebuildableKeys.below(prefix)
       return try S3ObjectStore(settings, eventLoopGroup: eventLoopGroup, logger: logger)
     }
   }

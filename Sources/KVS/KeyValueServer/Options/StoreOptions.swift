@@ -76,7 +76,7 @@ struct StoreOptions: ParsableArguments {
     "cache-dir", .directory,
     help: """
       Keep copies of a bucket's values in this directory. Each read still asks the bucket whether \
-      the copy is current, except below an --immutable-prefix.
+      the copy is current, except below a --build-cache-prefix.
       """)
   private var cacheDirectory: String?
 
@@ -86,23 +86,32 @@ struct StoreOptions: ParsableArguments {
   private var maximumCacheBytes = 10 << 30
 
   @Option(
-    "immutable-prefix",
-    .list(of: "key prefixes that do not begin with a slash or a dot, such as bazel/cas/") {
+    "build-cache-prefix",
+    .list(of: "key prefixes that do not begin with a slash or a dot, such as bazel/") {
       $0.isEmpty || $0.hasPrefix("/") || $0.hasPrefix(".") ? nil : $0
     },
     help: """
-      Comma-separated prefixes of keys that refuse a different value, and are served from \
-      --cache-dir without asking the bucket. All replicas need the same prefixes.
+      Comma-separated prefixes of data that can be rebuilt, such as bazel/,gradle/. It takes no \
+      locks, and Bazel's blobs are verified and kept while they are in use. All replicas need the \
+      same prefixes.
       """)
-  private var immutablePrefixes: [String] = []
+  private var buildCachePrefixes: [String] = []
+
+  @Option(
+    "build-cache-max-age", .duration(in: .zero...(.seconds(6 * 3600))),
+    help: """
+      How long a value below a --build-cache-prefix is served from --cache-dir without asking the \
+      bucket.
+      """)
+  private var maximumAge = Duration.seconds(3600)
 
   var configuration: StoreConfiguration {
     var configuration =
       named ?? StoreConfiguration(location: bucket.map { .bucket($0) } ?? .directory("./data"))
     configuration.maximumBytes = maximumBytes
-    configuration.immutableKeys = KeyPrefixes(immutablePrefixes)
+    configuration.rebuildableKeys = KeyPrefixes(buildCachePrefixes)
     guard let name = configuration.location.bucket else { return configuration }
-    configuration.cache = cacheDirectory.map { ($0, maximumCacheBytes) }
+    configuration.cache = cacheDirectory.map { ($0, maximumCacheBytes, maximumAge) }
     var s3 = S3Configuration(bucket: name)
     let environment = s3.environment
     s3.endpoint = endpoint ?? environment["AWS_ENDPOINT_URL_S3"] ?? environment["AWS_ENDPOINT_URL"]

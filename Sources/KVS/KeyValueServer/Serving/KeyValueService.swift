@@ -32,7 +32,8 @@ final class KeyValueService: Sendable {
       anonymousReadPrefix: options.access.anonymousReadPrefix)
     let listing = KeyListing(store: store)
     listings = ListHandler(listing: listing, access: access)
-    locks = LockHandler(locks: StateLocks(store: store), access: access)
+    locks = LockHandler(
+      locks: StateLocks(store: store, options.store, clock: clock), access: access)
     directories = DirectoryHandler(store: store, access: access, listing: listing)
     reads = ReadHandler(
       store: store, access: access, clock: clock,

@@ -52,24 +52,12 @@ final class CacheDirectory: Sendable {
     }
   }
 
-  /// Stores a copy and opens it. Returns nil if the directory cannot hold it.
-  ///
-  /// - Throws: The error of `content`.
-  func store(
-    _ content: any ObjectContent, as key: ObjectKey, _ info: ObjectInfo
-  ) async throws -> ValueFile? {
-    guard let files = state.withLock({ $0.files }) else { return nil }
-    do throws(ObjectStoreError) {
-      _ = try await files.write(
-        key, WriteRequest(copying: info), from: content.source, version: info)
-    } catch {
-      if error.kind == .sourceFailed { throw error.cause ?? error }
-      report(error)
-      return nil
-    }
-    let copy = await open(key)
-    // Another process may share the directory.
-    return copy?.info == info ? copy : nil
+  /// Begins a copy of a value. Returns nil if the directory cannot hold it.
+  func beginCopy(of key: ObjectKey, _ info: ObjectInfo) -> PendingCopy? {
+    guard let files = state.withLock({ $0.hasFailed ? nil : $0.files }), info.size <= maximumBytes,
+      let header = try? ValueHeader(checking: key, info)
+    else { return nil }
+    return PendingCopy(header, in: files, onError: report)
   }
 
   /// Removes a key's copy, even if the task is cancelled.

@@ -1,14 +1,13 @@
 package import Core
 package import Logging
 import ServiceLifecycle
-import Synchronization
 
 /// Keeps copies of another store's values in a local directory.
 ///
 /// A copy is served only after the origin has confirmed its metadata, so replicas stay consistent.
-/// The copy of an immutable key is served without asking. Only a read of a whole value fills the
-/// cache, and a missing key is never cached. Every failure of the directory falls back to the
-/// origin.
+/// For data that can be rebuilt, that confirmation lasts for a while. A value is copied while it
+/// streams to its first reader, or in the background after a range of it was read. A missing key is
+/// never cached. Every failure of the directory falls back to the origin.
 package final class CachingObjectStore: ObjectStore {
   /// What happened to a read, or to the directory.
   package enum Event: Sendable {
@@ -21,33 +20,39 @@ package final class CachingObjectStore: ObjectStore {
     case error
   }
 
-  /// A download in progress. The value becomes true when it has ended.
-  private typealias Download = Observed<Bool>
-
-  /// How long a read waits for another one's download before it goes to the origin itself.
-  private static let downloadWait = Duration.seconds(30)
+  private static let backgroundDownloads = 2
 
   private let origin: any ObjectStore
   private let directory: CacheDirectory
-  private let immutableKeys: KeyPrefixes
+  private let rebuildableKeys: KeyPrefixes
+  private let maximumAge: Duration
+  private let clock: any TimeSource
   private let onEvent: @Sendable (Event) -> Void
-  /// A key maps to whether it has changed since its download began.
-  private let downloads = Mutex<[ObjectKey: (end: Download, isStale: Bool)]>([:])
+  private let ages: CopyAges
+  private let downloads: Downloads
+  /// The keys of registered downloads that wait to run in the background.
+  private let queue = AsyncStream.makeStream(
+    of: ObjectKey.self, bufferingPolicy: .bufferingOldest(16))
 
   /// Opens the directory. Blocks.
   ///
   /// - Parameters:
   ///   - configuration: The directory, which must serve no other origin, and its size limit.
-  ///   - immutableKeys: The keys whose content never changes; see ``ImmutableObjectStore``.
+  ///   - rebuildableKeys: The keys whose copies may be out of date.
+  ///   - maximumAge: How long such a copy is served without asking the origin.
   package init(
     _ origin: any ObjectStore, in configuration: FileObjectStore.Configuration,
-    immutableKeys: KeyPrefixes, clock: any TimeSource = SystemTime(), logger: Logger,
-    onEvent: @escaping @Sendable (Event) -> Void = { _ in }
+    rebuildableKeys: KeyPrefixes, maximumAge: Duration, clock: any TimeSource = SystemTime(),
+    logger: Logger, onEvent: @escaping @Sendable (Event) -> Void = { _ in }
   ) {
     self.origin = origin
-    self.immutableKeys = immutableKeys
+    self.rebuildableKeys = rebuildableKeys
+    self.maximumAge = maximumAge
+    self.clock = clock
     self.onEvent = onEvent
     directory = CacheDirectory(configuration, clock: clock, logger: logger) { onEvent(.error) }
+    ages = CopyAges(clock: clock)
+    downloads = Downloads(to: directory, clock: clock)
   }
 
   // MARK: Reading
@@ -55,112 +60,125 @@ package final class CachingObjectStore: ObjectStore {
   package func read<Result: Sendable>(
     _ key: ObjectKey, _ request: ReadRequest, _ use: (ReadResult) async throws -> Result
   ) async throws -> Result {
-    if request.bypassesCache { return try await origin.read(key, request, use) }
+    if request.cacheUse == .never { return try await origin.read(key, request, use) }
     if let result = try await readCopy(key, request) { return try await use(result) }
-    guard request == ReadRequest(), directory.acceptsCopies else {
+    if directory.acceptsCopies, downloads.begin(key) {
       onEvent(.miss)
-      return try await origin.read(key, request, use)
+      return try await download(key, request, use)
     }
-    if let running = beginDownload(of: key) {
-      _ = try? await withDeadline(.now + Self.downloadWait) {
-        try await running.first { $0 ? true : nil }
-      }
-      if let result = try await readCopy(key, request) { return try await use(result) }
-      onEvent(.miss)
-      return try await origin.read(key, request, use)
-    }
+    await downloads.wait(for: key)
+    if let result = try await readCopy(key, request) { return try await use(result) }
     onEvent(.miss)
-    return try await download(key, use)
+    return try await origin.read(key, request, use)
   }
 
   package func head(
     _ key: ObjectKey, _ request: ReadRequest
   ) async throws(ObjectStoreError) -> HeadResult {
-    guard !request.bypassesCache, immutableKeys.contains(key), let copy = await openCopy(key) else {
-      return try await origin.head(key, request)
-    }
-    onEvent(.hit)
-    return request.evaluate(against: copy.info)
+    guard let copy = await openCopy(key) else { return try await origin.head(key, request) }
+    return request.evaluate(against: try await validate(copy, request.cacheUse))
   }
 
   /// Returns nil unless there is a current copy.
   private func readCopy(
     _ key: ObjectKey, _ request: ReadRequest
   ) async throws(ObjectStoreError) -> ReadResult? {
-    guard let copy = await openCopy(key) else { return nil }
-    if immutableKeys.contains(key) {
-      onEvent(.hit)
-    } else if try await origin.head(key, ReadRequest()).info == copy.info {
-      onEvent(.revalidated)
-    } else {
-      await directory.remove(key)
-      return nil
-    }
-    return readResult(of: copy, request)
+    guard let copy = await openCopy(key), try await validate(copy, request.cacheUse) == copy.info
+    else { return nil }
+    let result = ReadResult(of: copy, request)
+    guard case .content(let info, let part, let content) = result else { return result }
+    let fallback = CachedContent(
+      content, range: part.range(of: info), of: key, etag: info.etag, in: directory, origin: origin)
+    return .content(info, part, fallback)
   }
 
   private func openCopy(_ key: ObjectKey) async -> ValueFile? {
     // Until its download has ended, a copy may be one that a concurrent delete has overtaken.
-    downloads.withLock { $0[key] == nil } ? await directory.open(key) : nil
+    downloads.contains(key) ? nil : await directory.open(key)
   }
 
-  private func readResult(of copy: ValueFile, _ request: ReadRequest) -> ReadResult {
-    let result = ReadResult(of: copy, request)
-    guard case .content(let info, let part, let content) = result else { return result }
-    let fallback = CachedContent(
-      content, range: part.range(of: info), of: copy.key, etag: info.etag, in: directory,
-      origin: origin)
-    return .content(info, part, fallback)
+  /// Returns the current metadata of a copy's key, and removes the copy if it has other metadata.
+  private func validate(
+    _ copy: ValueFile, _ cacheUse: ReadRequest.CacheUse
+  ) async throws(ObjectStoreError) -> ObjectInfo? {
+    if cacheUse != .never, let age = ages.age(of: copy.key),
+      age < (cacheUse == .whileLasting ? maximumAge / 2 : maximumAge)
+    {
+      onEvent(.hit)
+      return copy.info
+    }
+    let start = clock.now
+    let info = try await origin.head(copy.key, ReadRequest()).info
+    if info == copy.info {
+      confirm(copy.key, at: start)
+      onEvent(.revalidated)
+    } else {
+      await directory.remove(copy.key)
+    }
+    return info
+  }
+
+  private func confirm(_ key: ObjectKey, at time: Duration) {
+    if rebuildableKeys.contains(key) { ages.confirm(key, at: time) }
   }
 
   // MARK: Downloading
 
-  /// Registers a download, unless one is running, which it then returns.
-  private func beginDownload(of key: ObjectKey) -> Download? {
-    downloads.withLock { downloads in
-      if let running = downloads[key] { return running.end }
-      downloads[key] = (Download(false), false)
-      return nil
-    }
-  }
-
-  /// Copies a value at the origin's speed, so that a slow client delays no other, and serves it.
+  /// Serves a request from the origin, and copies the value. The caller has begun its download.
   private func download<Result: Sendable>(
-    _ key: ObjectKey, _ use: (ReadResult) async throws -> Result
+    _ key: ObjectKey, _ request: ReadRequest, _ use: (ReadResult) async throws -> Result
   ) async throws -> Result {
+    let start = clock.now
+    var copy: PendingCopy?
     var isRunning = true
     func end() async {
       guard exchange(&isRunning, with: false) else { return }
-      await endDownload(of: key)
+      if copy?.isStored == true { confirm(key, at: start) }
+      await copy?.discard()
+      await downloads.end(key)
     }
-    var copy: ValueFile?
     do {
-      let served: Result? = try await origin.read(key, ReadRequest()) { result in
-        guard case .content(let info, _, let content) = result, info.size <= directory.maximumBytes
-        else {
-          await end()
-          return try await use(result)
+      let served = try await origin.read(key, request) { result in
+        if case .content(let info, let part, let content) = result {
+          if part.range(of: info).count == info.size {
+            copy = directory.beginCopy(of: key, info)
+          } else if isWorthDownloading(info), case .enqueued = queue.continuation.yield(key) {
+            isRunning = false
+          }
+          if let copy {
+            return try await use(.content(info, part, CopyingContent(content, to: copy, onEnd: end)))
+          }
         }
-        copy = try await directory.store(content, as: key, info)
-        return nil
+        await end()
+        return try await use(result)
       }
-      if let served { return served }
+      await end()
+      return served
     } catch {
       await end()
       throw error
     }
-    await end()
-    guard let copy = copy.take() else { return try await origin.read(key, ReadRequest(), use) }
-    return try await use(readResult(of: copy, ReadRequest()))
   }
 
-  private func endDownload(of key: ObjectKey) async {
-    let end = downloads.withLock {
-      $0[key]?.isStale == true ? nil : $0.removeValue(forKey: key)?.end
+  /// Whether a read of a range justifies a copy of the whole value, which evicts others.
+  private func isWorthDownloading(_ info: ObjectInfo) -> Bool {
+    info.size <= directory.maximumBytes / 4
+  }
+
+  private func downloadQueuedValues() async {
+    await withTaskGroup(of: Void.self) { group in
+      var started = 0
+      for await key in queue.stream {
+        if started >= Self.backgroundDownloads { await group.next() }
+        started += 1
+        group.addTask {
+          // After a failure, the next read of a range tries again.
+          try? await self.download(key, ReadRequest()) { result in
+            if case .content(_, _, let content) = result { try await content.finishCopy() }
+          }
+        }
+      }
     }
-    if let end { return end.update { $0 = true } }
-    await directory.remove(key)
-    downloads.withLock { $0.removeValue(forKey: key) }?.end.update { $0 = true }
   }
 
   // MARK: Changing
@@ -191,7 +209,7 @@ package final class CachingObjectStore: ObjectStore {
     } catch {
       outcome = .failure(error)
     }
-    downloads.withLock { $0[key]?.isStale = true }
+    downloads.invalidate(key)
     await directory.remove(key)
     return try outcome.get()
   }
@@ -206,6 +224,7 @@ package final class CachingObjectStore: ObjectStore {
   package func run() async throws {
     try await withThrowingTaskGroup(of: Void.self) { group in
       group.addTask { await self.directory.run() }
+      group.addTask { await self.downloadQueuedValues() }
       defer { group.cancelAll() }
       try await origin.run()
     }

@@ -4,9 +4,12 @@ package struct KeyPrefixes: Sendable {
 
   package init(_ prefixes: [String]) { self.prefixes = prefixes }
 
-  package var isEmpty: Bool { prefixes.isEmpty }
-
-  func contains(_ key: ObjectKey) -> Bool {
+  package func contains(_ key: ObjectKey) -> Bool {
     prefixes.contains { key.text.utf8.starts(with: $0.utf8) }
+  }
+
+  /// Returns the names that these keys have behind a ``PrefixedObjectStore``.
+  package func below(_ directory: String) -> KeyPrefixes {
+    KeyPrefixes(prefixes.map { directory + $0 })
   }
 }

@@ -7,10 +7,11 @@ package struct ObjectStoreError: Error, Sendable, CustomStringConvertible {
     case sourceFailed
     /// The value exceeds a size limit. Nothing was changed.
     case tooLarge
-    /// The store cannot hold this key. Nothing was changed. The message is meant for the client.
+    /// The store cannot hold this key, or the key is the digest of other content. Nothing was
+    /// changed. The message is meant for the client.
     case invalidKey
-    /// The store cannot hold this key together with an existing one, or the key is immutable.
-    /// Nothing was changed. The message is meant for the client.
+    /// The store cannot hold this key together with an existing one. Nothing was changed. The
+    /// message is meant for the client.
     case conflict
     /// The store cannot perform the operation safely. Nothing was changed. The message is meant for
     /// the client.

@@ -5,13 +5,23 @@ package struct ReadRequest: Sendable, Hashable {
   /// `If-Range`: unless it matches, the range is ignored and the whole value is read.
   package var rangeValidator: RangeValidator?
   package var conditions: ReadConditions
-  private(set) var bypassesCache = false
+  package private(set) var cacheUse = CacheUse.whileFresh
 
-  /// Requests the whole value from the store itself, and never from a local cache.
-  package static var uncached: ReadRequest {
-    var request = ReadRequest()
-    request.bypassesCache = true
-    return request
+  /// When a ``CachingObjectStore`` may answer from a copy without asking its origin.
+  package enum CacheUse: Sendable {
+    case whileFresh
+    /// While the copy has half of its maximum age left, so that a later read finds it too.
+    case whileLasting
+    case never
+  }
+
+  /// Requests the whole value as the store itself has it now.
+  package static var uncached: ReadRequest { ReadRequest(.never) }
+
+  /// Requests the whole value.
+  package init(_ cacheUse: CacheUse) {
+    self.init()
+    self.cacheUse = cacheUse
   }
 
   package init(

@@ -50,8 +50,8 @@ struct CachingObjectStoreTests {
     }
   }
 
-  @Test("An immutable copy answers ranges and conditions alone, until it expires")
-  func immutableHits() async throws {
+  @Test("A copy of rebuildable data answers ranges and conditions alone, until it expires")
+  func hits() async throws {
     try await withFixture { fixture in
       let info = try await fixture.origin.put(
         "cas/a", "hello", expires: fixture.clock.objectTime + 5)
@@ -80,60 +80,53 @@ struct CachingObjectStoreTests {
     }
   }
 
-  @Test("An immutable key accepts only the same bytes, which can postpone its expiry")
-  func immutableWrites() async throws {
+  @Test("A copy of rebuildable data is confirmed again after its maximum age")
+  func maximumAge() async throws {
     try await withFixture { fixture in
-      let store = fixture.cache
-      let now = fixture.clock.objectTime
-      let first = try await store.put("cas/a", "value", expires: now + 10)
-      for condition in [WriteCondition.none, .isVersion(first)] {
-        #expect(
-          try await failure { try await store.put("cas/a", "other", if: condition) } == .conflict)
-      }
-      #expect(
-        try await failure { try await store.put("cas/a", "value", if: .isMissing) }
-          == .conditionFailed)
-      #expect(
-        try await failure { try await store.put("cas/b", "b", if: .matches(.any)) }
-          == .conditionFailed)
-      #expect(try await store.put("cas/a", "value", expires: now + 5) == first)
-      #expect(try await store.get("cas/a").value?.info == first)
-      try await store.put("cas/a", "value", expires: now + 20)
-      #expect(try await store.get("cas/a").value?.info.expires == now + 20)
-      #expect(try await store.text("cas/a") == "value")
+      try await fixture.origin.put("cas/a", "one")
+      #expect(try await fixture.cache.text("cas/a") == "one")
+      fixture.clock.advance(by: .seconds(100))
+      #expect(try await fixture.cache.text("cas/a") == "one")
+      try await fixture.origin.put("cas/a", "two")
+      fixture.clock.advance(by: .seconds(99))
+      #expect(try await fixture.cache.text("cas/a") == "one")
+      #expect(fixture.takeRequests() == ["read", "head"])
+      fixture.clock.advance(by: .seconds(1))
+      #expect(try await fixture.cache.text("cas/a") == "two")
     }
   }
 
-  @Test(
-    "Of replicas that create an immutable key, only those with the winner's bytes succeed",
-    arguments: [StoreKind.file, .minio])
-  func immutableRace(_ kind: StoreKind) async throws {
-    try await withReplicas(4, of: kind, isCached: true) { replicas in
-      let outcomes = try await withThrowingTaskGroup(of: (String, ObjectStoreError.Kind?).self) {
-        group in
-        for (index, replica) in replicas.enumerated() {
-          let text = "value \(index % 2)"
-          group.addTask { (text, try await failure { try await replica.put("cas/a", text) }) }
+  @Test("A range is served from the origin, and the value is then copied once")
+  func rangesFillTheCache() async throws {
+    try await withFixture { fixture in
+      try await withThrowingTaskGroup(of: Void.self) { group in
+        group.addTask { [cache = fixture.cache] in try await cache.run() }
+        defer { group.cancelAll() }
+        try await fixture.origin.put("cas/a", "hello")
+        for _ in 0..<20 {
+          let read = try await fixture.cache.get("cas/a", .init(range: .closed(1...2)))
+          #expect(read.value?.text == "el")
         }
-        return try await group.reduce(into: []) { $0.append($1) }
+        #expect(fixture.takeRequests() == ["read", "read"])
       }
-      let stored = try await replicas[0].text("cas/a")
-      for (text, outcome) in outcomes { #expect(outcome == (text == stored ? nil : .conflict)) }
     }
   }
 
-  @Test("Of concurrent writes of an immutable value, the longest lifetime wins")
-  func concurrentExpiries() async throws {
-    let clock = ManualTime()
-    try await withReplicas(2, of: .minio, isCached: true, clock: clock) { replicas in
-      for round in 0..<Soak.size(5, soaking: 50) {
-        let key = "cas/\(round)"
-        try await replicas[0].put(key, "value", expires: clock.objectTime + 100)
-        async let permanent = replicas[0].put(key, "value")
-        try await replicas[1].put(key, "value", expires: clock.objectTime + 200)
-        _ = try await permanent
-        #expect(try #require(try await replicas[0].get(key).value).info.expires == nil)
+  @Test("A reader that stops early leaves no copy, and delays no other")
+  func abandonedDownload() async throws {
+    try await withFixture { fixture in
+      let key = try ObjectKey("cas/a")
+      let size = 1 << 20
+      _ = try await fixture.origin.write(
+        key, WriteRequest(length: size), from: PatternSource(size: size, seed: 1))
+      try await fixture.cache.read(key, ReadRequest()) { result in
+        guard case .content(_, _, let content) = result else { throw TestError("no content") }
+        #expect(try await content.next() != nil)
+        fixture.clock.advance(by: .seconds(1))
+        try await expectPattern(fixture.cache, key, size: size, seed: 1)
       }
+      for _ in 0..<2 { try await expectPattern(fixture.cache, key, size: size, seed: 1) }
+      #expect(fixture.events.current == [.miss, .miss, .miss, .hit])
     }
   }
 

@@ -127,7 +127,7 @@ func withReplicas<Result: Sendable>(
   }
 }
 
-/// Returns a cache in which the keys below `cas/` are immutable.
+/// Returns a cache that serves its copies of the keys below `cas/` for 100 seconds without asking.
 func cachingStore(
   _ origin: any ObjectStore, in directory: String, bytes: Int = 128 << 10,
   clock: ManualTime = ManualTime(),
@@ -135,9 +135,9 @@ func cachingStore(
 ) -> CachingObjectStore {
   var files = FileObjectStore.Configuration(directory: directory, lockTimeout: .seconds(120))
   files.sizeLimit = SizeLimit(bytes: bytes)
-  let keys = KeyPrefixes(["cas/"])
   return CachingObjectStore(
-    ImmutableObjectStore(origin, keys: keys), in: files, immutableKeys: keys, clock: clock,
+    origin, in: files, rebuildableKeys: KeyPrefixes(["cas/"]), maximumAge: .seconds(100),
+    clock: clock,
     logger: Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() }), onEvent: onEvent)
 }
 

@@ -122,23 +122,8 @@ package final class FileObjectStore: ObjectStore {
   package func write(
     _ key: ObjectKey, _ request: WriteRequest, from source: any ObjectSource
   ) async throws(ObjectStoreError) -> ObjectInfo {
-    try await write(key, request, from: source, version: nil)
-  }
-
-  /// Stores a value.
-  ///
-  /// - Parameter version: The original of a copy, whose ETag, time and write ID it keeps.
-  func write(
-    _ key: ObjectKey, _ request: WriteRequest, from source: any ObjectSource, version: ObjectInfo?
-  ) async throws(ObjectStoreError) -> ObjectInfo {
     if Task.isCancelled { throw .cancelled }
-    var header = ValueHeader(
-      key: key, info: request.info(size: 0, etag: version?.etag ?? .random(), at: 0))
-    header.info.writeID = version?.writeID
-    guard header.length <= ValueHeader.maximumLength else {
-      throw ObjectStoreError(
-        .tooLarge, "a key and its metadata can have at most \(ValueHeader.maximumLength) bytes")
-    }
+    var header = try ValueHeader(checking: key, request.info(size: 0, etag: .random(), at: 0))
     var request = request
     if let limit = configuration.sizeLimit?.maximumValueBytes {
       guard (request.length ?? 0) <= limit else {
@@ -155,14 +140,19 @@ package final class FileObjectStore: ObjectStore {
     let write = FileWrite(in: files, headerLength: header.length, length: request.length)
     do throws(ObjectStoreError) {
       header.info.size = try await write.fill(from: LengthCheckedSource(source, request))
-      header.info.modified = version?.modified ?? clock.objectTime
+      header.info.modified = clock.objectTime
       try await commit(write, header, if: request.condition)
     } catch {
       await FileThreadPool.io.runForResult { write.discard() }
       throw error
     }
-    await enforceSizeLimit()
     return header.info
+  }
+
+  /// Begins a value with a known header. The caller appends the content, and then commits or
+  /// discards it.
+  func beginWrite(_ header: ValueHeader) -> FileWrite {
+    FileWrite(in: files, headerLength: header.length, length: header.info.size)
   }
 
   package func delete(
@@ -174,7 +164,8 @@ package final class FileObjectStore: ObjectStore {
     }
   }
 
-  private func commit(
+  /// Makes a completely written value visible, and evicts others if it exceeds the size limit.
+  func commit(
     _ write: FileWrite, _ header: ValueHeader, if condition: WriteCondition
   ) async throws(ObjectStoreError) {
     if Task.isCancelled { throw .cancelled }
@@ -187,6 +178,7 @@ package final class FileObjectStore: ObjectStore {
         return try files.publish(file, as: header.key, if: condition)
       }
     }
+    await enforceSizeLimit()
   }
 
   /// Repeats `change` after short random delays while another process holds the key's lock.

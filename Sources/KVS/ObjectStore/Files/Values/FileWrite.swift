@@ -51,6 +51,19 @@ final class FileWrite: Sendable {
     return size
   }
 
+  /// Adds bytes that the caller has received itself, in place of ``fill(from:)``. Blocks.
+  func append(_ bytes: ByteBuffer) throws(ObjectStoreError) {
+    var rest = bytes
+    try state.withLock { (state) throws(ObjectStoreError) in
+      while var slice = rest.readSlice(length: Self.chunkSize - state.chunk.readableBytes) {
+        state.chunk.writeBuffer(&slice)
+        _ = try flush(&state)
+        state.chunk.clear()
+      }
+      state.chunk.writeBuffer(&rest)
+    }
+  }
+
   /// Writes the rest, syncs, and returns the file, ready to rename. Blocks.
   func finish(_ header: ValueHeader) throws(ObjectStoreError) -> TemporaryFile {
     try state.withLock { (state) throws(ObjectStoreError) in

@@ -90,3 +90,14 @@ struct ValueHeader: Sendable {
     }
   }
 }
+
+extension ValueHeader {
+  /// - Throws: `tooLarge` if the header would exceed ``maximumLength``.
+  init(checking key: ObjectKey, _ info: ObjectInfo) throws(ObjectStoreError) {
+    self.init(key: key, info: info)
+    guard length <= Self.maximumLength else {
+      throw ObjectStoreError(
+        .tooLarge, "a key and its metadata can have at most \(Self.maximumLength) bytes")
+    }
+  }
+}

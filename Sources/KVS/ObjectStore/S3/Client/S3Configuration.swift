@@ -24,6 +24,9 @@ package struct S3Configuration: Sendable {
   /// The common prefix of all keys that the caller uses. Test objects, health checks and shared
   /// records stay below it, because the credentials may be limited to it.
   package var keyPrefix = ""
+  /// The keys of data that can be rebuilt. Their unconditional changes take no locks in the bucket,
+  /// and so can overlap conditional ones.
+  package var rebuildableKeys = KeyPrefixes([])
 
   /// The bytes that all uploads together may buffer so that requests can be retried. Further
   /// uploads wait. The first 64 KiB of each upload are not counted.

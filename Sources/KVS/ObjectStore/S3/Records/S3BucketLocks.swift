@@ -42,7 +42,8 @@ struct S3BucketLocks: Sendable {
   ///   - key: The key to lock.
   ///   - capabilities: The server's capabilities.
   ///   - isDelete: Whether to go on if the server is too full for a lock record.
-  ///   - isRequired: Whether to fail if the credentials do not permit locks.
+  ///   - isRequired: Whether the change has a condition that only a lock can check. It then fails
+  ///     if the credentials do not permit locks. Otherwise, data that can be rebuilt takes none.
   ///   - onEveryServer: Whether to lock even if the server checks all preconditions. Those compare
   ///     only ETags, which a write of the same content does not change.
   ///   - body: The change.
@@ -52,6 +53,7 @@ struct S3BucketLocks: Sendable {
     onEveryServer: Bool = false,
     _ body: @escaping @Sendable () async throws(ObjectStoreError) -> Value
   ) async throws(ObjectStoreError) -> Value {
+    if !isRequired, bucket.configuration.rebuildableKeys.contains(key) { return try await body() }
     guard capabilities.needsLocks || onEveryServer, capabilities.mayKeepRecords else {
       if isRequired, !capabilities.isFull { throw Self.notPermitted }
       return try await body()

@@ -50,7 +50,8 @@ struct S3Committer: Sendable {
     _ write: S3Write, by call: S3Call, _ capabilities: S3Capabilities
   ) async throws(ObjectStoreError) -> S3CommitResult {
     let condition = write.request.condition
-    if capabilities.nestedKeys, condition == .none {
+    let isRebuildable = bucket.configuration.rebuildableKeys.contains(write.key)
+    if capabilities.nestedKeys || isRebuildable, condition == .none {
       return try await send(write, by: call, precondition: .none)
     }
     if !capabilities.needsLocks, condition == .isMissing, call.method == .PUT {

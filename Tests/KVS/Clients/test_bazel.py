@@ -1,0 +1,179 @@
+"""http-kvs as Bazel's cache. The requests are those of Bazel 9.0.0 for a build of ten actions; see bazel.py."""
+
+import base64
+import hashlib
+import json
+import os
+import re
+import threading
+
+from bazel import RECORDING
+from fault_proxy import FaultProxy
+from http_client import RawConnection
+from s3_server import MinIO
+from servers import ServerTest
+from testbed import TIMEOUT, eventually
+
+BUILDS = json.loads(RECORDING.read_text())
+VALUES = {request["path"]: base64.b64decode(request["body"]) for request in BUILDS["store"] if "body" in request}
+ACTIONS = [path for path in VALUES if "/ac/" in path]
+
+
+def blob(content, algorithm="sha256"):
+    return f"/bazel/cas/{hashlib.new(algorithm, content).hexdigest()}"
+
+
+def outputs(path):
+    """Returns the non-empty blobs that a value names, and those that they name. Digests are stored as text."""
+    named = {f"/bazel/cas/{digest.decode()}" for digest in re.findall(rb"\n@([0-9a-f]{64})", VALUES[path])}
+    return {found for name in named if VALUES.get(name) for found in {name} | outputs(name)}
+
+
+class BazelTest(ServerTest):
+    def replay(self, server, build):
+        for request in BUILDS[build]:
+            body = VALUES[request["path"]] if request["method"] == "PUT" else None
+            response = server.request(request["method"], request["path"], body)
+            self.assertEqual(response.status, request["status"], request["path"])
+            if (request["method"], response.status) == ("GET", 200):
+                self.assertEqual(response.body, VALUES[request["path"]])
+
+
+class InADirectory(BazelTest):
+    def test_an_action_is_a_miss_without_any_one_of_its_outputs(self):
+        server = self.start()
+        self.replay(server, "store")
+        # The action that makes a directory has a tree, two files and a message on standard error.
+        self.assertEqual(sorted(len(outputs(action)) for action in ACTIONS), [1] * 9 + [4])
+        for action in ACTIONS:
+            for output in outputs(action):
+                self.assertEqual(server.status("DELETE", output), 200)
+                self.assertEqual([server.status(method, action) for method in ("GET", "HEAD")], [404, 404])
+                self.assertEqual(server.status("PUT", output, VALUES[output]), 200)
+                self.assertEqual([server.status(method, action) for method in ("GET", "HEAD")], [200, 200])
+
+    def test_outputs_are_evicted_no_sooner_than_their_actions(self):
+        server = self.start("--store", self.folder(), "--max-store-bytes", "4MiB")
+        self.replay(server, "store")
+        for number in range(60):
+            if number % 10 == 0:
+                self.replay(server, "repeat")
+            self.assertEqual(server.status("PUT", f"/other/{number}", bytes(100_000)), 200)
+        self.assertGreater(server.metric("kvs_evictions_total"), 20)
+        self.assertEqual({server.status("GET", output) for action in ACTIONS for output in outputs(action)}, {200})
+
+    def test_a_blob_must_have_its_digest(self):
+        server = self.start("--build-cache-prefix", "bazel/")
+        self.assertEqual(server.status("PUT", "/wrong", b"wrong"), 200)
+        for algorithm in "sha1", "sha256", "sha384", "sha512":
+            path = blob(b"right", algorithm)
+            for body in b"wrong", b"", iter([b"right", b"!"]):
+                response = server.request("PUT", path, body)
+                self.assertEqual(response.status, 400)
+                self.assertIn(f"its {algorithm.upper()} digest", response.text)
+            self.assertEqual(server.status("COPY", "/wrong", headers={"Destination": path}), 400)
+            self.assertEqual([server.status("GET", path), server.status("PUT", path, b"right")], [404, 200])
+        self.assertEqual(server.status("PUT", "/elsewhere" + blob(b"right"), b"wrong"), 200)
+
+    def test_other_tools_may_keep_their_own_formats_and_replace_them(self):
+        server = self.start("--build-cache-prefix", "bazel/,gradle/")
+        for path in ACTIONS[0], "/gradle/" + "0" * 32:
+            for value in b"\xcc\xac\x01ccache", b'{"outputFiles": []}', b"", bytes(100_000), bytes(5 << 20):
+                self.assertEqual(server.status("PUT", path, value), 200)
+                self.assertTrue(server.request("GET", path).body == value)
+
+    def test_a_build_cache_cannot_hold_state(self):
+        response = self.start("--build-cache-prefix", "bazel/").request("LOCK", "/bazel/state", b'{"ID": "1"}')
+        self.assertEqual(response.status, 400)
+        self.assertIn("--build-cache-prefix", response.text)
+
+
+class InABucket(BazelTest):
+    @classmethod
+    def setUpClass(cls):
+        cls.store = cls.enterClassContext(MinIO())
+
+    def setUp(self):
+        self.bucket, self.requests = self.store.new_bucket(), []
+        self.proxy = self.enterContext(FaultProxy(self.store.port))
+
+        def note(_, data):
+            self.requests += re.findall(rb"^([A-Z]+ /\S+) HTTP/1.1\r\n", data)
+            return data
+
+        self.proxy.edit = note
+
+    def replica(self, *options):
+        server = self.start("--store", f"s3://{self.bucket}/team", "--build-cache-prefix", "bazel/", *options,
+                            environment=self.store.environment | {"S3_ENDPOINT_URL": f"http://{self.proxy.address}"})
+        server.wait_for_log("probed the S3 server")
+        self.requests.clear()
+        return server
+
+    def take_requests(self):
+        requests, self.requests = self.requests, []
+        return requests
+
+    def test_each_value_is_stored_with_one_request_and_a_warm_build_needs_none(self):
+        server = self.replica("--cache-dir", self.folder())
+        self.replay(server, "store")
+        self.assertEqual(len(self.take_requests()), len(BUILDS["store"]))
+        self.replay(server, "repeat")
+        self.take_requests()
+        self.replay(server, "repeat")
+        self.assertEqual(self.take_requests(), [])
+
+    def test_an_action_is_served_locally_only_with_outputs_that_can_be_served(self):
+        warm, cold = (self.replica("--cache-dir", self.folder()) for _ in range(2))
+        strict = self.replica("--cache-dir", self.folder(), "--build-cache-max-age", "0s")
+        self.replay(warm, "store")
+        for server in warm, strict:
+            self.replay(server, "repeat")
+        for path in VALUES.keys() - ACTIONS:
+            self.store.client.delete_object(Bucket=self.bucket, Key=f"team{path}")
+        for action in ACTIONS:
+            self.assertEqual([server.status("GET", action) for server in (warm, cold, strict)], [200, 404, 404])
+            self.assertEqual({warm.status("GET", output) for output in outputs(action)}, {200})
+
+    def test_an_upload_replaces_wrong_bytes_and_starts_the_age_again(self):
+        def modified():
+            return self.store.client.head_object(Bucket=self.bucket, Key="team" + path)["LastModified"]
+
+        server, path = self.replica(), blob(b"right")
+        self.store.client.put_object(Bucket=self.bucket, Key="team" + path, Body=b"wrong")
+        self.assertEqual(server.status("PUT", path, b"right"), 200)
+        self.assertEqual(server.request("GET", path).body, b"right")
+        first = modified()
+        eventually(lambda: server.status("PUT", path, b"right") == 200 and modified() > first, "the object is new")
+
+    def test_a_large_blob_with_a_wrong_digest_is_not_stored(self):
+        server = self.replica()
+        self.assertEqual(server.status("PUT", blob(b"right"), bytes(9 << 20)), 400)
+        self.assertEqual(server.keys(), [])
+
+    def test_a_miss_streams_to_every_reader_while_it_is_copied(self):
+        server, value = self.replica("--cache-dir", self.folder()), os.urandom(2 << 20) + b"the end"
+        self.assertEqual(server.status("PUT", blob(value), value), 200)
+        rest = threading.Event()
+        self.proxy.edit = lambda _, data: data if not data.endswith(b"end") or rest.wait(TIMEOUT) else b""
+        readers = [self.enterContext(RawConnection(server.port)) for _ in range(2)]
+        for reader in readers:
+            reader.send(f"GET {blob(value)} HTTP/1.1\r\nHost: kvs\r\n\r\n")
+            self.assertEqual(reader.read_head().status, 200)
+            self.assertTrue(reader.reader.read(1 << 20) == value[:1 << 20])
+        rest.set()
+        for reader in readers:
+            self.assertTrue(reader.reader.read(len(value) - (1 << 20)) == value[1 << 20:])
+        self.assertTrue(server.request("GET", blob(value)).body == value)
+        self.assertEqual(server.metric('kvs_cache_reads_total{result="hit"}'), 1)
+
+    def test_writes_look_for_state_locks_only_once_the_store_has_had_one(self):
+        a, b = self.replica(), self.replica()
+        for number in range(20):
+            self.assertEqual(b.status("PUT", f"/{number}", b"value"), 200)
+        self.assertEqual([request for request in self.take_requests() if b".kvslocks/key" in request], [])
+        self.assertEqual(a.status("LOCK", "/state", b'{"ID": "1"}'), 200)
+        self.assertEqual(b.status("PUT", "/state", b"value"), 423)
+        self.take_requests()
+        self.assertEqual(b.status("PUT", blob(b"value"), b"value"), 200)
+        self.assertEqual(len(self.take_requests()), 1)
