@@ -136,7 +136,10 @@ let kvs: [Target] = [
 ]
 
 let redisProxy: [Target] = [
-  library("RedisProxy/RedisProxy", ["Redis", "ServiceKit", "TLS"]),
+  library("RedisProxy/RedisCommands", ["Redis"]),
+  library("RedisProxy/RedisUpstream", ["RedisCommands", "ServiceKit"]),
+  library("RedisProxy/RedisTopology", ["RedisUpstream"]),
+  library("RedisProxy/RedisProxy", ["RedisTopology", "TLS"]),
   executable("RedisProxy/redis-proxy", ["RedisProxy"]),
 
   tests("RedisProxy/RedisProxy"),

@@ -60,6 +60,7 @@ nav:
       - docs/how-to/upgrade.md
       - docs/how-to/stores.md
       - docs/how-to/redis.md
+      - docs/how-to/http-kvs.md
       - docs/how-to/namespace-policies.md
       - docs/how-to/certificates.md
       - docs/how-to/monitoring.md

@@ -6,7 +6,7 @@ from pages import SERVE, run_pages
 
 # Serves with the page's tokens file, and checks that it covers only the prefix that it names.
 TOKENS = """
-grep '^{"tokens"' cluster/applications/http-kvs/README.md >"$SCRATCH/tokens.json"
+grep '^{"tokens"' docs/how-to/http-kvs.md >"$SCRATCH/tokens.json"
 serve http-kvs --tokens-file "$SCRATCH/tokens.json"
 curl -f -u tofu:TOKEN -d '{}' http://127.0.0.1:8080/state/production
 curl -u tofu:TOKEN http://127.0.0.1:8080/owner | grep 'no read permission'

@@ -12,7 +12,8 @@ struct MessageLimiter: Sendable {
   /// Runs `body`, which holds a message of `size` bytes.
   ///
   /// - Throws: `busy` if other large messages take too long, or the error of `body`.
-  func withMessage<Value>(ofSize size: Int, _ body: () async throws -> Value) async throws -> Value {
+  func withMessage<Value>(ofSize size: Int, _ body: () async throws -> Value) async throws -> Value
+  {
     if size <= Self.smallBytes { return try await body() }
     do {
       try await permits.acquire(until: .now + Self.timeout)

@@ -71,7 +71,9 @@ final class Renewer: Sendable {
     try await store.read(key, .uncached) { result in
       guard case .content(let info, _, let content) = result else { return false }
       var request = WriteRequest(copying: info)
-      if extendsExpiry { request.expires = info.expires.map { clock.objectTime + $0 - info.modified } }
+      if extendsExpiry {
+        request.expires = info.expires.map { clock.objectTime + $0 - info.modified }
+      }
       _ = try await store.write(key, request, from: content.source)
       return true
     }

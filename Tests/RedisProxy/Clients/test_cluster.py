@@ -121,6 +121,55 @@ class Redis8(unittest.TestCase):
             self.assertIn(b"-EXECABORT", raw("EXEC"))
         self.assertEqual(self.client.dbsize(), 0)
 
+    def test_a_script_that_looks_for_keys_is_refused_unless_it_stays_in_one_slot(self):
+        raw = self.raw()
+        self.client.mset(dict.fromkeys([*KEYS, "{a}1"], 1))
+        search = "return redis.call('keys', ARGV[1])"
+        sha = self.client.script_load("return redis.call('keys', KEYS[1])")
+        self.assertEqual(self.client.evalsha(sha, 1, "{a}*"), ["{a}1"])
+        for command in (("EVALSHA", sha.upper(), 1, "*"), ("SCRIPT", "LOAD", search),
+                        ("EVAL", search, 0, "*"), ("EVAL_RO", search, 1, "a", "*"), ("EVAL", search, 1, "{a}", "*"),
+                        ("SCRIPT", "LOAD", 'local call = redis.pcall return call( "Scan", 0)'),
+                        ("EVAL", "return redis.call('FLUSHDB')", 1, "{a}"),
+                        ("FUNCTION", "LOAD", "#!lua name=a\nredis.register_function('a', function() redis.call('dbsize') end)")):
+            self.assertRegex(raw(*command), rb"^-ERR redis-proxy: a script that calls [A-Z]+ cannot", command)
+        self.assertEqual(self.client.eval(search, 1, "{a}", "{a}*"), ["{a}1"])
+        self.assertEqual(self.client.eval("return redis.call('hkeys', KEYS[1])", 1, "keys"), [])
+        self.assertEqual(self.client.dbsize(), 4)
+
+    def test_a_count_covers_all_shards_or_is_absent(self):
+        for seconds, key in zip((100, 200, None), KEYS, strict=True):
+            self.client.set(key, 1, ex=seconds)
+        counts = self.client.info("keyspace")["db0"]
+        self.assertEqual((counts["keys"], counts["expires"]), (3, 2))
+        self.assertEqual([name for name in self.client.info() if name.startswith("db0")], [])
+        self.assertIn("redis_version", self.client.info("server", "keyspace"))
+        self.assertIn(b"MEMORY STATS cannot work across", self.raw()("MEMORY", "STATS"))
+        self.assertTrue(self.client.slowlog_reset())
+        for node in self.cluster.primaries:
+            node("CONFIG", "SET", "slowlog-log-slower-than", 0, "slowlog-max-len", 1)
+        self.assertEqual((self.client.slowlog_len(), len(self.client.slowlog_get())), (3, 3))
+
+    def test_subscriptions_follow_slot_0_without_a_lost_or_repeated_message(self):
+        subscriber, (source, target, _) = self.raw(), self.cluster.primaries
+        subscriber("SUBSCRIBE", "news")
+        subscriber("PSUBSCRIBE", "n*")
+        numbers = itertools.count()
+
+        def publish():
+            number = next(numbers)
+            receivers = self.client.publish("news", number)
+            self.assertEqual([subscriber.reply(), subscriber.reply()], [
+                RawClient.encode("message", "news", number), RawClient.encode("pmessage", "n*", "news", number)])
+            return receivers
+
+        for old, new in (source, target), (target, source):
+            with self.cluster.migration(0, old, new):
+                publish()
+            eventually(lambda: publish() == 2 and old("PUBSUB", "NUMPAT") == 0, "the subscriptions have moved")
+            self.assertEqual(publish(), 2)
+            self.assertEqual((self.client.pubsub_numsub("news"), self.client.pubsub_channels()), ([("news", 1)], ["news"]))
+
     def test_a_blocked_client_delays_no_other_and_takes_nothing_after_it_has_left(self):
         leaving, staying = self.raw(), self.raw()
         for count, raw in enumerate((leaving, staying), 1):
@@ -209,6 +258,27 @@ class Logins(unittest.TestCase):
         for command in ("WATCH a", "AUTH reader read", "MULTI", "DEL a", "EXEC"):
             admin(*command.split())
         self.assertEqual(reader("GET", "a"), b"$1\r\n1\r\n")
+
+    def test_a_refusal_says_what_has_run_and_which_node_lacks_the_user(self):
+        cluster = self.enterContext(Cluster("--user", "app", "on", ">secret", "~a", "~c", "+@all"))
+        proxy = self.enterContext(Proxy(cluster.primaries[0]))
+        app = self.enterContext(RawClient(proxy.port))
+        self.assertEqual(app("AUTH", "app", "secret"), b"+OK\r\n")
+        for command in "MGET a b", "MSET b 1 d 1":
+            self.assertNotIn(b"redis-proxy", reply := app(*command.split()))
+            self.assertIn(b"-NOPERM", reply)
+        self.assertRegex(app("MSET", "a", 1, "b", 1), rb"^-NOPERM.*part of the command has run")
+        lacking = cluster.primaries[1]
+        lacking("ACL", "DELUSER", "app")
+        self.assertRegex(app("SET", "c", 1).decode(), f"^-WRONGPASS.*{lacking.address}.*has not run")
+        self.assertRegex(proxy.output, f"A node refuses a login.*{lacking.address}.*app")
+
+    def test_commands_keep_to_their_slots_if_the_proxy_may_not_read_the_command_table(self):
+        cluster = self.enterContext(Cluster("--user", "app", "on", ">secret", "~*", "+@all", "-command", program="valkey-server"))
+        raw = self.enterContext(RawClient(self.enterContext(Proxy(f"redis://app:secret@{cluster.primaries[0].address}")).port))
+        self.assertEqual(raw("MSET", "a", 1, "b", 2), b"+OK\r\n")
+        self.assertIn(b"-CROSSSLOT", raw("MSETEX", 2, "a", 3, "b", 4))
+        self.assertEqual([raw("DELIFEQ", "a", 1), raw("MGET", "a", "b")], [b":1\r\n", b"*2\r\n$-1\r\n$1\r\n2\r\n"])
 
     def test_a_proxy_that_cannot_learn_the_slots_is_not_ready_and_says_why(self):
         cluster = self.enterContext(Cluster("--user", "app", "on", ">secret", "~*", "+@all", "-cluster"))

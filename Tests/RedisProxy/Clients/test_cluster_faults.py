@@ -93,7 +93,7 @@ class Redis8(unittest.TestCase):
                 self.assertIn(b"-CLUSTERDOWN", raw("GET", "a"))
                 self.assertEqual(raw("INCR", "b"), b":%d\r\n" % count)
                 self.assertLess(time.monotonic(), deadline)
-            self.assertIn(b"may have run on other slots", raw("MSET", "a", 1, "b", 1))
+            self.assertIn(b"part of the command has run", raw("MSET", "a", 1, "b", 1))
             replies = [raw(*command.split()) for command in ("WATCH a", "MULTI", "DEL b", "EXEC")]
             self.assertIn(b"-EXECABORT", replies[-1])
         self.assertTrue(proxy.is_ready())

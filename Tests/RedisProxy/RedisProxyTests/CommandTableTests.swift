@@ -2,7 +2,7 @@ import NIOCore
 import Redis
 import Testing
 
-@testable import RedisProxy
+@testable import RedisCommands
 
 @Suite struct CommandTableTests {
   @Test func namesAreFoundInAnyCase() {
@@ -14,7 +14,7 @@ import Testing
 
   @Test(arguments: ["", "nosuch", "ge", "gett", "averyveryverylongnamethatnocommandhas"])
   func unknownCommandsGoToThePrimary(name: String) {
-    #expect(CommandTable.builtIn[name] == CommandTable.unknown)
+    #expect(CommandTable.builtIn[name] === CommandInfo.unknown)
   }
 
   /// Redis may read these as the command before the zero byte, which must not run on a shared
@@ -22,9 +22,9 @@ import Testing
   @Test(arguments: ["multi", "quit", "select", "subscribe", "post"])
   func aZeroByteEndsTheCommandName(name: String) {
     let table = CommandTable.builtIn
-    #expect(table[name] != CommandTable.unknown)
-    #expect(table[name + "\0"] == table[name])
-    #expect(table[name + "\0 and more than any name has"] == table[name])
+    #expect(table[name] !== CommandInfo.unknown)
+    #expect(table[name + "\0"] === table[name])
+    #expect(table[name + "\0 and more than any name has"] === table[name])
   }
 
   @Test(arguments: [
@@ -53,7 +53,7 @@ import Testing
     #expect(table["multi"].kind == .transaction(.multi))
     #expect(!table["scan"].isRead)
     #expect(!table["odd"].isRead)
-    #expect(table["set"] == CommandTable.unknown)
+    #expect(table["set"] === CommandInfo.unknown)
     #expect(!table.supportsSetInfo)
     #expect(CommandTable(reply: .simpleError("NOPERM")) == nil)
   }

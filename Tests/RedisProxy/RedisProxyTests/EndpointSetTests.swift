@@ -3,7 +3,7 @@ import NIOCore
 import Redis
 import Testing
 
-@testable import RedisProxy
+@testable import RedisUpstream
 
 @Suite struct EndpointSetTests {
   private func address(_ last: Int, network: Int = 0) throws -> SocketAddress {

@@ -1,5 +1,6 @@
 import Testing
 
+@testable import RedisCommands
 @testable import RedisProxy
 
 @Suite struct PinningStateMachineTests {

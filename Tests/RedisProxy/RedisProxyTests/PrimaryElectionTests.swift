@@ -1,7 +1,8 @@
 import NIOCore
 import Testing
 
-@testable import RedisProxy
+@testable import RedisTopology
+@testable import RedisUpstream
 
 @Suite struct PrimaryElectionTests {
   private let first: SocketAddress

@@ -6,6 +6,7 @@ import ServiceKit
 import Testing
 
 @testable import RedisProxy
+@testable import RedisUpstream
 
 @Suite struct ProxyOptionsTests {
   private func read(
@@ -17,13 +18,13 @@ import Testing
   @Test func withoutOptionsEverythingHasADefault() throws {
     let options = try read([])
     #expect(options.address.description == "127.0.0.1:16379")
-    #expect(options.addresses(.primary).map(\.description) == ["127.0.0.1:6379"])
-    #expect(!options.splitsReads)
-    #expect(options.addresses(.reader) == options.addresses(.primary))
-    #expect(options.connectTimeout == .seconds(10))
+    #expect(options.upstream.addresses(.primary).map(\.description) == ["127.0.0.1:6379"])
+    #expect(!options.upstream.splitsReads)
+    #expect(options.upstream.addresses(.reader) == options.upstream.addresses(.primary))
+    #expect(options.upstream.connectTimeout == .seconds(10))
     #expect(options.readYourWrites == .zero)
-    #expect(options.maximumLifetime == .zero)
-    #expect(options.security.credentials == nil)
+    #expect(options.upstream.maximumLifetime == .zero)
+    #expect(options.upstream.security.credentials == nil)
   }
 
   @Test func optionsAreReadFromTheEnvironment() throws {
@@ -33,11 +34,11 @@ import Testing
         "CONNECT_TIMEOUT": "9s", "READER_ROUTING": "true", "READER_REMOTE_ADDRESS": "a:1,b:2",
         "REMOTE_PASSWORD": "hunter2", "MAX_LIFETIME": "1h",
       ])
-    #expect(options.connectTimeout == .seconds(2))
-    #expect(options.splitsReads)
-    #expect(options.addresses(.reader).map(\.description) == ["a:1", "b:2"])
-    #expect(options.maximumLifetime == .hours(1))
-    #expect(options.security.credentials?.password == "hunter2")
+    #expect(options.upstream.connectTimeout == .seconds(2))
+    #expect(options.upstream.splitsReads)
+    #expect(options.upstream.addresses(.reader).map(\.description) == ["a:1", "b:2"])
+    #expect(options.upstream.maximumLifetime == .hours(1))
+    #expect(options.upstream.security.credentials?.password == "hunter2")
     #expect(!"\(options)".contains("hunter2"))
   }
 
@@ -45,13 +46,13 @@ import Testing
     let options = try read(
       ["--sentinel-address", "a,b:5000", "--sentinel-master-name", "main", "--sentinel-tls"],
       ["SENTINEL_PASSWORD": "hunter2"])
-    let sentinel = try #require(options.sentinel)
+    let sentinel = try #require(options.upstream.sentinel)
     #expect(sentinel.addresses.map(\.description) == ["a:26379", "b:5000"])
     #expect(sentinel.addresses.map(\.usesTLS) == [true, true])
     #expect(sentinel.credentials?.password == "hunter2")
-    #expect(options.addresses(.primary).isEmpty)
-    #expect(options.security.credentials == nil)
-    #expect(options.security.tls(for: nil) == nil)
+    #expect(options.upstream.addresses(.primary).isEmpty)
+    #expect(options.upstream.security.credentials == nil)
+    #expect(options.upstream.security.tls(for: nil) == nil)
     #expect(!"\(options)".contains("hunter2"))
   }
 
@@ -60,7 +61,7 @@ import Testing
       "--topology-aware-routing", "--topologies", "a=10.1.0.0/16,b=10.2.0.0/16,a=10.3.0.0/16",
       "--own-ip", "10.3.0.9",
     ])
-    let near = options.topology.nearRanges
+    let near = options.upstream.topology.nearRanges
     let contains = try ["10.1.0.1", "10.2.0.1", "10.3.0.1"].map { text in
       let address = try SocketAddress(ipAddress: text, port: 0)
       return near.contains { $0.contains(address) }

@@ -1,7 +1,8 @@
 import Redis
 import Testing
 
-@testable import RedisProxy
+@testable import RedisTopology
+@testable import RedisUpstream
 
 @Suite struct SentinelViewTests {
   private func report(_ host: String, _ epoch: Int64, isPromoting: Bool = false) -> SentinelReport {

@@ -2,7 +2,7 @@ import NIOCore
 import Redis
 import Testing
 
-@testable import RedisProxy
+@testable import RedisUpstream
 
 @Suite struct UpstreamHandshakeTests {
   private func sent(_ action: UpstreamHandshake.Action) -> String {

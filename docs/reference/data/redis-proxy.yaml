@@ -46,14 +46,18 @@ tables:
     note: A command that is not listed goes to the node of its keys, or to the node of slot 0 if it has none.
     columns: [Commands, Behaviour]
     rows:
-      "`MGET`, `MSET`, `DEL`, `UNLINK`, `EXISTS`, `TOUCH`": "Split by slot. If one part fails, the others may have run."
+      "`MGET`, `MSET`, `DEL`, `UNLINK`, `EXISTS`, `TOUCH`": "Split by slot. If one part fails and others have run, the error says so."
+      "Other commands with keys in several slots, such as `MSETEX`": "Refused with `CROSSSLOT`."
       "`DBSIZE`, `KEYS`, `RANDOMKEY`, `FLUSHALL`, `FLUSHDB`, and changes of scripts and functions": "Sent to all shards that own a slot."
+      "Other commands that the server marks for all shards": "Sent to all shards if their replies can be combined, as for `SLOWLOG`. Otherwise refused, as are `MEMORY STATS` and `LATENCY LATEST`."
+      "`PUBLISH`, `SUBSCRIBE`": "They use the node of slot 0, and subscriptions follow that slot. `PUBLISH` does not count a connection that also has shard channels elsewhere. `PUBSUB` covers all shards."
+      "Scripts that look for keys": "A script sees one node. It is refused if its source calls `KEYS`, `SCAN`, `RANDOMKEY`, `DBSIZE`, `FLUSHDB` or `FLUSHALL` by a quoted name. A script, but not a function, may use the first two if its first key and its patterns share a hash tag. A script that computes the name, or that was loaded past this proxy, is not recognised and gives one shard's result."
       "Scripts": "One that returns the exact text of a redirection or of `CLUSTERDOWN` runs again."
       "`SCAN`": "Goes through the shards in turn, and starts again when slots or primaries change. It can miss keys of a slot that is still migrating when it ends."
       "`MULTI`, `WATCH`": "All keys must be in one slot. An ACL's refusal of a queued command comes with `EXEC`. If watched keys move, `EXEC` replies as if they had changed."
       "`SSUBSCRIBE`": "All shard channels of a connection must be on one node. The client is disconnected when they move."
       "Reads with `--reader-routing`": "A replica does not know of a migration, so it reports a key that has just moved as missing."
-      "`INFO`, `HELLO`, `CLUSTER`": "They describe one node, as a server without cluster support."
+      "`INFO`, `HELLO`, `CLUSTER`": "They describe one node, as a server without cluster support. `INFO` counts keys only if `keyspace` is named, and then covers all shards."
       "`WAIT`, `MONITOR`, `CLIENT TRACKING`, keyspace notifications, and administration such as `CONFIG SET`": "Refused, because one node cannot answer for all."
       "Any command": "Commands and replies are buffered whole, within `--max-reply-buffer-bytes`."
   Differences from Redis:

@@ -146,7 +146,8 @@ package final class CachingObjectStore: ObjectStore {
             isRunning = false
           }
           if let copy {
-            return try await use(.content(info, part, CopyingContent(content, to: copy, onEnd: end)))
+            return try await use(
+              .content(info, part, CopyingContent(content, to: copy, onEnd: end)))
           }
         }
         await end()

@@ -1,5 +1,7 @@
 import NIOCore
 import Redis
+import RedisCommands
+import RedisUpstream
 
 /// Runs `CLIENT INFO`, `LIST`, `KILL` or `UNBLOCK` as if the proxy's clients were the server's.
 ///
@@ -36,7 +38,7 @@ struct ClientAdminCommand {
   private func withEntries(_ body: @escaping ([ClientListEntry]) -> Void) {
     let address = upstream.address
     registry.collect(
-      on: caller.worker.eventLoop, { ClientListEntry.all(of: $0, at: address) }, completion: body)
+      on: caller.manager.eventLoop, { ClientListEntry.all(of: $0, at: address) }, completion: body)
   }
 
   /// Sends a command that returns `CLIENT LIST` lines. Any other reply goes to the caller.
@@ -139,7 +141,7 @@ struct ClientAdminCommand {
       for client in worker.clients.values where others.contains(client.id) { client.close() }
       return []
     }
-    registry.collect(on: caller.worker.eventLoop, closeOthers) { _ in
+    registry.collect(on: caller.manager.eventLoop, closeOthers) { _ in
       completion(reply)
       if targets.contains(caller.id) { caller.discardInput() }
     }
@@ -157,7 +159,7 @@ struct ClientAdminCommand {
       dedicated.retire()
       return [id]
     }
-    registry.collect(on: caller.worker.eventLoop, findConnection) { ids in
+    registry.collect(on: caller.manager.eventLoop, findConnection) { ids in
       var words = arguments.words.dropFirst().map { RESPArgument.bytes($0) }
       if let id = ids.first { words[1] = .string(id) }
       upstream.request(RESPCommand("CLIENT", arguments: words), completion)

@@ -1,4 +1,6 @@
 import NIOCore
+import RedisCommands
+import RedisUpstream
 
 /// The channel handler of one connection from a Redis client to the proxy.
 ///
@@ -6,7 +8,7 @@ import NIOCore
 /// channel when ``ClientLifecycle`` says so. An upstream is a connection to a Redis server. A
 /// dedicated one is reserved for this client; a tunnel is a dedicated one that relays replies
 /// without matching them to commands, as after `SUBSCRIBE`.
-final class ClientHandler: ChannelDuplexHandler {
+final class ClientHandler: ChannelDuplexHandler, UpstreamClient {
   typealias InboundIn = ByteBuffer
   typealias InboundOut = Never
   typealias OutboundIn = Never
@@ -16,6 +18,7 @@ final class ClientHandler: ChannelDuplexHandler {
   private static let lingerTimeout = TimeAmount.seconds(60)
 
   let worker: ProxyWorker
+  let manager: UpstreamManager
   /// The value of `CLIENT ID`.
   let id: Int
   let connectedAt: NIODeadline
@@ -33,8 +36,9 @@ final class ClientHandler: ChannelDuplexHandler {
 
   init(worker: ProxyWorker, id: Int) {
     self.worker = worker
+    manager = worker.manager
     self.id = id
-    connectedAt = worker.now
+    connectedAt = manager.now
   }
 
   var channel: (any Channel)? { context?.channel }
@@ -52,7 +56,7 @@ final class ClientHandler: ChannelDuplexHandler {
 
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {
     guard lifecycle.acceptsInput else { return }
-    worker.updateCachedNow()
+    manager.updateCachedNow()
     router.receive(unwrapInboundIn(data))
     writer.resumeUpstreams()
     routeCommands()
@@ -117,20 +121,29 @@ final class ClientHandler: ChannelDuplexHandler {
     resumeReading()
   }
 
-  /// Accepts reply bytes from a server connection.
-  ///
-  /// - Parameter replies: The number of replies that end in `bytes`; 0 in a tunnel.
   func deliver(_ bytes: ByteBuffer, replies: Int, from upstream: UpstreamConnection) {
     guard lifecycle.isActive else { return }
     router.deliver(bytes, replies: replies, from: upstream)
     scheduleFlush()
   }
 
+  func observe(_ reply: Span<UInt8>, isError: Bool, to command: TransactionCommand) {
+    router.observe(reply, isError: isError, to: command)
+  }
+
+  func resetEnded(isAccepted: Bool) { router.resetEnded(isAccepted: isAccepted) }
+
+  func moveReads(from old: UpstreamConnection, to new: UpstreamConnection) -> Bool {
+    writer.moveReplies(from: old, to: new, unlessBefore: router.route.lastWrite)
+  }
+
+  func closeSlowClient() { writer.closeSlowClient() }
+
   /// Schedules ``flush()`` for the end of this event loop iteration.
   func scheduleFlush() {
     guard !isFlushScheduled else { return }
     isFlushScheduled = true
-    worker.scheduleFlush(self)
+    manager.scheduleFlush(self)
   }
 
   /// Flushes the written replies, then retries the commands that had to wait.
@@ -156,7 +169,7 @@ final class ClientHandler: ChannelDuplexHandler {
   /// Rejects a client that was queued for too long.
   func reject() {
     guard context != nil else { return }
-    worker.metrics.refusedClients[.clientLimit, default: 0] += 1
+    manager.metrics.refusedClients[.clientLimit, default: 0] += 1
     router.resume()
     writer.write(local: ByteBuffer(string: "-ERR max number of clients reached\r\n"))
     closeGracefully()
@@ -168,7 +181,7 @@ final class ClientHandler: ChannelDuplexHandler {
   func endInput(_ reason: ClientLifecycle.EndOfInput) {
     guard !isClosed else { return }
     lifecycle.endInput(reason)
-    worker.updateCachedNow()
+    manager.updateCachedNow()
     routeCommands()
     // As in Redis, a blocked command must not consume an element for a client that is leaving. A
     // tunnel has no last reply to wait for.

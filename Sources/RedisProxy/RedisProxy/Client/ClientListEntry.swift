@@ -1,5 +1,6 @@
 import NIOCore
 import Redis
+import RedisUpstream
 
 /// The data from which the proxy rewrites `CLIENT LIST` to show its own clients.
 ///
@@ -16,7 +17,7 @@ struct ClientListEntry: Sendable {
       let connection = client.router.dedicated.flatMap { fields(of: $0, at: address) }
       entries.append(ClientListEntry(client: fields(of: client), connection: connection))
     }
-    for upstream in worker.pools.values.flatMap(\.connections) where upstream.owner == nil {
+    for upstream in worker.manager.pools.values.flatMap(\.connections) where upstream.owner == nil {
       entries.append(ClientListEntry(client: nil, connection: fields(of: upstream, at: address)))
     }
     return entries
@@ -24,12 +25,12 @@ struct ClientListEntry: Sendable {
 
   /// Returns the fields of a client that the proxy tracks instead of the server.
   static func fields(of client: ClientHandler) -> ClientRecord.Fields {
-    let (router, worker) = (client.router, client.worker)
+    let (router, manager) = (client.router, client.manager)
     let (session, pinning) = (router.session, router.pinning)
     var fields: ClientRecord.Fields = [
       "id": String(client.id), "addr": format(client.channel?.remoteAddress),
       "laddr": format(client.channel?.localAddress),
-      "age": seconds(worker.now - client.connectedAt),
+      "age": seconds(manager.now - client.connectedAt),
     ]
     if pinning.pin != .tunnel || !session.library.isEmpty {
       fields["lib-name"] = session.library
@@ -37,10 +38,10 @@ struct ClientListEntry: Sendable {
     }
     guard pinning.pin != .tunnel else { return fields }
     fields["name"] = String(buffer: session.name)
-    fields["user"] = userName(session.key.identity, in: worker)
+    fields["user"] = session.key.identity.userName(in: manager.options)
     fields["db"] = String(session.key.database)
     fields["resp"] = String(session.key.version.rawValue)
-    fields["idle"] = seconds(worker.now - router.lastCommand.time)
+    fields["idle"] = seconds(manager.now - router.lastCommand.time)
     fields["flags"] = pinning.isBlocked ? "b" : pinning.transaction.isOpen ? "x" : "N"
     guard router.dedicated == nil else { return fields }
     fields["cmd"] = router.lastCommand.name
@@ -60,14 +61,14 @@ struct ClientListEntry: Sendable {
     else { return nil }
     var fields: ClientRecord.Fields = [
       "id": String(id), "addr": format(upstream.localAddress),
-      "laddr": format(upstream.address), "age": seconds(upstream.worker.now - upstream.openedAt),
+      "laddr": format(upstream.address), "age": seconds(upstream.manager.now - upstream.openedAt),
     ]
     guard !upstream.isTunnel else { return fields }
     fields["flags"] = "N"
-    fields["user"] = userName(upstream.key.identity, in: upstream.worker)
+    fields["user"] = upstream.key.identity.userName(in: upstream.manager.options)
     fields["db"] = String(upstream.key.database)
     fields["name"] = ""
-    if let router = upstream.owner?.router, router.pinning.isBlocked {
+    if let router = (upstream.owner as? ClientHandler)?.router, router.pinning.isBlocked {
       fields["name"] = String(buffer: router.session.name)
     }
     return fields
@@ -77,13 +78,6 @@ struct ClientListEntry: Sendable {
   static func format(_ address: SocketAddress?) -> String {
     guard let address, address.pathname == nil else { return "unix:0" }
     return address.text
-  }
-
-  private static func userName(_ identity: ClientIdentity, in worker: ProxyWorker) -> String {
-    switch identity {
-    case .proxy: worker.options.security.credentials?.username ?? "default"
-    case .client(let credentials): credentials.username ?? "default"
-    }
   }
 
   private static func seconds(_ duration: TimeAmount) -> String {

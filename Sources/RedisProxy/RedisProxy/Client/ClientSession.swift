@@ -1,5 +1,7 @@
 import NIOCore
 import Redis
+import RedisCommands
+import RedisUpstream
 
 /// The per-connection settings that Redis would keep for a client: user, protocol version,
 /// database, name and reply mode.
@@ -95,7 +97,7 @@ struct ClientSession {
     key = change.key
     if let name = change.name { self.name = ByteBuffer(copying: name) }
     guard var entries = hello.entries else { return hello }
-    let isCluster = ServerInfo(hello: hello).isCluster
+    let isCluster = hello["mode"]?.string == "cluster"
     for index in entries.indices {
       switch entries[index].key.string {
       case "id": entries[index].value = .integer(Int64(id))

@@ -1,5 +1,6 @@
 import NIOCore
 import Redis
+import RedisCommands
 
 /// Buffers the bytes that a client has sent and finds the next command in them.
 ///

@@ -1,5 +1,8 @@
 import NIOCore
 import Redis
+import RedisCommands
+import RedisTopology
+import RedisUpstream
 
 /// Sends each command of one client to a Redis connection (an upstream): a shared one, or a
 /// dedicated one to which the client is pinned. A tunnel is a dedicated one that is only relayed.
@@ -25,6 +28,7 @@ final class CommandRouter {
 
   private unowned let client: ClientHandler
   private let worker: ProxyWorker
+  private let manager: UpstreamManager
   private let writer: ReplyWriter
   private var dedicatedPool: DedicatedConnectionPool?
   private var writes = WriteHistory()
@@ -35,6 +39,7 @@ final class CommandRouter {
   init(client: ClientHandler) {
     self.client = client
     worker = client.worker
+    manager = worker.manager
     writer = client.writer
     session = ClientSession(id: client.id)
     monitoring = MonitorMode(worker.registry)
@@ -93,13 +98,13 @@ final class CommandRouter {
 
   /// - Parameter command: Nil for a large command that has not fully arrived.
   private func dispatch(_ command: CommandBuffer.Complete?, named name: Range<Int>) -> Step {
-    let index = input.index(in: worker.table, name)
-    let entry = worker.table.entries[index]
-    lastCommand = (entry.name, worker.cachedNow)
+    let index = input.index(in: manager.table, name)
+    let entry = manager.table.entries[index]
+    lastCommand = (entry.name, manager.cachedNow)
     // New clients send SETINFO, and must be able to read from replicas while the primary is down.
     let kind = CommandKind(
       entry, input.words(of: command), isComplete: command != nil,
-      handlesSetInfo: worker.table.supportsSetInfo || worker.isPrimaryDown || worker.cluster != nil)
+      handlesSetInfo: manager.table.supportsSetInfo || manager.isPrimaryDown || manager.isCluster)
     if let step = sendToCluster(command, index, kind) { return step }
     let blocks =
       kind == .optionallyBlocking && (command == nil || input.words(of: command).contains("BLOCK"))
@@ -132,9 +137,9 @@ final class CommandRouter {
     case .handleLocally(let sessionCommand):
       guard let command else { return protocolError(.bulkTooLong) }
       releaseUnusedDedicated()
-      worker.metrics.commands[index].local += 1
+      manager.metrics.commands[index].local += 1
       let arguments = CommandArguments(input.take(command))
-      let needsLogin = worker.requiresLogin(session.key)
+      let needsLogin = manager.requiresLogin(session.key)
       perform(session.handle(sessionCommand, arguments, needsLogin: needsLogin))
       return .done
     case .refuseReplication:
@@ -151,7 +156,7 @@ final class CommandRouter {
   private func sendToCluster(
     _ command: CommandBuffer.Complete?, _ index: Int, _ kind: CommandKind
   ) -> Step? {
-    guard let nodes = worker.cluster, pinning.pin == .none else { return nil }
+    guard let nodes = worker.monitor.cluster, pinning.pin == .none else { return nil }
     guard nodes.serves(session.key) else {
       // A tunnel would outlast the login, and lead to only one node.
       if kind == .changesMode { failCommand(.refused("NOAUTH Authentication required.")) }
@@ -184,11 +189,11 @@ final class CommandRouter {
 
   /// Records that the next buffered command may write.
   private func recordWrite(
-    _ command: CommandBuffer.Complete?, keys: KeyPositions, on upstream: UpstreamConnection
+    _ command: CommandBuffer.Complete?, _ entry: CommandInfo, on upstream: UpstreamConnection
   ) {
-    writes.recordWrite(on: upstream, epoch: worker.primaryEpoch)
-    guard writes.sampleKey == nil, keys != .none else { return }
-    let key = keys.find(in: input.words(of: command)).first
+    writes.recordWrite(on: upstream, epoch: manager.primaryEpoch)
+    guard writes.sampleKey == nil, entry.mayHaveKeys else { return }
+    let key = entry.keys(in: input.words(of: command)).first
     writes.sampleKey = key.map { ByteBuffer(bytes: $0.readableBytesView.prefix(1024)) }
   }
 
@@ -203,7 +208,7 @@ final class CommandRouter {
     writer.write(bytes, replies: replies, from: upstream)
     guard worker.tracksWrites else { return }
     route.readYourWrites.completed(
-      writer.queue.completed, now: worker.cachedNow, lasting: worker.readYourWrites)
+      writer.queue.completed, now: manager.cachedNow, lasting: worker.readYourWrites)
   }
 
   /// Updates the transaction state from the reply to `command`.
@@ -227,11 +232,11 @@ final class CommandRouter {
 
   /// Fails the next buffered command, for which no connection could be opened.
   private func failCommand(_ failure: UpstreamFailure) {
-    worker.metrics.refusedCommands[RefusalReason(failure), default: 0] += 1
+    manager.metrics.refusedCommands[RefusalReason(failure), default: 0] += 1
     guard report(failure, isLogin: false), !input.isStreaming,
       case .complete(let command)? = try? input.peek()
     else { return client.discardInput() }
-    switch worker.table.entries[input.index(in: worker.table, command.name)].kind {
+    switch manager.table.entries[input.index(in: manager.table, command.name)].kind {
     // The following commands must not run outside of the transaction.
     case .transaction(.multi), .transaction(.watch): client.discardInput()
     default: _ = input.take(command)
@@ -268,7 +273,7 @@ final class CommandRouter {
 
   /// Applies a change once the server accepts its user, protocol version and database.
   private func verify(_ change: ClientSession.Change) {
-    let verifier = SessionVerifier(worker: worker, current: session.key)
+    let verifier = SessionVerifier(manager: manager, current: session.key)
     if let info = verifier.knownInfo(for: change) { return apply(change, info) }
     wait = .internalRequest
     verifier.verify(change) { [self, client] result in
@@ -277,7 +282,7 @@ final class CommandRouter {
       switch result {
       case .success(let accepted): apply(accepted.change, accepted.info)
       case .failure(let failure):
-        worker.metrics.refusedClients[RefusalReason(failure), default: 0] += 1
+        manager.metrics.refusedClients[RefusalReason(failure), default: 0] += 1
         // The following commands must not run as another user or in another database.
         let isLogin = change.hasCredentials
         let mayContinue = report(failure, isLogin: isLogin)
@@ -304,27 +309,23 @@ final class CommandRouter {
 
   private func sessionChanged(from identity: ClientIdentity) {
     if identity != session.key.identity { writes.sampleKey = nil }
-    (route.primary, route.reader) = (worker.pools[session.key]?.shared.select(), nil)
+    (route.primary, route.reader) = (manager.pools[session.key]?.shared.select(), nil)
   }
 
   // MARK: Shared connections
 
   private func sendShared(
-    _ command: CommandBuffer.Complete, _ index: Int, _ entry: CommandTable.Entry
+    _ command: CommandBuffer.Complete, _ index: Int, _ entry: CommandInfo
   ) -> Step {
     let role = route.role(for: entry, completed: writer.queue.completed, on: worker)
     let choice = route.connection(
-      for: role, key: session.key, hasCommandsInFlight: writer.queue.outstanding > 0, on: worker)
+      for: role, key: session.key, hasCommandsInFlight: writer.queue.outstanding > 0, on: manager)
     guard case .connection(let upstream) = choice else {
-      if case .waitForConnection(let pool) = choice { waitForConnection(in: pool) }
-      // The proxy handles CLIENT SETINFO itself once the primary is down.
-      route.mayUseReplica =
-        role == .reader || entry.name == "client"
-        || route.replicaCanRun(entry, completed: writer.queue.completed, at: worker.cachedNow)
+      if case .waitForConnection(let pool) = choice { waitForConnection(in: pool, entry, role) }
       return .blocked
     }
     guard upstream.checkWritable(for: client) else { return .blocked }
-    worker.metrics.count(index, upstream.key.role)
+    manager.metrics.count(index, upstream.key.role)
     let dropsReply = session.suppressesNextReply()
     let continuesRun = writer.expectReply(from: upstream)
     if !entry.isRead, worker.tracksWrites, role == .primary {
@@ -332,37 +333,44 @@ final class CommandRouter {
     }
     if entry.mayWrite {
       route.lastWrite = writer.queue.expected
-      recordWrite(command, keys: entry.keys, on: upstream)
+      recordWrite(command, entry, on: upstream)
     }
     if entry.runsScript, upstream.key.role == .primary { upstream.isRunningScript = true }
     upstream.send(
       input.take(command), of: client, continuesRun: continuesRun, dropsReply: dropsReply,
-      now: worker.cachedNow)
+      now: manager.cachedNow)
     return .done
   }
 
-  private func waitForConnection(in pool: SharedConnectionPool) {
+  private func waitForConnection(
+    in pool: SharedConnectionPool, _ entry: CommandInfo, _ role: UpstreamRole
+  ) {
     wait = .sharedConnection
-    route.waitDeadline = worker.now + worker.options.connectTimeout
-    worker.metrics.waits += 1
-    pool.wait(client)
-  }
-
-  /// Ends the wait for a shared connection. `failure` is nil if the client should try again.
-  func sharedWaitEnded(_ role: UpstreamRole, _ failure: UpstreamFailure?) {
-    guard !client.isClosed, wait == .sharedConnection else { return }
-    resume()
-    if let failure, role == .primary { failCommand(failure) }
+    // The proxy handles CLIENT SETINFO itself once the primary is down.
+    let mayUseReplica =
+      role == .reader || entry.name == "client"
+      || route.replicaCanRun(entry, completed: writer.queue.completed, at: manager.cachedNow)
+    pool.wait(client, mayUseReplica: mayUseReplica) { [self] failure in
+      guard !client.isClosed, wait == .sharedConnection else { return }
+      resume()
+      if let failure, pool.key.role == .primary { failCommand(failure) }
+    }
   }
 
   // MARK: Dedicated connections
 
   private func acquireDedicated(_ pin: PinningStateMachine.Pin, _ key: UpstreamKey) -> Step {
     if dedicated == nil {
-      let pool = worker.pool(key).dedicated
+      let pool = manager.pool(key).dedicated
       guard let upstream = pool.acquire(for: client) else {
         wait = .dedicatedConnection
-        pool.request(for: client, until: worker.now + worker.options.connectTimeout)
+        pool.request(for: client) { [self] result in
+          resume()
+          switch result {
+          case .success(let upstream): (dedicated, dedicatedPool) = (upstream, pool)
+          case .failure(let failure): failCommand(failure)
+          }
+        }
         return .blocked
       }
       (dedicated, dedicatedPool) = (upstream, pool)
@@ -371,18 +379,9 @@ final class CommandRouter {
     pinning.pinned(pin)
     route.primary = nil
     lastDedicated = dedicated
-    worker.metrics.pins += 1
+    manager.metrics.pins += 1
     if pin == .tunnel { startTunnel(dedicated) }
     return .done
-  }
-
-  /// Ends the wait for a dedicated connection.
-  func dedicatedWaitEnded(_ result: UpstreamResult, from pool: DedicatedConnectionPool) {
-    resume()
-    switch result {
-    case .success(let upstream): (dedicated, dedicatedPool) = (upstream, pool)
-    case .failure(let failure): failCommand(failure)
-    }
   }
 
   /// Whether the dedicated connection has no state left, so that another client can use it.
@@ -411,12 +410,12 @@ final class CommandRouter {
 
   /// - Parameter command: Nil for a large command, which is then streamed in chunks.
   private func sendDedicated(
-    _ command: CommandBuffer.Complete?, _ index: Int, _ entry: CommandTable.Entry,
+    _ command: CommandBuffer.Complete?, _ index: Int, _ entry: CommandInfo,
     _ kind: CommandKind, blocks: Bool
   ) -> Step {
     guard let upstream = dedicated, upstream.checkWritable(for: client) else { return .blocked }
     if kind == .clientAdmin, !pinning.transaction.isOpen, let command {
-      worker.metrics.count(index, .primary)
+      manager.metrics.count(index, .primary)
       runAdminCommand(CommandArguments(input.take(command)), on: upstream)
       return .done
     }
@@ -430,7 +429,7 @@ final class CommandRouter {
       // A barrier would become part of the transaction.
       substitute = request.unconfirmed(keyPrefix: writes.sampleKey)
     }
-    worker.metrics.count(index, .primary)
+    manager.metrics.count(index, .primary)
     var transaction: TransactionCommand?
     if case .transaction(let command) = kind { transaction = command }
     let dropsReply = session.suppressesNextReply()
@@ -444,16 +443,16 @@ final class CommandRouter {
     pinning.sent(kind, blocks: blocks)
     let continuesRun = writer.expectReply(from: upstream)
     if !entry.isRead, worker.tracksWrites { route.readYourWrites.wrote(writer.queue.expected) }
-    if entry.mayWrite { recordWrite(command, keys: entry.keys, on: upstream) }
+    if entry.mayWrite { recordWrite(command, entry, on: upstream) }
     let bytes = command.map { input.take($0) } ?? ByteBuffer()
     upstream.send(
       substitute?.encoded ?? bytes, of: client, continuesRun: continuesRun,
       transaction: transaction,
-      dropsReply: dropsReply, now: worker.cachedNow)
+      dropsReply: dropsReply, now: manager.cachedNow)
     if setsClientName {
       upstream.send(
         RESPCommand("CLIENT", "SETNAME", "").encoded, of: client,
-        continuesRun: writer.expectReply(from: upstream), dropsReply: true, now: worker.cachedNow)
+        continuesRun: writer.expectReply(from: upstream), dropsReply: true, now: manager.cachedNow)
     }
     if command == nil { input.beginStreaming() }
     return .done
@@ -505,7 +504,7 @@ final class CommandRouter {
   /// Sends a replicated no-op (a barrier), so that the next `WAIT` covers all earlier writes.
   private func sendBarrier(_ scope: WriteHistory.Scope, on upstream: UpstreamConnection) {
     // A direct connection would have been lost together with the writes.
-    if writes.mayBeMissing(on: upstream, epoch: worker.primaryEpoch) {
+    if writes.mayBeMissing(on: upstream, epoch: manager.primaryEpoch) {
       return client.closeGracefully()
     }
     wait = .internalRequest
@@ -515,7 +514,7 @@ final class CommandRouter {
       switch outcome {
       case .passed(let reached):
         if reached > scope { writes.isPublishRefused = true }
-        writes.recordBarrier(reached, on: upstream, epoch: worker.primaryEpoch)
+        writes.recordBarrier(reached, on: upstream, epoch: manager.primaryEpoch)
       case .refused(let error):
         writes.sampleKey = nil
         writes.isPublishRefused = false
@@ -545,7 +544,7 @@ final class CommandRouter {
       wait = .internalRequest
       upstream.request(ReplicationBarrier.publish) { [self] reply in
         guard resume(after: upstream), let reply, reply.error == nil else { return }
-        writes.recordBarrier(.replicas, on: upstream, epoch: worker.primaryEpoch)
+        writes.recordBarrier(.replicas, on: upstream, epoch: manager.primaryEpoch)
       }
     }
     // From now on the server suppresses replies, including the one to this command.
@@ -560,13 +559,13 @@ final class CommandRouter {
     switch try input.peek() {
     case .incomplete: return .needsInput
     case .large:
-      writes.recordWrite(on: upstream, epoch: worker.primaryEpoch)
+      writes.recordWrite(on: upstream, epoch: manager.primaryEpoch)
       input.beginStreaming()
     case .complete(let command):
-      let index = input.index(in: worker.table, command.name)
-      worker.metrics.count(index, .primary)
-      let entry = worker.table.entries[index]
-      if entry.mayWrite { recordWrite(command, keys: entry.keys, on: upstream) }
+      let index = input.index(in: manager.table, command.name)
+      manager.metrics.count(index, .primary)
+      let entry = manager.table.entries[index]
+      if entry.mayWrite { recordWrite(command, entry, on: upstream) }
       if entry.name == "monitor" { monitoring.commandSent() }
       if entry.kind == .session(.reset), input.words(of: command).count == 1 {
         // The following commands go to shared connections again.
@@ -587,8 +586,9 @@ final class CommandRouter {
 
   /// Leaves the tunnel after a successful `RESET`. The connection is closed, because `RESET` has
   /// also removed the proxy's login.
-  func tunnelEnded() {
+  func resetEnded(isAccepted: Bool) {
     resume()
+    guard isAccepted else { return }
     unpin()
     resetSession()
   }

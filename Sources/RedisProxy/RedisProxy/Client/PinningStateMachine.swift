@@ -1,3 +1,5 @@
+import RedisCommands
+
 /// Decides whether a command goes to a Redis connection that clients share, or to a dedicated one.
 ///
 /// A client uses shared connections until a command blocks or leaves state on its connection. The

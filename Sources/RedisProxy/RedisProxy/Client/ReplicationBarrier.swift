@@ -1,5 +1,7 @@
 import NIOCore
 import Redis
+import RedisCommands
+import RedisUpstream
 
 /// A no-op write that the proxy sends before a client's `WAIT`, so that `WAIT` also covers what the
 /// client wrote on other pooled connections.

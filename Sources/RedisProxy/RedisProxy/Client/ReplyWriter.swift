@@ -1,13 +1,13 @@
 import Logging
 import NIOCore
+import RedisCommands
+import RedisUpstream
 
 /// Writes one client's replies in command order, and applies backpressure if it reads too slowly.
 ///
 /// Backpressure pauses reading from the Redis connection (the upstream). If other clients share
 /// that connection, the replies are kept in memory instead, in a backlog.
 final class ReplyWriter {
-  /// How long a client that does not read may delay other clients, or stay with a full backlog.
-  static let slowClientTimeout = TimeAmount.seconds(2)
   /// The bytes of out-of-order replies above which their server connection is paused.
   private static let outOfOrderLimit = 1 << 20
 
@@ -16,6 +16,7 @@ final class ReplyWriter {
 
   private unowned let client: ClientHandler
   private let worker: ProxyWorker
+  private let manager: UpstreamManager
   /// Nil once the client is closing.
   private var context: ChannelHandlerContext?
   /// Replies beyond the socket's buffer. Nil while backpressure is enough.
@@ -28,6 +29,7 @@ final class ReplyWriter {
   init(client: ClientHandler) {
     self.client = client
     worker = client.worker
+    manager = worker.manager
   }
 
   var hasBacklog: Bool { backlog != nil }
@@ -54,9 +56,14 @@ final class ReplyWriter {
     queue.append(ObjectIdentifier(upstream))
   }
 
-  /// Expects from `new` the replies that `old` has not delivered.
-  func moveReplies(from old: UpstreamConnection, to new: UpstreamConnection) {
+  /// Expects from `new` the replies that `old` has not delivered. Returns false if one precedes the
+  /// command number `lastWrite`, because a read must not see a write that was sent after it.
+  func moveReplies(
+    from old: UpstreamConnection, to new: UpstreamConnection, unlessBefore lastWrite: Int
+  ) -> Bool {
+    guard queue.firstSequenceNumber(from: ObjectIdentifier(old)) >= lastWrite else { return false }
     queue.replace(ObjectIdentifier(old), with: ObjectIdentifier(new))
+    return true
   }
 
   /// Writes a server's replies, or buffers them until all earlier replies have been written.
@@ -148,7 +155,9 @@ final class ReplyWriter {
     }
     if backlogHasCapacity { return true }
     guard overflowTimer == nil else { return false }
-    overflowTimer = context.eventLoop.assumeIsolated().scheduleTask(in: Self.slowClientTimeout) {
+    overflowTimer = context.eventLoop.assumeIsolated().scheduleTask(
+      in: SharedConnectionPool.slowClientTimeout
+    ) {
       [self, client] in
       overflowTimer = nil
       // Other clients may have freed memory in the meantime.
@@ -160,8 +169,8 @@ final class ReplyWriter {
   /// The limit applies to all clients together. Unauthenticated clients get no share of it.
   private var backlogHasCapacity: Bool {
     guard let backlog, backlog.count > 0 else { return true }
-    return !worker.requiresLogin(client.router.session.key)
-      && worker.registry.bufferedReplies.count < worker.options.maximumReplyBuffer
+    return !manager.requiresLogin(client.router.session.key)
+      && worker.registry.bufferedReplies.count < manager.options.maximumReplyBuffer
   }
 
   private func pause(_ upstream: UpstreamConnection) {
@@ -188,13 +197,13 @@ final class ReplyWriter {
   /// Closes a client whose unread replies can no longer be buffered.
   func closeSlowClient() {
     guard let context else { return }
-    worker.metrics.slowClients += 1
-    worker.logger.warning(
+    manager.metrics.slowClients += 1
+    manager.logger.warning(
       "Closing a client that does not read its replies; see --max-reply-buffer-bytes",
       metadata: [
         "client": "\(ClientListEntry.format(context.channel.remoteAddress))",
         "buffered_bytes": "\((backlog?.count ?? 0) + queue.bufferedBytes)",
-        "limit": "\(worker.options.maximumReplyBuffer)",
+        "limit": "\(manager.options.maximumReplyBuffer)",
       ])
     client.close()
   }

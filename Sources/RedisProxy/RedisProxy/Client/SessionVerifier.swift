@@ -1,9 +1,11 @@
+import RedisUpstream
+
 /// Asks the server whether it accepts the user, protocol version and database that a client wants.
 struct SessionVerifier {
   /// The change to apply, and what the server has said about it.
   typealias Outcome = Result<(change: ClientSession.Change, info: ServerInfo), UpstreamFailure>
 
-  let worker: ProxyWorker
+  let manager: UpstreamManager
   /// The client's settings before the change.
   let current: UpstreamKey
 
@@ -12,12 +14,12 @@ struct SessionVerifier {
   /// It creates no pool, because that would keep reconnecting with rejected settings.
   func knownInfo(for change: ClientSession.Change) -> ServerInfo? {
     guard !change.hasCredentials else { return nil }
-    let pool = worker.pools[worker.loginKey(for: change.key)]
+    let pool = manager.pools[manager.loginKey(for: change.key)]
     return pool?.shared.connections.first(where: \.isSharable)?.serverInfo
   }
 
   func verify(_ change: ClientSession.Change, _ completion: @escaping (Outcome) -> Void) {
-    worker.logins.check(change.key) { result in
+    manager.logins.check(change.key) { result in
       // A connection keeps its database when it logs in as a user who may not run SELECT.
       guard case .failure(.refused(let error)) = result, error.hasPrefix("NOPERM"),
         change.hasCredentials, change.key.database != 0, change.key.selectedBy == nil

@@ -1,5 +1,7 @@
 import NIOCore
 import Redis
+import RedisCommands
+import RedisUpstream
 
 /// A `CLIENT TRACKING … REDIRECT id` that names one of the proxy's clients.
 ///
@@ -9,7 +11,8 @@ struct TrackingRedirect {
   private static let pollInterval = TimeAmount.milliseconds(10)
 
   private let arguments: CommandArguments
-  private let worker: ProxyWorker
+  private let registry: ClientRegistry
+  private let manager: UpstreamManager
   private let deadline: NIODeadline
   private let idIndex: Int
   private let target: Int
@@ -17,9 +20,10 @@ struct TrackingRedirect {
   /// Returns nil for any other command, or if the sender has yet to log in.
   init?(_ command: ByteBuffer, of sender: ClientHandler) {
     let arguments = CommandArguments(command)
-    worker = sender.worker
-    deadline = worker.now + worker.options.connectTimeout
-    guard worker.cluster == nil, !worker.requiresLogin(sender.router.session.key),
+    registry = sender.worker.registry
+    manager = sender.manager
+    deadline = manager.now + manager.options.connectTimeout
+    guard !manager.isCluster, !manager.requiresLogin(sender.router.session.key),
       arguments.has("TRACKING", at: 1),
       let keyword = arguments.words.indices.last(where: { arguments.has("REDIRECT", at: $0) }),
       let target = arguments[keyword + 1].flatMap({ Int($0) })
@@ -35,9 +39,9 @@ struct TrackingRedirect {
     let requestTunnel: @Sendable (ProxyWorker) -> [Int64?] = { [target] worker in
       worker.clients.values.filter { $0.id == target }.map { $0.router.requestTunnel() }
     }
-    worker.registry.collect(on: worker.eventLoop, requestTunnel) { ids in
-      if ids == [nil], worker.now < deadline {
-        worker.eventLoop.assumeIsolated().scheduleTask(in: Self.pollInterval) {
+    registry.collect(on: manager.eventLoop, requestTunnel) { ids in
+      if ids == [nil], manager.now < deadline {
+        manager.eventLoop.assumeIsolated().scheduleTask(in: Self.pollInterval) {
           resolve(completion)
         }
         return

@@ -1,3 +1,5 @@
+import RedisCommands
+
 /// The `WATCH` and `MULTI` state of a connection, derived from the server's replies.
 struct TransactionState: Hashable {
   private(set) var isOpen = false

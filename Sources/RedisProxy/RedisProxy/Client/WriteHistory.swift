@@ -1,4 +1,5 @@
 import NIOCore
+import RedisUpstream
 
 /// Tracks on which connection `WAIT` and `WAITAOF` would cover all writes of one client.
 ///
@@ -18,14 +19,14 @@ struct WriteHistory {
   private var lastConnection: UpstreamConnection?
   /// How far the offset of `lastConnection` covers all writes; nil if it does not.
   private var coverage: Scope?
-  /// ``ProxyWorker/primaryEpoch`` at the last write. It changes after a restart or a failover.
+  /// `UpstreamManager.primaryEpoch` at the last write. It changes after a restart or a failover.
   private var epoch = 0
   /// Whether some writes may have gone to an earlier primary.
   private var spansServers = false
 
   /// Records a command that may write.
   ///
-  /// - Parameter epoch: The current ``ProxyWorker/primaryEpoch``.
+  /// - Parameter epoch: The current `UpstreamManager.primaryEpoch`.
   mutating func recordWrite(on upstream: UpstreamConnection, epoch: Int) {
     if lastConnection !== upstream {
       spansServers = mayBeMissing(on: upstream, epoch: epoch)

@@ -1,10 +1,13 @@
 import NIOCore
+import RedisCommands
+import RedisUpstream
 import Synchronization
 
 /// The client state that the proxy's workers (one per event loop) share: the count for
-/// `--max-connections`, client IDs and buffered bytes.
+/// `--max-connections`, client IDs, buffered bytes and scripts.
 final class ClientRegistry: Sendable {
   let bufferedReplies = ReplyBacklog.Total()
+  let keySearches = KeySearches()
 
   private let limit: Int
   private let count = Atomic<Int>(0)
@@ -34,7 +37,7 @@ final class ClientRegistry: Sendable {
 
   /// Adds a worker. Call it on that worker's event loop.
   func register(_ worker: ProxyWorker) {
-    let bound = NIOLoopBound(worker, eventLoop: worker.eventLoop)
+    let bound = NIOLoopBound(worker, eventLoop: worker.manager.eventLoop)
     workers.withLock { $0.append(bound) }
   }
 

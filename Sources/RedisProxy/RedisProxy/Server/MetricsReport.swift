@@ -1,5 +1,6 @@
 import NIOCore
 import Prometheus
+import RedisUpstream
 
 /// The proxy's Prometheus metrics, summed over its workers (one per event loop).
 struct MetricsReport {

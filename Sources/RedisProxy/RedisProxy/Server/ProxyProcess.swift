@@ -15,7 +15,7 @@ package struct ProxyProcess: Sendable {
   ) async throws {
     var parts: [ServiceRunner.Entry] = []
     var certificates: ServingCertificates?
-    if let directory = options.security.certificateDirectory {
+    if let directory = options.certificateDirectory {
       let loaded = try ServingCertificates(directory: directory, metrics: registry, logger: logger)
       parts.append(.init(loaded))
       certificates = loaded

@@ -3,6 +3,8 @@ import NIOCore
 import NIOPosix
 import NIOSSL
 import Prometheus
+import RedisTopology
+import RedisUpstream
 import ServiceKit
 import ServiceLifecycle
 import TLS
@@ -50,7 +52,7 @@ final class ProxyServer: Service, CustomStringConvertible {
     var tls: NIOSSLContext?
     if let certificates {
       let configuration = try certificates.serverConfiguration(
-        clientCAFile: options.security.clientCAFile, applicationProtocols: [])
+        clientCAFile: options.clientCAFile, applicationProtocols: [])
       tls = try ServingCertificates.makeContext(configuration, server: "proxy")
     }
     var bootstrap = Self.bootstrap(group, workers, registry, tls)
@@ -108,7 +110,7 @@ final class ProxyServer: Service, CustomStringConvertible {
   var readinessCheck: HealthCheck {
     HealthCheck("primary") { [self] in
       for worker in workers {
-        let health = try? await worker.eventLoop.submit { worker.value.health }.get()
+        let health = try? await worker.eventLoop.submit { worker.value.monitor.health }.get()
         if health != .healthy { return health ?? .unhealthy("shutting down") }
       }
       return .healthy

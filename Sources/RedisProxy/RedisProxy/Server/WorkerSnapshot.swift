@@ -1,4 +1,6 @@
 import NIOCore
+import RedisTopology
+import RedisUpstream
 
 /// A copy of the proxy's counters and gauges on one event loop, taken for a Prometheus scrape.
 struct WorkerSnapshot: Sendable {
@@ -15,8 +17,9 @@ struct WorkerSnapshot: Sendable {
   var pending: [UpstreamRole: Int] = [:]
 
   init(_ worker: ProxyWorker) {
-    metrics = worker.metrics
-    commands = worker.commandCounts
+    let manager = worker.manager
+    metrics = manager.metrics
+    commands = manager.commandCounts
     clients = worker.clients.count
     for client in worker.clients.values {
       let wait = client.router.wait
@@ -24,12 +27,12 @@ struct WorkerSnapshot: Sendable {
       if client.router.dedicated != nil { pinnedClients += 1 }
       waitingClients[wait, default: 0] += 1
     }
-    for connection in worker.cluster?.nodes.connections ?? [] {
+    for connection in worker.monitor.cluster?.nodes.connections ?? [] {
       connections[connection.key.role, default: 0] += 1
       pending[connection.key.role, default: 0] += connection.pendingReplies
     }
-    idleConnections[.primary] = worker.cluster?.nodes.idle.count
-    for (key, pool) in worker.pools {
+    idleConnections[.primary] = worker.monitor.cluster?.nodes.idle.count
+    for (key, pool) in manager.pools {
       connections[key.role, default: 0] +=
         pool.connections.count
       idleConnections[key.role, default: 0] += pool.dedicated.idle.count

@@ -3,7 +3,10 @@ import Redis
 import TestSupport
 import Testing
 
+@testable import RedisCommands
 @testable import RedisProxy
+@testable import RedisTopology
+@testable import RedisUpstream
 
 @Suite struct ClusterParsingTests {
   private let sender = NodeAddress(host: "seed", port: 1)
@@ -37,9 +40,47 @@ import Testing
     #expect(found.map { String(buffer: $0) }.joined(separator: " ") == keys)
   }
 
+  private func keys(of text: String, search: RESPValue, keys: RESPValue) -> [String] {
+    let spec: RESPValue = ["begin_search", ["spec", search], "find_keys", ["spec", keys]]
+    let table = CommandTable(reply: [["new", -1, [], 0, 0, 0, [], [], [spec], []]])
+    let bytes = RESPCommand("new", arguments: text.split(separator: " ").map { .string("\($0)") })
+    return table?["new"].keys(in: CommandArguments(bytes.encoded)).map(String.init(buffer:)) ?? []
+  }
+
+  @Test func findsTheKeysOfANewCommandFromItsSpecification() {
+    let counted: RESPValue = ["keynumidx", 0, "firstkey", 1, "keystep", 2]
+    #expect(keys(of: "x 2 a 1 b 2 NX", search: ["index", 2], keys: counted) == ["a", "b"])
+    let half: RESPValue = ["lastkey", -1, "keystep", 1, "limit", 2]
+    let forward: RESPValue = ["keyword", "FROM", "startfrom", 2]
+    #expect(keys(of: "from x from a b 1 2", search: forward, keys: half) == ["a", "b"])
+    let single: RESPValue = ["lastkey", 0, "keystep", 1, "limit", 0]
+    #expect(keys(of: "x from a from b", search: forward, keys: single) == ["a", "b"])
+    let rest: RESPValue = ["lastkey", -1, "keystep", 1, "limit", 0]
+    let backward: RESPValue = ["keyword", "KEYS", "startfrom", -2]
+    #expect(keys(of: "keys x keys a keys", search: backward, keys: rest) == ["a", "keys"])
+  }
+
+  @Test func randomSpecificationsFindOnlyArguments() {
+    var random = SeededRandom(seed: 1)
+    let numbers: [Int64] = [.min, -3, -1, 0, 1, 2, 7, .max]
+    func number() -> RESPValue { .integer(numbers.randomElement(using: &random) ?? 0) }
+    for round in 0..<2000 {
+      let found = keys(
+        of: "2 k -1 2147483647 k 3",
+        search: round % 2 == 0 ? ["index", number()] : ["keyword", "k", "startfrom", number()],
+        keys: round % 3 == 0
+          ? ["lastkey", number(), "keystep", number(), "limit", number()]
+          : ["keynumidx", number(), "firstkey", number(), "keystep", number()])
+      #expect(found.count <= 6)
+      #expect(!found.contains("new"))
+    }
+  }
+
   @Test func scanStartsAgainAfterAFailover() throws {
     func step(_ cursor: String, _ map: SlotMap) throws -> (slot: Int, next: String) {
-      guard case .split(let parts, let merge) = ClusterPlan(command(["SCAN", cursor]), map: map)
+      guard
+        case .split(let parts, let merge) = ClusterPlan(
+          command(["SCAN", cursor]), map: map, scripts: KeySearches())
       else { return (-1, "") }
       return (parts[0].slot, try #require(merge([["0", []]]).array?.first?.string))
     }

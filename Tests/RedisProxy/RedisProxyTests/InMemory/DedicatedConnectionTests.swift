@@ -3,6 +3,7 @@ import Redis
 import Testing
 
 @testable import RedisProxy
+@testable import RedisUpstream
 
 @Suite struct DedicatedConnectionTests {
   /// Returns a client that has leased and released a dedicated connection.
@@ -25,7 +26,7 @@ import Testing
   }
 
   @Test func idleConnectionsTimeOut() throws {
-    let proxy = try InMemoryProxy { $0.maximumIdleTime = .seconds(5) }
+    let proxy = try InMemoryProxy { $0.upstream.maximumIdleTime = .seconds(5) }
     let (_, dedicated) = try used(proxy)
     proxy.advance(by: .seconds(3))
     #expect(dedicated.isOpen)
@@ -36,8 +37,8 @@ import Testing
 
   @Test func theMinimumOfIdleConnectionsIsKept() throws {
     let proxy = try InMemoryProxy {
-      $0.minimumIdleConnections = 2
-      $0.maximumIdleTime = .seconds(5)
+      $0.upstream.minimumIdleConnections = 2
+      $0.upstream.maximumIdleTime = .seconds(5)
     }
     for _ in 0..<5 { proxy.advance(by: .seconds(1)) }
     let clients = try (0..<4).map { _ in try proxy.connect() }
@@ -46,13 +47,13 @@ import Testing
       try server.reply("*-1\r\n")
     }
     proxy.run()
-    #expect(proxy.worker.pool(UpstreamKey(role: .primary)).dedicated.idle.count == 4)
+    #expect(proxy.worker.manager.pool(UpstreamKey(role: .primary)).dedicated.idle.count == 4)
     for _ in 0..<10 { proxy.advance(by: .seconds(1)) }
-    #expect(proxy.worker.pool(UpstreamKey(role: .primary)).dedicated.idle.count == 2)
+    #expect(proxy.worker.manager.pool(UpstreamKey(role: .primary)).dedicated.idle.count == 2)
   }
 
   @Test func aConnectionThatExpiresWhileLeasedIsNotReused() throws {
-    let proxy = try InMemoryProxy { $0.maximumLifetime = .seconds(5) }
+    let proxy = try InMemoryProxy { $0.upstream.maximumLifetime = .seconds(5) }
     let client = try proxy.connect()
     try client.send("BLPOP q 0")
     let dedicated = try #require(proxy.connections(to: 1).last)
@@ -65,7 +66,7 @@ import Testing
 
   @Test func aConnectionToADemotedPrimaryIsNotReused() throws {
     let proxy = try InMemoryProxy {
-      $0.primary = [1, 4].map { RedisAddress(host: "127.0.0.1", port: $0) }
+      $0.upstream.primary = [1, 4].map { RedisAddress(host: "127.0.0.1", port: $0) }
     }
     proxy.advance(by: .seconds(1))
     let client = try proxy.connect()

@@ -3,6 +3,7 @@ import Redis
 import Testing
 
 @testable import RedisProxy
+@testable import RedisUpstream
 
 @Suite struct EndpointResolverTests {
   /// A resolver whose lookups the test completes.
@@ -26,8 +27,8 @@ import Testing
   private func proxy(_ resolver: Resolver) throws -> InMemoryProxy {
     try InMemoryProxy(
       configure: {
-        $0.primary = [RedisAddress(host: "redis", port: 1)]
-        $0.connectTimeout = .seconds(5)
+        $0.upstream.primary = [RedisAddress(host: "redis", port: 1)]
+        $0.upstream.connectTimeout = .seconds(5)
       }, resolver: { resolver.query($0, $1) })
   }
 

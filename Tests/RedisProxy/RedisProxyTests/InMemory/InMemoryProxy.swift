@@ -5,7 +5,9 @@ import NIOEmbedded
 import Redis
 import ServiceKit
 
+@testable import RedisCommands
 @testable import RedisProxy
+@testable import RedisUpstream
 
 /// One proxy worker with in-memory clients and servers, and a manual clock.
 final class InMemoryProxy {
@@ -26,14 +28,14 @@ final class InMemoryProxy {
     let network = InMemoryNetwork(loop)
     self.network = network
     var options = try ProxyOptions.parse(["--remote-address", "127.0.0.1:1"], environment: [:])
-    options.splitsReads = splitsReads
-    options.reader = [RedisAddress(host: "127.0.0.1", port: 2)]
+    options.upstream.splitsReads = splitsReads
+    options.upstream.reader = [RedisAddress(host: "127.0.0.1", port: 2)]
     configure(&options)
     worker = ProxyWorker(
       eventLoop: loop, options: options, registry: ClientRegistry(limit: 1000),
       logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() },
       dial: { _, address, _ in network.connect(to: address) })
-    if let resolver { worker.resolver.lookUp = resolver }
+    if let resolver { worker.manager.resolver.lookUp = resolver }
     worker.start()
     run()
   }

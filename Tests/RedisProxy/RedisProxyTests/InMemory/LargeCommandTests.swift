@@ -2,6 +2,7 @@ import NIOCore
 import Testing
 
 @testable import RedisProxy
+@testable import RedisUpstream
 
 /// Commands that are too large to buffer. Their boundaries must never be guessed.
 @Suite struct LargeCommandTests {
@@ -58,7 +59,7 @@ import Testing
 
   /// The values of a list that cannot be sent must not become commands.
   @Test func aLargeCommandWithoutAConnectionIsNotSplit() throws {
-    let proxy = try InMemoryProxy { $0.connectTimeout = .seconds(1) }
+    let proxy = try InMemoryProxy { $0.upstream.connectTimeout = .seconds(1) }
     let client = try proxy.connect()
     proxy.stopServer(1)
     let many = InMemoryClient.encode(

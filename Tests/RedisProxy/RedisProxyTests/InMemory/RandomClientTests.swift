@@ -4,6 +4,7 @@ import TestSupport
 import Testing
 
 @testable import RedisProxy
+@testable import RedisUpstream
 
 /// With random commands, reply timing and chunk boundaries, each client still gets its own replies
 /// in order.
@@ -93,8 +94,8 @@ import Testing
   func everyClientGetsItsOwnReplies(seed: Int) throws {
     var random = Random(state: UInt64(seed))
     let proxy = try InMemoryProxy(splitsReads: seed % 2 == 0) {
-      $0.reader = [2, 3].map { RedisAddress(host: "127.0.0.1", port: $0) }
-      $0.maximumIdleConnections = 2
+      $0.upstream.reader = [2, 3].map { RedisAddress(host: "127.0.0.1", port: $0) }
+      $0.upstream.maximumIdleConnections = 2
     }
     proxy.advance(by: .seconds(2))
     let clients = try (0..<5).map { _ in try proxy.connect() }
@@ -133,7 +134,7 @@ import Testing
     }
     for client in clients { client.closeInput() }
     #expect(proxy.worker.registry.clientCount == 0)
-    #expect(proxy.worker.pools.values.allSatisfy { $0.dedicated.leased.isEmpty })
+    #expect(proxy.worker.manager.pools.values.allSatisfy { $0.dedicated.leased.isEmpty })
   }
 }
 

@@ -3,6 +3,7 @@ import Prometheus
 import Testing
 
 @testable import RedisProxy
+@testable import RedisUpstream
 
 /// Waiting and refused clients appear in the metrics, with the reason.
 @Suite struct RefusalCountTests {
@@ -16,7 +17,7 @@ import Testing
   }
 
   @Test func clientsWithoutAServerWaitAndThenTheirCommandIsRefused() throws {
-    let proxy = try InMemoryProxy { $0.connectTimeout = .seconds(2) }
+    let proxy = try InMemoryProxy { $0.upstream.connectTimeout = .seconds(2) }
     proxy.stopServer(1)
     let clients = [try proxy.connect(), try proxy.connect()]
     try clients[0].send("GET a")
@@ -30,7 +31,7 @@ import Testing
   }
 
   @Test func aClientOverTheLimitWaitsAndIsRejected() throws {
-    let proxy = try InMemoryProxy { $0.connectTimeout = .seconds(2) }
+    let proxy = try InMemoryProxy { $0.upstream.connectTimeout = .seconds(2) }
     while proxy.worker.registry.acquireSlot() {}
     let client = try proxy.connect()
     #expect(series("redis_waiting_clients", proxy) == ["admission": 1])

@@ -4,13 +4,15 @@ import ServiceKit
 import Testing
 
 @testable import RedisProxy
+@testable import RedisTopology
+@testable import RedisUpstream
 
 @Suite struct RoleTests {
   private static let readOnly = "-READONLY You can't write against a read only replica.\r\n"
 
   private func pair() throws -> InMemoryProxy {
     let proxy = try InMemoryProxy {
-      $0.primary = [1, 4].map { RedisAddress(host: "127.0.0.1", port: $0) }
+      $0.upstream.primary = [1, 4].map { RedisAddress(host: "127.0.0.1", port: $0) }
     }
     proxy.advance(by: .seconds(2))
     return proxy
@@ -42,7 +44,7 @@ import Testing
     #expect(replica.received == ["GET a"])
     try replica.reply("$-1\r\n")
     #expect(try client.received() == "$-1\r\n")
-    #expect(proxy.worker.health == .healthy)
+    #expect(proxy.worker.monitor.health == .healthy)
     proxy.startServer(1)
     proxy.advance(by: .seconds(4))
     #expect(!replica.isOpen)
@@ -89,12 +91,12 @@ import Testing
       #expect(try client.received() == reply)
       #expect(primary.isOpen)
     }
-    #expect(proxy.worker.metrics.roleLookups == 0)
+    #expect(proxy.worker.manager.metrics.roleLookups == 0)
   }
 
   @Test func aReplicaThatLostItsPrimaryIsAvoided() throws {
     let proxy = try InMemoryProxy(splitsReads: true) {
-      $0.reader = [2, 3].map { RedisAddress(host: "127.0.0.1", port: $0) }
+      $0.upstream.reader = [2, 3].map { RedisAddress(host: "127.0.0.1", port: $0) }
     }
     proxy.advance(by: .seconds(2))
     #expect(proxy.connections(to: 2).count == 1)

@@ -2,6 +2,7 @@ import NIOCore
 import Testing
 
 @testable import RedisProxy
+@testable import RedisUpstream
 
 @Suite struct SharedConnectionTests {
   @Test(arguments: [
@@ -75,7 +76,7 @@ import Testing
   }
 
   @Test func waitingClientsContinueWhenAPausedConnectionResumes() throws {
-    let proxy = try InMemoryProxy { $0.connectTimeout = .seconds(5) }
+    let proxy = try InMemoryProxy { $0.upstream.connectTimeout = .seconds(5) }
     let (slow, other) = (try proxy.connect(), try proxy.connect())
     try slow.send("GET big")
     slow.setReading(false)
@@ -98,13 +99,13 @@ import Testing
     let attempts = proxy.attempts
     proxy.advance(by: .seconds(5))
     #expect(proxy.attempts == attempts)
-    #expect(proxy.worker.pools.count == 1)
+    #expect(proxy.worker.manager.pools.count == 1)
     #expect(client.isOpen)
   }
 
   /// A new one would need the login again, with a password that may have changed.
   @Test func aConnectionThatIsUsedIsNotClosedAsIdle() throws {
-    let proxy = try InMemoryProxy { $0.maximumIdleTime = .seconds(5) }
+    let proxy = try InMemoryProxy { $0.upstream.maximumIdleTime = .seconds(5) }
     let client = try proxy.connect()
     try client.send("AUTH app secret", "GET a")
     let used = try #require(proxy.connections(to: 1).first { $0.received == ["GET a"] })
@@ -121,7 +122,7 @@ import Testing
 
   @Test(arguments: ["GET a", "SELECT 3"])
   func aClientWithoutAServerIsClosedAfterTheConnectTimeout(command: String) throws {
-    let proxy = try InMemoryProxy { $0.connectTimeout = .seconds(5) }
+    let proxy = try InMemoryProxy { $0.upstream.connectTimeout = .seconds(5) }
     let client = try proxy.connect()
     proxy.stopServer(1)
     try client.send(command)

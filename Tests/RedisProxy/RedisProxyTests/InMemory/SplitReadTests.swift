@@ -3,6 +3,7 @@ import Redis
 import Testing
 
 @testable import RedisProxy
+@testable import RedisUpstream
 
 @Suite struct SplitReadTests {
   @Test func repliesComeInTheOrderOfTheCommands() throws {
@@ -31,7 +32,7 @@ import Testing
     try replica.reply(large)
     try replica.reply(large)
     let reader = try #require(
-      proxy.worker.pool(UpstreamKey(role: .reader)).shared.connections.first)
+      proxy.worker.manager.pool(UpstreamKey(role: .reader)).shared.connections.first)
     #expect(reader.pausedBy === client.handler)
     try primary.reply(":1\r\n")
     #expect(try client.received().utf8.count == large.utf8.count + 4)

@@ -2,6 +2,7 @@ import NIOCore
 import Testing
 
 @testable import RedisProxy
+@testable import RedisUpstream
 
 /// The commands of a transaction run inside it or not at all.
 @Suite struct TransactionTests {
@@ -9,7 +10,7 @@ import Testing
 
   @Test(arguments: ["MULTI", "WATCH k"])
   func noCommandOfATransactionRunsWithoutAConnection(start: String) throws {
-    let proxy = try InMemoryProxy { $0.connectTimeout = .seconds(1) }
+    let proxy = try InMemoryProxy { $0.upstream.connectTimeout = .seconds(1) }
     let client = try proxy.connect()
     // The shared connection stays open, but the server accepts no new ones.
     proxy.refuse(1)
@@ -54,7 +55,7 @@ import Testing
   /// Otherwise the following commands would run in the old database.
   @Test(arguments: ["SELECT 3", "AUTH app secret", "HELLO 3"])
   func aClientWhoseSelectFailsIsClosed(command: String) throws {
-    let proxy = try InMemoryProxy { $0.connectTimeout = .seconds(1) }
+    let proxy = try InMemoryProxy { $0.upstream.connectTimeout = .seconds(1) }
     let client = try proxy.connect()
     proxy.refuse(1)
     try client.send(command, "FLUSHDB")

@@ -1,0 +1,34 @@
+package import NIOCore
+
+extension ByteBuffer {
+  /// Returns the readable bytes at `offsets` from the reader index, without copying.
+  package func slice(offsets: Range<Int>) -> ByteBuffer {
+    if offsets.count == readableBytes { return self }
+    return getSlice(at: readerIndex + offsets.lowerBound, length: offsets.count) ?? ByteBuffer()
+  }
+
+  /// Copies the readable bytes of `other` into new storage.
+  package init(copying other: ByteBuffer) {
+    self.init()
+    writeImmutableBuffer(other)
+  }
+}
+
+extension Span where Element == UInt8 {
+  package func starts(with text: StaticString) -> Bool {
+    guard count >= text.utf8CodeUnitCount else { return false }
+    for index in 0..<text.utf8CodeUnitCount where self[index] != text.utf8Start[index] {
+      return false
+    }
+    return true
+  }
+
+  /// - Parameter word: Lowercase ASCII letters.
+  package func containsIgnoringCase(_ word: StaticString) -> Bool {
+    let length = word.utf8CodeUnitCount
+    guard count >= length else { return false }
+    return (0...count - length).contains { start in
+      (0..<length).allSatisfy { self[start + $0] | 0x20 == word.utf8Start[$0] }
+    }
+  }
+}

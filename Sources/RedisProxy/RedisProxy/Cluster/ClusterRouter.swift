@@ -1,0 +1,242 @@
+import NIOCore
+import Redis
+import RedisCommands
+import RedisTopology
+import RedisUpstream
+import ServiceKit
+
+/// Runs one client's commands on a cluster, and writes their replies in command order.
+///
+/// Commands for different slots run concurrently. One that blocks, keeps state or concerns all
+/// shards runs alone. ``CommandRouter`` keeps the commands that only concern the session.
+final class ClusterRouter {
+  private struct PendingReply {
+    var bytes: ByteBuffer?
+    let isSuppressed: Bool
+  }
+
+  /// While a client holds or expects more bytes than this, its further commands wait.
+  private static let pipelineBytes = 1 << 20
+
+  /// Whether a command in flight may wait for what other clients do.
+  private(set) var isBlocked = false
+  let subscriber: ClusterSubscriber
+
+  private unowned let client: ClientHandler
+  private let worker: ProxyWorker
+  private let manager: UpstreamManager
+  private let cluster: Cluster
+  private lazy var transaction = ClusterTransaction(router: self, cluster: cluster)
+  private var queues: [Int: SlotQueue] = [:]
+  private var replies = CircularBuffer<PendingReply>(initialCapacity: 1)
+  private var writtenReplies = 0
+  private var readYourWrites = ReadYourWrites()
+  /// Whether the command in flight must end before the next one starts.
+  private var isRunningAlone = false
+  /// The part of a large command that has arrived.
+  private var largeCommand = ByteBuffer()
+  /// The size of the commands and replies that are in memory for this client.
+  private var heldBytes = 0
+  /// A decaying maximum. A node cannot be paused for one client, so this limits what it is asked.
+  private var expectedReplyBytes = ClusterRouter.pipelineBytes / 16
+
+  init(client: ClientHandler, cluster: Cluster) {
+    self.client = client
+    self.cluster = cluster
+    worker = client.worker
+    manager = worker.manager
+    subscriber = ClusterSubscriber(client: client, cluster: cluster)
+  }
+
+  deinit { worker.registry.bufferedReplies.add(-heldBytes) }
+
+  /// The client's user, protocol version and database.
+  var settings: UpstreamKey { client.router.session.key }
+
+  /// Whether commands of this kind are for this router.
+  func handles(_ kind: CommandKind, _ arguments: @autoclosure () -> CommandArguments) -> Bool {
+    switch kind {
+    case .session(.quit), .session(.reset), .replication, .httpRequest: false
+    case .clientAdmin where arguments().has("UNBLOCK", at: 1): true
+    case .session, .clientAdmin: transaction.isOpen || subscriber.takesAllCommands
+    default: true
+    }
+  }
+
+  /// Starts the next command, unless it has to wait for earlier replies.
+  ///
+  /// - Parameter index: The command's index in the worker's table.
+  /// - Returns: False if it has to wait.
+  func start(_ bytes: ByteBuffer, index: Int) -> Bool {
+    let expectedBytes = heldBytes + replies.count * expectedReplyBytes
+    if !replies.isEmpty, isRunningAlone || expectedBytes > Self.pipelineBytes { return false }
+    let command = ClusterCommand(bytes, entry: manager.table.entries[index])
+    let runsAlone = !canPipeline(command)
+    guard replies.isEmpty || !runsAlone else { return false }
+    isRunningAlone = runsAlone
+    let usesReplica =
+      manager.splitsReads && command.entry.isRead && !runsAlone
+      && !readYourWrites.needsPrimary(at: manager.cachedNow)
+    manager.metrics.count(index, usesReplica ? .reader : .primary)
+    let reply = reserveReply(to: command)
+    if cluster.map.shards.isEmpty || !cluster.knows(command.entry) {
+      isRunningAlone = true
+      runOnceKnown(command, until: manager.now + manager.options.connectTimeout, reply)
+    } else {
+      run(command, usesReplica: usesReplica, reply)
+    }
+    return true
+  }
+
+  /// Collects a large command, which may have to be sent twice. None may be in flight.
+  func append(chunk: ByteBuffer, isLast: Bool) {
+    largeCommand.writeImmutableBuffer(chunk)
+    hold(bytes: chunk.readableBytes)
+    guard isLast, client.isActive else { return }
+    let bytes = exchange(&largeCommand, with: ByteBuffer())
+    hold(bytes: -bytes.readableBytes)
+    let name = CommandArguments(bytes).words[0]
+    _ = start(
+      bytes, index: manager.table.index(name.readableBytesUInt8Span, 0..<name.readableBytes))
+  }
+
+  /// Ends the client's transaction, subscriptions and blocking command.
+  func reset() {
+    for queue in exchange(&queues, with: [:]).values { queue.cancel() }
+    transaction.reset()
+    subscriber.reset()
+  }
+
+  func plan(_ command: ClusterCommand) -> ClusterPlan {
+    ClusterPlan(command, map: cluster.map, scripts: worker.registry.keySearches)
+  }
+
+  func submit(_ request: SlotRequest) {
+    guard client.isActive else { return }
+    let slot = request.part.slot
+    let queue = queues[slot] ?? SlotQueue(slot: slot, cluster: cluster, client: client)
+    queues[slot] = queue
+    queue.append(request)
+  }
+
+  func removeQueue(of slot: Int) { queues[slot] = nil }
+
+  /// Counts memory toward the limit for all clients, and closes this one if it takes too much.
+  func hold(bytes: Int) {
+    let total = worker.registry.bufferedReplies
+    heldBytes += bytes
+    total.add(bytes)
+    guard bytes > 0, heldBytes > Self.pipelineBytes,
+      total.count > manager.options.maximumReplyBuffer || heldBytes > 1 << 30
+    else { return }
+    client.writer.closeSlowClient()
+  }
+
+  private func canPipeline(_ command: ClusterCommand) -> Bool {
+    guard command.kind == .plain || command.kind == .optionallyBlocking, !command.blocks,
+      !transaction.isOpen, !subscriber.takesAllCommands
+    else { return false }
+    if !command.keys.isEmpty || command.entry.name == "ping" { return true }
+    // A message often announces the writes that precede it.
+    return command.entry.name == "publish" && queues.keys.allSatisfy { $0 == HashSlot.keyless }
+  }
+
+  /// Runs a command once the cluster's slots and its command table have been read.
+  private func runOnceKnown(
+    _ command: ClusterCommand, until deadline: NIODeadline, _ reply: @escaping (ByteBuffer) -> Void
+  ) {
+    let command = ClusterCommand(command.bytes, entry: manager.table[command.arguments[0] ?? ""])
+    if !cluster.map.shards.isEmpty, cluster.knows(command.entry) {
+      return run(command, usesReplica: false, reply)
+    }
+    if manager.now >= deadline, case .unhealthy(let reason) = cluster.health {
+      return reply(ByteBuffer(error: "CLUSTERDOWN redis-proxy: \(reason)"))
+    }
+    cluster.refreshSoon()
+    manager.eventLoop.assumeIsolated().scheduleTask(in: .milliseconds(50)) { [self, client] in
+      if client.isActive { runOnceKnown(command, until: deadline, reply) }
+    }
+  }
+
+  private func run(
+    _ command: ClusterCommand, usesReplica: Bool, _ reply: @escaping (ByteBuffer) -> Void
+  ) {
+    if subscriber.takesAllCommands { return subscriber.run(command, reply: reply) }
+    if case .transaction = command.kind { return transaction.run(command, reply: reply) }
+    if transaction.isOpen { return transaction.run(command, reply: reply) }
+    if ClusterSubscriber.handles(command.entry) { return subscriber.run(command, reply: reply) }
+    // A client's health check must not depend on one shard.
+    if command.arguments.count == 1, command.entry.name == "ping" {
+      return reply(ByteBuffer(reply: .simpleString("PONG")))
+    }
+    isBlocked = command.blocks
+    if isBlocked, client.isEnding { return client.closeGracefully() }
+    var mode: SlotRequest.Mode = command.entry.isRead ? .read(mayUseReplica: usesReplica) : .write
+    if isBlocked || command.kind == .urgent { mode = .dedicated }
+    switch plan(command) {
+    case .forward:
+      let part = ClusterPlan.Part(slot: command.slot, bytes: command.bytes, keys: command.keys)
+      let request = SlotRequest(part, mode, completion: reply)
+      request.runsScript = command.entry.runsScript
+      submit(request)
+    case .split(let parts, let merge): submit(parts, mode, merge: merge, reply)
+    case .refuse(let error): reply(ByteBuffer(error: error))
+    }
+  }
+
+  private func submit(
+    _ parts: [ClusterPlan.Part], _ mode: SlotRequest.Mode, merge: @escaping ClusterPlan.Merge,
+    _ reply: @escaping (ByteBuffer) -> Void
+  ) {
+    var results = [ByteBuffer](repeating: ByteBuffer(), count: parts.count)
+    var missing = parts.count
+    for (index, part) in parts.enumerated() {
+      submit(
+        SlotRequest(part, mode) { [self] result in
+          results[index] = result
+          hold(bytes: result.readableBytes)
+          missing -= 1
+          guard missing == 0, client.isActive else { return }
+          hold(bytes: -results.reduce(0) { $0 + $1.readableBytes })
+          let merged = merge(results.map(\.parsedReply))
+          reply(ByteBuffer(reply: merged, version: settings.version))
+        })
+    }
+  }
+
+  // MARK: Replies
+
+  /// Takes the next position among the replies, and returns the function that fills it.
+  private func reserveReply(to command: ClusterCommand) -> (ByteBuffer) -> Void {
+    let number = writtenReplies + replies.count
+    let size = command.memorySize
+    replies.append(PendingReply(isSuppressed: client.router.suppressesNextReply()))
+    client.writer.expectWholeReply()
+    if worker.tracksWrites, !command.entry.isRead { readYourWrites.wrote(number + 1) }
+    hold(bytes: size)
+    return { [self, client] reply in
+      guard client.isActive else { return }
+      replies[offset: number - writtenReplies].bytes = reply
+      expectedReplyBytes = max(reply.readableBytes, expectedReplyBytes * 7 / 8)
+      hold(bytes: reply.readableBytes - size)
+      client.scheduleFlush()
+    }
+  }
+
+  /// Writes the replies that no earlier one is missing for.
+  func writeReplies() {
+    var output = ByteBuffer()
+    var count = 0
+    while let bytes = replies.first?.bytes {
+      count += 1
+      hold(bytes: -bytes.readableBytes)
+      if replies.removeFirst().isSuppressed { continue }
+      if output.readableBytes == 0 { output = bytes } else { output.writeImmutableBuffer(bytes) }
+    }
+    guard count > 0 else { return }
+    writtenReplies += count
+    isBlocked = false
+    readYourWrites.completed(writtenReplies, now: manager.cachedNow, lasting: worker.readYourWrites)
+    client.writer.write(whole: output, replies: count)
+  }
+}
