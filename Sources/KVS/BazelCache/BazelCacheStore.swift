@@ -14,11 +14,8 @@ package struct BazelCacheStore: ObjectStore {
     case missing
     case buffered(ObjectInfo, ByteBuffer)
     /// The value can be served, but is too large to keep in memory for a slow client.
-    case large
+    case large(ObjectInfo)
   }
-
-  /// The size of the largest action result, in bytes. Bazel's gRPC protocol has the same limit.
-  private static let maximumActionBytes = 4 << 20
 
   private let base: any ObjectStore
   private let rebuildableKeys: KeyPrefixes
@@ -52,7 +49,13 @@ package struct BazelCacheStore: ObjectStore {
     return switch try await action(key) {
     case .missing: try await use(ReadResult(withoutContent: request.evaluate(against: nil)))
     case .buffered(let info, let bytes): try await use(ReadResult(of: bytes, info, request))
-    case .large: try await base.read(key, request, use)
+    case .large(let checked):
+      try await base.read(key, request) { result in
+        guard case .content(let info, _, _) = result, info.etag != checked.etag else {
+          return try await use(result)
+        }
+        return try await use(.missing)
+      }
     }
   }
 
@@ -62,8 +65,7 @@ package struct BazelCacheStore: ObjectStore {
     guard isAction(key, request) else { return try await base.head(key, request) }
     return switch try await action(key) {
     case .missing: request.evaluate(against: nil)
-    case .buffered(let info, _): request.evaluate(against: info)
-    case .large: try await base.head(key, request)
+    case .buffered(let info, _), .large(let info): request.evaluate(against: info)
     }
   }
 
@@ -76,15 +78,18 @@ package struct BazelCacheStore: ObjectStore {
     do {
       return try await base.read(key, ReadRequest()) { result in
         guard case .content(let info, _, let content) = result else { return .missing }
-        guard info.size <= Self.maximumActionBytes else { return .large }
+        guard info.size <= OutputList.maximumBytes else {
+          return OutputList.beginsLikeActionResult(try await content.next())
+            ? .missing : .large(info)
+        }
         return try await limiter.withMessage(ofSize: info.size) {
           let bytes = try await content.collect()
-          if let list = OutputList(actionResult: bytes, of: key) {
+          if let list = try? OutputList(actionResult: bytes, of: key) {
             guard try await outputs.allExist(list),
               await renewer.use(key, info, extendsExpiry: false)
             else { return .missing }
           }
-          return info.size <= MessageLimiter.smallBytes ? .buffered(info, bytes) : .large
+          return info.size <= MessageLimiter.smallBytes ? .buffered(info, bytes) : .large(info)
         }
       }
     } catch {
@@ -119,5 +124,11 @@ package struct BazelCacheStore: ObjectStore {
 
   package func check() async throws(ObjectStoreError) { try await base.check() }
 
-  package func run() async throws { try await base.run() }
+  package func run() async throws {
+    try await withThrowingTaskGroup(of: Void.self) { group in
+      group.addTask { await renewer.run() }
+      defer { group.cancelAll() }
+      try await base.run()
+    }
+  }
 }

@@ -5,8 +5,6 @@ import ObjectStore
 
 /// Finds out whether the outputs of an action can still be served, and marks them as used.
 struct OutputCheck: Sendable {
-  /// The size of the largest `Tree`, in bytes. That is about 300,000 files.
-  private static let maximumTreeBytes = 32 << 20
   /// Outputs up to this size are copied to the local cache, which then answers the next check.
   private static let maximumCopiedBytes = 4 << 20
   /// The most requests to the store that one check has in flight.
@@ -29,7 +27,7 @@ struct OutputCheck: Sendable {
   }
 
   private func directoryExists(_ tree: OutputList.Blob) async throws -> Bool {
-    guard tree.size <= Self.maximumTreeBytes else {
+    guard tree.size <= OutputList.maximumBytes else {
       logger.warning(
         "an output directory has too many files to check, so its action is a miss",
         metadata: ["key": "\(tree.key)"])
@@ -44,7 +42,7 @@ struct OutputCheck: Sendable {
         }
         return (info, try await content.collect())
       }
-      guard let found, let outputs = OutputList(tree: found.bytes, of: tree.key),
+      guard let found, let outputs = try? OutputList(tree: found.bytes, of: tree.key),
         try await allExist(outputs.files)
       else { return false }
       return await renewer.use(tree.key, found.info, extendsExpiry: true)

@@ -1,3 +1,4 @@
+import FoundationEssentials
 package import NIOCore
 package import ObjectStore
 import SwiftProtobuf
@@ -10,46 +11,58 @@ package struct OutputList: Sendable {
     package let size: Int
   }
 
+  private struct InvalidDigest: Error {}
+
+  /// The size of the largest message that is parsed, in bytes. That is about 150,000 files.
+  static let maximumBytes = 16 << 20
+
   /// Output files, standard output and standard error. Empty ones are left out, because clients
   /// never download them.
-  package let files: Set<Blob>
+  package private(set) var files: Set<Blob> = []
   /// The `Tree` messages of output directories.
-  package let trees: Set<Blob>
+  package private(set) var trees: Set<Blob> = []
+  private let cache: BazelKey?
 
-  /// Parses an `ActionResult`. Returns nil for other bytes, such as those that ccache keeps under
-  /// the same keys.
-  package init?(actionResult bytes: ByteBuffer, of key: ObjectKey) {
-    guard let result: BazelActionResult = Self.parse(bytes) else { return nil }
-    self.init(
-      files: result.outputFiles.map(\.digest) + [result.stdoutDigest, result.stderrDigest],
-      trees: result.outputDirectories.map(\.treeDigest), in: BazelKey(key, as: .action))
-  }
-
-  /// Parses a `Tree`. Returns nil for other bytes.
-  package init?(tree bytes: ByteBuffer, of key: ObjectKey) {
-    guard let tree: BazelTree = Self.parse(bytes) else { return nil }
-    self.init(
-      files: ([tree.root] + tree.children).flatMap(\.files).map(\.digest), trees: [],
-      in: BazelKey(key, as: .blob))
-  }
-
-  private init?(files: [BazelDigest], trees: [BazelDigest], in cache: BazelKey?) {
-    func blobs(_ digests: [BazelDigest]) -> Set<Blob>? {
-      var blobs: Set<Blob> = []
-      for digest in digests where digest.sizeBytes != 0 {
-        guard digest.sizeBytes > 0, let key = cache?.blob(digest.hash) else { return nil }
-        blobs.insert(Blob(key: key, size: Int(digest.sizeBytes)))
+  /// Parses an `ActionResult`.
+  ///
+  /// - Throws: For other bytes, such as those that ccache keeps under the same keys.
+  package init(actionResult bytes: ByteBuffer, of key: ObjectKey) throws {
+    cache = BazelKey(key, as: .action)
+    let result = try BazelActionResult(serializedBytes: Array(bytes.readableBytesView))
+    for file in result.outputFiles { try add(BazelOutput(serializedBytes: file).digest) }
+    for digest in [result.stdoutDigest, result.stderrDigest] { try add(digest) }
+    for directory in result.outputDirectories {
+      if let tree = try blob(BazelOutput(serializedBytes: directory).treeDigest) {
+        trees.insert(tree)
       }
-      return blobs
     }
-    guard let files = blobs(files), let trees = blobs(trees) else { return nil }
-    self.files = files
-    self.trees = trees
   }
 
-  private static func parse<Value: Message>(_ bytes: ByteBuffer) -> Value? {
-    var options = BinaryDecodingOptions()
-    options.discardUnknownFields = true
-    return try? Value(serializedBytes: Array(bytes.readableBytesView), options: options)
+  /// Parses a `Tree`.
+  ///
+  /// - Throws: For other bytes.
+  package init(tree bytes: ByteBuffer, of key: ObjectKey) throws {
+    cache = BazelKey(key, as: .blob)
+    let tree = try BazelTree(serializedBytes: Array(bytes.readableBytesView))
+    for directory in [[tree.root], tree.children].joined() {
+      for file in try BazelDirectory(serializedBytes: directory).files {
+        try add(BazelOutput(serializedBytes: file).digest)
+      }
+    }
+  }
+
+  /// Whether a value begins with an output, as the result of an action with many outputs does.
+  static func beginsLikeActionResult(_ bytes: ByteBuffer?) -> Bool {
+    [0x12, 0x1A].contains(bytes?.readableBytesView.first)
+  }
+
+  private mutating func add(_ digest: BazelDigest) throws {
+    if let file = try blob(digest) { files.insert(file) }
+  }
+
+  private func blob(_ digest: BazelDigest) throws -> Blob? {
+    if digest.sizeBytes == 0 { return nil }
+    guard digest.sizeBytes > 0, let key = cache?.blob(digest.hash) else { throw InvalidDigest() }
+    return Blob(key: key, size: Int(digest.sizeBytes))
   }
 }

@@ -14,7 +14,9 @@ final class Renewer: Sendable {
   /// Half of the shortest lifecycle rule that S3 allows, in seconds.
   private static let lifecycleAge: Int64 = 12 * 3600
   /// A replica that may not write must not pay for an attempt with each hit.
-  private static let pauseAfterFailure = Duration.seconds(60)
+  private static let pauseAfterRefusal = Duration.seconds(60)
+  /// A hit waits for the renewal of values up to this size. Larger ones could make Bazel time out.
+  private static let maximumAwaitedBytes = 16 << 20
 
   private let store: any ObjectStore
   private let keys: KeyPrefixes
@@ -22,6 +24,8 @@ final class Renewer: Sendable {
   private let clock: any TimeSource
   private let logger: Logger
   private let state = Mutex(State())
+  private let queue = AsyncStream.makeStream(
+    of: (key: ObjectKey, extendsExpiry: Bool).self, bufferingPolicy: .bufferingOldest(1024))
 
   init(
     _ store: any ObjectStore, keys: KeyPrefixes, hasLifecycle: Bool, clock: any TimeSource,
@@ -39,14 +43,33 @@ final class Renewer: Sendable {
   /// - Parameter extendsExpiry: Whether the value's time to live starts again.
   func use(_ key: ObjectKey, _ info: ObjectInfo, extendsExpiry: Bool) async -> Bool {
     guard isDue(info, extendsExpiry), keys.contains(key), begin(key) else { return true }
+    if info.size > Self.maximumAwaitedBytes,
+      case .enqueued = queue.continuation.yield((key, extendsExpiry))
+    {
+      return true
+    }
+    return await renew(key, extendsExpiry)
+  }
+
+  /// Renews the large values, until the task is cancelled.
+  func run() async {
+    for await (key, extendsExpiry) in queue.stream { _ = await renew(key, extendsExpiry) }
+  }
+
+  private func renew(_ key: ObjectKey, _ extendsExpiry: Bool) async -> Bool {
     defer { _ = state.withLock { $0.running.remove(key) } }
     do {
-      // `info` may be that of a local copy, and another replica may have renewed the value since.
+      // The hit may have used a local copy, and another replica may have renewed the value since.
       guard let current = try await store.head(key, .uncached).info else { return false }
       return isDue(current, extendsExpiry) ? try await rewrite(key, extendsExpiry) : true
     } catch {
       if Task.isCancelled { return false }
-      state.withLock { $0.pausedUntil = clock.now + Self.pauseAfterFailure }
+      switch (error as? ObjectStoreError)?.kind {
+      case .conditionFailed: return (try? await store.head(key, .uncached)) != .missing
+      case .denied, .unsupported, .full:
+        state.withLock { $0.pausedUntil = clock.now + Self.pauseAfterRefusal }
+      default: break
+      }
       logger.warning(
         "cannot renew a value that Bazel uses; it may expire", metadata: ["reason": "\(error)"])
       return true
@@ -70,7 +93,7 @@ final class Renewer: Sendable {
   private func rewrite(_ key: ObjectKey, _ extendsExpiry: Bool) async throws -> Bool {
     try await store.read(key, .uncached) { result in
       guard case .content(let info, _, let content) = result else { return false }
-      var request = WriteRequest(copying: info)
+      var request = WriteRequest(copying: info, if: .isVersion(info))
       if extendsExpiry {
         request.expires = info.expires.map { clock.objectTime + $0 - info.modified }
       }

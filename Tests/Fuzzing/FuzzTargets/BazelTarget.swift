@@ -8,8 +8,8 @@ enum BazelTarget {
     let digest = String(repeating: "0", count: 64)
     let bytes = ByteBuffer(bytes: input)
     let lists = [
-      OutputList(actionResult: bytes, of: try ObjectKey("team/ac/\(digest)")),
-      OutputList(tree: bytes, of: try ObjectKey("team/cas/\(digest)")),
+      try? OutputList(actionResult: bytes, of: ObjectKey("team/ac/\(digest)")),
+      try? OutputList(tree: bytes, of: ObjectKey("team/cas/\(digest)")),
     ].compactMap { $0 }
     for blob in lists.flatMap({ $0.files.union($0.trees) }) {
       let segments = blob.key.text.split(separator: "/", omittingEmptySubsequences: false)

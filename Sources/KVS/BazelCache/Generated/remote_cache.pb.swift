@@ -11,6 +11,7 @@
 /// The fields of Bazel's remote cache that name blobs. Their numbers are those of
 /// https://github.com/bazelbuild/remote-apis/blob/main/build/bazel/remote/execution/v2/remote_execution.proto
 
+internal import FoundationEssentials
 internal import SwiftProtobuf
 
 // If the compiler emits an error on this type, it is because this file
@@ -37,8 +38,8 @@ nonisolated struct BazelDigest: Sendable {
   init() {}
 }
 
-/// An OutputFile or a FileNode.
-nonisolated struct BazelFile: Sendable {
+/// An OutputFile, a FileNode or an OutputDirectory.
+nonisolated struct BazelOutput: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
@@ -51,18 +52,6 @@ nonisolated struct BazelFile: Sendable {
   var hasDigest: Bool {self._digest != nil}
   /// Clears the value of `digest`. Subsequent reads from it will return its default value.
   mutating func clearDigest() {self._digest = nil}
-
-  var unknownFields = SwiftProtobuf.UnknownStorage()
-
-  init() {}
-
-  fileprivate var _digest: BazelDigest? = nil
-}
-
-nonisolated struct BazelOutputDirectory: Sendable {
-  // SwiftProtobuf.Message conformance is added in an extension below. See the
-  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
-  // methods supported on all messages.
 
   var treeDigest: BazelDigest {
     get {_treeDigest ?? BazelDigest()}
@@ -77,6 +66,7 @@ nonisolated struct BazelOutputDirectory: Sendable {
 
   init() {}
 
+  fileprivate var _digest: BazelDigest? = nil
   fileprivate var _treeDigest: BazelDigest? = nil
 }
 
@@ -85,9 +75,9 @@ nonisolated struct BazelActionResult: Sendable {
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  var outputFiles: [BazelFile] = []
+  var outputFiles: [Data] = []
 
-  var outputDirectories: [BazelOutputDirectory] = []
+  var outputDirectories: [Data] = []
 
   var stdoutDigest: BazelDigest {
     get {_stdoutDigest ?? BazelDigest()}
@@ -120,7 +110,7 @@ nonisolated struct BazelDirectory: Sendable {
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  var files: [BazelFile] = []
+  var files: [Data] = []
 
   var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -132,22 +122,13 @@ nonisolated struct BazelTree: Sendable {
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  var root: BazelDirectory {
-    get {_root ?? BazelDirectory()}
-    set {_root = newValue}
-  }
-  /// Returns true if `root` has been explicitly set.
-  var hasRoot: Bool {self._root != nil}
-  /// Clears the value of `root`. Subsequent reads from it will return its default value.
-  mutating func clearRoot() {self._root = nil}
+  var root: Data = Data()
 
-  var children: [BazelDirectory] = []
+  var children: [Data] = []
 
   var unknownFields = SwiftProtobuf.UnknownStorage()
 
   init() {}
-
-  fileprivate var _root: BazelDirectory? = nil
 }
 
 // MARK: - Code below here is support for the SwiftProtobuf runtime.
@@ -187,9 +168,9 @@ nonisolated extension BazelDigest: SwiftProtobuf.Message, SwiftProtobuf._Message
   }
 }
 
-nonisolated extension BazelFile: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  static let protoMessageName: String = "File"
-  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\u{2}digest\0")
+nonisolated extension BazelOutput: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  static let protoMessageName: String = "Output"
+  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\u{2}digest\0\u{3}tree_digest\0")
 
   mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -198,6 +179,7 @@ nonisolated extension BazelFile: SwiftProtobuf.Message, SwiftProtobuf._MessageIm
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
       case 2: try { try decoder.decodeSingularMessageField(value: &self._digest) }()
+      case 3: try { try decoder.decodeSingularMessageField(value: &self._treeDigest) }()
       default: break
       }
     }
@@ -211,44 +193,14 @@ nonisolated extension BazelFile: SwiftProtobuf.Message, SwiftProtobuf._MessageIm
     try { if let v = self._digest {
       try visitor.visitSingularMessageField(value: v, fieldNumber: 2)
     } }()
-    try unknownFields.traverse(visitor: &visitor)
-  }
-
-  static func ==(lhs: BazelFile, rhs: BazelFile) -> Bool {
-    if lhs._digest != rhs._digest {return false}
-    if lhs.unknownFields != rhs.unknownFields {return false}
-    return true
-  }
-}
-
-nonisolated extension BazelOutputDirectory: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  static let protoMessageName: String = "OutputDirectory"
-  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{4}\u{3}tree_digest\0")
-
-  mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 3: try { try decoder.decodeSingularMessageField(value: &self._treeDigest) }()
-      default: break
-      }
-    }
-  }
-
-  func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
     try { if let v = self._treeDigest {
       try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
     } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  static func ==(lhs: BazelOutputDirectory, rhs: BazelOutputDirectory) -> Bool {
+  static func ==(lhs: BazelOutput, rhs: BazelOutput) -> Bool {
+    if lhs._digest != rhs._digest {return false}
     if lhs._treeDigest != rhs._treeDigest {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
@@ -265,8 +217,8 @@ nonisolated extension BazelActionResult: SwiftProtobuf.Message, SwiftProtobuf._M
       // allocates stack space for every case branch when no optimizations are
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
-      case 2: try { try decoder.decodeRepeatedMessageField(value: &self.outputFiles) }()
-      case 3: try { try decoder.decodeRepeatedMessageField(value: &self.outputDirectories) }()
+      case 2: try { try decoder.decodeRepeatedBytesField(value: &self.outputFiles) }()
+      case 3: try { try decoder.decodeRepeatedBytesField(value: &self.outputDirectories) }()
       case 6: try { try decoder.decodeSingularMessageField(value: &self._stdoutDigest) }()
       case 8: try { try decoder.decodeSingularMessageField(value: &self._stderrDigest) }()
       default: break
@@ -280,10 +232,10 @@ nonisolated extension BazelActionResult: SwiftProtobuf.Message, SwiftProtobuf._M
     // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
     // https://github.com/apple/swift-protobuf/issues/1182
     if !self.outputFiles.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.outputFiles, fieldNumber: 2)
+      try visitor.visitRepeatedBytesField(value: self.outputFiles, fieldNumber: 2)
     }
     if !self.outputDirectories.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.outputDirectories, fieldNumber: 3)
+      try visitor.visitRepeatedBytesField(value: self.outputDirectories, fieldNumber: 3)
     }
     try { if let v = self._stdoutDigest {
       try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
@@ -314,7 +266,7 @@ nonisolated extension BazelDirectory: SwiftProtobuf.Message, SwiftProtobuf._Mess
       // allocates stack space for every case branch when no optimizations are
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
-      case 1: try { try decoder.decodeRepeatedMessageField(value: &self.files) }()
+      case 1: try { try decoder.decodeRepeatedBytesField(value: &self.files) }()
       default: break
       }
     }
@@ -322,7 +274,7 @@ nonisolated extension BazelDirectory: SwiftProtobuf.Message, SwiftProtobuf._Mess
 
   func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
     if !self.files.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.files, fieldNumber: 1)
+      try visitor.visitRepeatedBytesField(value: self.files, fieldNumber: 1)
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -344,29 +296,25 @@ nonisolated extension BazelTree: SwiftProtobuf.Message, SwiftProtobuf._MessageIm
       // allocates stack space for every case branch when no optimizations are
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
-      case 1: try { try decoder.decodeSingularMessageField(value: &self._root) }()
-      case 2: try { try decoder.decodeRepeatedMessageField(value: &self.children) }()
+      case 1: try { try decoder.decodeSingularBytesField(value: &self.root) }()
+      case 2: try { try decoder.decodeRepeatedBytesField(value: &self.children) }()
       default: break
       }
     }
   }
 
   func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    try { if let v = self._root {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
-    } }()
+    if !self.root.isEmpty {
+      try visitor.visitSingularBytesField(value: self.root, fieldNumber: 1)
+    }
     if !self.children.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.children, fieldNumber: 2)
+      try visitor.visitRepeatedBytesField(value: self.children, fieldNumber: 2)
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   static func ==(lhs: BazelTree, rhs: BazelTree) -> Bool {
-    if lhs._root != rhs._root {return false}
+    if lhs.root != rhs.root {return false}
     if lhs.children != rhs.children {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true

@@ -58,6 +58,13 @@ struct BazelCacheStoreTests {
     #expect(try await cache(origin).get(action) == .missing)
   }
 
+  @Test("An action that is too large to check is a miss")
+  func hugeAction() async throws {
+    let origin = MemoryObjectStore(clock: clock)
+    try await origin.put(action, String(repeating: "\u{12}", count: OutputList.maximumBytes + 1))
+    #expect(try await cache(origin).get(action) == .missing)
+  }
+
   @Test("An output of another size does not count")
   func truncatedOutput() async throws {
     let origin = MemoryObjectStore(clock: clock)
