@@ -23,7 +23,7 @@ extension Span where Element == UInt8 {
     return true
   }
 
-  /// - Parameter word: Lowercase ASCII letters.
+  /// - Parameter word: Lowercase ASCII letters, or punctuation.
   package func containsIgnoringCase(_ word: StaticString) -> Bool {
     let length = word.utf8CodeUnitCount
     guard count >= length else { return false }

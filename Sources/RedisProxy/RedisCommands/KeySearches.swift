@@ -5,11 +5,18 @@ import Synchronization
 
 /// Recognizes the Lua scripts that look for keys. On a cluster they see only one shard.
 package final class KeySearches: Sendable {
+  /// A call in a script's source, such as `redis.call('keys', ARGV[1])`.
+  private struct Search {
+    let command: String
+    /// The source of the remaining arguments.
+    let arguments: String
+  }
+
   private static let commands = ["FLUSHALL", "FLUSHDB", "DBSIZE", "RANDOMKEY", "KEYS", "SCAN"]
   private static let capacity = 10_000
 
-  /// The command that each such script calls, by the script's SHA-1 digest.
-  private let scripts = Mutex<[String: String]>([:])
+  /// By the SHA-1 digest of their script.
+  private let scripts = Mutex<[String: [Search]]>([:])
 
   package init() {}
 
@@ -17,41 +24,53 @@ package final class KeySearches: Sendable {
   package func search(by command: ClusterCommand) -> String? {
     let words = command.arguments.words
     guard words.count > 2 else { return nil }
+    let searches: [Search]
     switch command.entry.name {
-    case "eval", "eval_ro": return inspect(words[1]).flatMap { isConfined($0, command) ? nil : $0 }
-    case "evalsha", "evalsha_ro":
-      let search = scripts.withLock { $0.isEmpty ? nil : $0[command.subcommand] }
-      return search.flatMap { isConfined($0, command) ? nil : $0 }
+    case "eval", "eval_ro": searches = inspect(words[1])
+    case "evalsha", "evalsha_ro": searches = scripts.withLock { $0[command.subcommand] } ?? []
     case "script" where command.subcommand == "load":
       // A script that uses its keys may be called with a hash tag, as that of Dramatiq is.
-      let search = inspect(words[2])
-      return words[2].readableBytesView.contains("KEYS[".utf8) ? nil : search
-    case "function" where command.subcommand == "load": return words.last.flatMap(inspect)
+      let search = inspect(words[2]).first
+      return words[2].readableBytesView.contains("KEYS[".utf8) ? nil : search?.command
+    case "function" where command.subcommand == "load":
+      return inspect(words[words.count - 1]).first?.command
     default: return nil
     }
+    return searches.first { !isConfined($0, command) }?.command
   }
 
-  /// Whether the first key has a hash tag, and every argument that looks like a pattern has it too.
-  private func isConfined(_ search: String, _ command: ClusterCommand) -> Bool {
-    guard search == "KEYS" || search == "SCAN", let tag = command.keys.first.flatMap(HashSlot.tag)
+  /// Whether the first key has a hash tag, and nothing shows that the pattern lacks it.
+  private func isConfined(_ search: Search, _ command: ClusterCommand) -> Bool {
+    let isLiteral = search.arguments.contains("*") && !search.arguments.contains("..")
+    guard search.command == "KEYS" || search.command == "SCAN",
+      !isLiteral || search.arguments.contains("{"),
+      let tag = command.keys.first.flatMap(HashSlot.tag)
     else { return false }
-    return command.arguments.words[3...].allSatisfy { word in
-      let ends = [word.readableBytesView.first, word.readableBytesView.last]
-      return !ends.contains(UInt8(ascii: "*")) || HashSlot.tag(of: word) == tag
+    let arguments = command.arguments.words.dropFirst(3 + command.keys.count)
+    if search.arguments.contains("ARGV"), !search.arguments.contains("KEYS[") {
+      return arguments.contains { HashSlot.tag(of: $0) == tag }
     }
+    let patterns = arguments.filter { $0.readableBytesView.last == UInt8(ascii: "*") }
+    return patterns.allSatisfy { HashSlot.tag(of: $0) == tag }
   }
 
-  /// Looks for a call whose first argument is the quoted name of a search, and remembers the script.
-  private func inspect(_ source: ByteBuffer) -> String? {
-    let calls = source.readableBytesView.split(separator: UInt8(ascii: "(")).dropFirst()
-    let literals = calls.compactMap { call -> String? in
-      let text = call.drop { $0 <= UInt8(ascii: " ") }
-      guard let quote = text.first, "'\"".utf8.contains(quote) else { return nil }
-      return String(decoding: text.dropFirst().prefix { $0 != quote }, as: UTF8.self).uppercased()
+  /// Finds the calls whose first argument is the quoted name of a search, and remembers the script.
+  private func inspect(_ source: ByteBuffer) -> [Search] {
+    // Most scripts need only this, which is cheap.
+    let bytes = source.readableBytesUInt8Span
+    let quoted: [StaticString] = ["keys'", "keys\"", "scan", "flush", "dbsize", "randomkey"]
+    guard quoted.contains(where: { bytes.containsIgnoringCase($0) }) else { return [] }
+    let lines = String(buffer: source).uppercased().split(whereSeparator: \.isNewline)
+    let code = lines.map { $0[..<($0.firstRange(of: "--")?.lowerBound ?? $0.endIndex)] }.joined()
+      .filter { !$0.isWhitespace }.replacing("'", with: "\"")
+    let searches = code.split(separator: "CALL(\"").dropFirst().compactMap { call -> Search? in
+      let name = String(call.prefix { $0 != "\"" })
+      let rest = call.dropFirst(name.count).prefix { $0 != ")" }.prefix(200)
+      return Self.commands.contains(name) ? Search(command: name, arguments: String(rest)) : nil
     }
-    guard let search = Self.commands.first(where: literals.contains) else { return nil }
+    if searches.isEmpty { return [] }
     let digest = Insecure.SHA1.hash(data: Array(source.readableBytesView)).hexString
-    scripts.withLock { if $0.count < Self.capacity { $0[digest] = search } }
-    return search
+    scripts.withLock { if $0.count < Self.capacity { $0[digest] = searches } }
+    return searches
   }
 }

@@ -130,11 +130,13 @@ class Redis8(unittest.TestCase):
         for command in (("EVALSHA", sha.upper(), 1, "*"), ("SCRIPT", "LOAD", search),
                         ("EVAL", search, 0, "*"), ("EVAL_RO", search, 1, "a", "*"), ("EVAL", search, 1, "{a}", "*"),
                         ("SCRIPT", "LOAD", 'local call = redis.pcall return call( "Scan", 0)'),
-                        ("EVAL", "return redis.call('FLUSHDB')", 1, "{a}"),
+                        ("EVAL", "return redis.call('FLUSHDB')", 1, "{a}"), ("EVAL", search, 1, "{a}", "k?"),
+                        ("EVAL", "return redis.call('keys', 'k*')", 1, "{a}"),
                         ("FUNCTION", "LOAD", "#!lua name=a\nredis.register_function('a', function() redis.call('dbsize') end)")):
             self.assertRegex(raw(*command), rb"^-ERR redis-proxy: a script that calls [A-Z]+ cannot", command)
         self.assertEqual(self.client.eval(search, 1, "{a}", "{a}*"), ["{a}1"])
         self.assertEqual(self.client.eval("return redis.call('hkeys', KEYS[1])", 1, "keys"), [])
+        self.assertEqual(self.client.eval("-- redis.call('keys')\nreturn redis.status_reply('scan')", 0), "scan")
         self.assertEqual(self.client.dbsize(), 4)
 
     def test_a_count_covers_all_shards_or_is_absent(self):

@@ -88,6 +88,9 @@ enum ClusterPlan {
     case ("script", "kill"), ("function", "kill"):
       return .split(parts()) { replies in replies.first { $0.errorCode != "NOTBUSY" } ?? replies[0]
       }
+    case ("function", "stats"):
+      // Every node has the same functions, but only one may be running.
+      return onAllShards { $0.first { $0["running_script"]?.isNull == false } ?? $0[0] }
     case ("config", "set"), ("config", "rewrite"), ("config", "resetstat"), ("acl", "setuser"),
       ("acl", "deluser"), ("acl", "load"), ("acl", "save"), ("client", "pause"),
       ("client", "unpause"), ("client", "unblock"):

@@ -146,10 +146,11 @@ final class ClusterRouter {
     _ command: ClusterCommand, until deadline: NIODeadline, _ reply: @escaping (ByteBuffer) -> Void
   ) {
     let command = ClusterCommand(command.bytes, entry: manager.table[command.arguments[0] ?? ""])
-    if !cluster.map.shards.isEmpty, cluster.knows(command.entry) {
+    let isLate = manager.now >= deadline
+    if !cluster.map.shards.isEmpty, isLate || cluster.knows(command.entry) {
       return run(command, usesReplica: false, reply)
     }
-    if manager.now >= deadline, case .unhealthy(let reason) = cluster.health {
+    if isLate, case .unhealthy(let reason) = cluster.health {
       return reply(ByteBuffer(error: "CLUSTERDOWN redis-proxy: \(reason)"))
     }
     cluster.refreshSoon()

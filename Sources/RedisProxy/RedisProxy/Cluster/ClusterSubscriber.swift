@@ -56,7 +56,7 @@ final class ClusterSubscriber {
       return reply(
         ByteBuffer(error: "ERR Can't execute '\(command.entry.name)': \(allowed) in this context"))
     }
-    endMove()
+    if family != nil { endMove() }
     guard let connection else { return connect(for: command, reply) }
     let confirmations = family.map { names.isEmpty ? channels[$0]?.count ?? 0 : names.count }
     current = (command, max(1, confirmations ?? 1), reply)
@@ -78,8 +78,14 @@ final class ClusterSubscriber {
       let new = cluster.nodes.lease(to: node, old.key)
     else { return }
     move = SubscriptionMove(channels, to: new) { [self] in push($0) }
-    client.manager.eventLoop.assumeIsolated().scheduleTask(in: SubscriptionMove.overlap) { [self] in
-      if move?.connection === new { endMove() }
+    endMove(to: new, after: SubscriptionMove.overlap)
+  }
+
+  private func endMove(to new: RequestConnection, after delay: TimeAmount) {
+    client.manager.eventLoop.assumeIsolated().scheduleTask(in: delay) { [self] in
+      guard move?.connection === new else { return }
+      // The old node has yet to reply to a PING.
+      if current == nil { endMove() } else { endMove(to: new, after: .milliseconds(10)) }
     }
   }
 

@@ -51,7 +51,8 @@ package final class RequestConnection: ChannelInboundHandler, RemovableChannelHa
   private var waiters = CircularBuffer<(Outcome) -> Void>()
   private var assembler: ReplyAssembler
 
-  /// - Parameter handshake: Nil to send commands as soon as the socket is connected.
+  /// - Parameter handshake: Nil for monitoring: commands are sent as soon as the socket is
+  ///   connected, and a reply may have 1 MiB.
   package init(
     to node: NodeAddress, key: UpstreamKey, handshake: UpstreamHandshake?, manager: UpstreamManager
   ) {
@@ -61,7 +62,8 @@ package final class RequestConnection: ChannelInboundHandler, RemovableChannelHa
     retireAt = manager.connector.retirementTime()
     lastUse = manager.now
     state = .opening(handshake)
-    assembler = ReplyAssembler(limit: min(manager.options.maximumReplyBuffer, 1 << 30))
+    assembler = ReplyAssembler(
+      limit: min(manager.options.maximumReplyBuffer, handshake == nil ? 1 << 20 : 1 << 30))
   }
 
   package var isOpen: Bool { if case .open = state { true } else { false } }

@@ -55,13 +55,14 @@ package final class UpstreamConnection: ChannelDuplexHandler {
   /// Nil once the connection has closed.
   private var context: ChannelHandlerContext?
 
-  private var outbound = ByteBuffer()
+  // As in `UpstreamManager`, the unchecked properties are never accessed re-entrantly.
+  @exclusivity(unchecked) private var outbound = ByteBuffer()
   private var isFlushScheduled = false
   private var waitingForWritability: [any UpstreamClient] = []
 
-  private var expected = CircularBuffer<ExpectedReply>(initialCapacity: 16)
+  @exclusivity(unchecked) private var expected = CircularBuffer<ExpectedReply>(initialCapacity: 16)
   private var reads = InFlightReads()
-  private var framer = ReplyFramer()
+  @exclusivity(unchecked) private var framer = ReplyFramer()
   private var internalRequest: InternalRequest?
   private var missedChecks = 0
   private var hasPendingRead = false

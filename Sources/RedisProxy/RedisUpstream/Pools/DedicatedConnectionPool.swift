@@ -175,20 +175,12 @@ package final class DedicatedConnectionPool {
       surplus -= 1
       return true
     }
-    failExpired(at: now)
+    failRequests(.unreachable("no connection was opened in time"))
     openMore()
     if key == UpstreamKey(role: .primary), requests.isEmpty, attemptsInFlight == 0, retryAt <= now,
       idle.count < options.minimumIdleConnections
     {
       open()
-    }
-  }
-
-  private func failExpired(at now: NIODeadline) {
-    while let first = requests.first, first.deadline <= now {
-      requests.removeFirst()
-      if first.client.isClosed { continue }
-      first.resume(.failure(.unreachable("no connection was opened in time")))
     }
   }
 
