@@ -6,7 +6,7 @@ import unittest
 
 from testbed import PROGRAMS, ROOT, TIMEOUT
 
-PRODUCTS = sorted(folder.name for folder in (ROOT / "cluster/applications").iterdir() if folder.is_dir())
+PRODUCTS = sorted(readme.parent.name for readme in (ROOT / "cluster/applications").glob("*/README.md"))
 
 
 def run(*command, **variables):

@@ -6,7 +6,14 @@ import ServiceKit
 
 @main
 struct Program {
-  static func main() async { await CommandLineProgram.main(ServeCommand.self) }
+  static func main() async {
+    await CommandLineProgram.main(
+      ServeCommand.self,
+      refusing: [
+        .httpKeepalive, .init("local-address", use: "address"),
+        .init("remote-address", because: "the server starts its own browsers; see --chromium"),
+      ])
+  }
 }
 
 struct ServeCommand: AsyncParsableCommand {

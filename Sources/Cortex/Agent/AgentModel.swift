@@ -21,9 +21,13 @@ package protocol AgentModelResponse: Sendable {
 /// Receives an agent's response.
 package protocol AgentOutput {
   /// Sends the data of one event: a chunk or `[DONE]`. Suspends to apply backpressure.
+  ///
+  /// - Throws: If the data cannot be processed or delivered.
   mutating func send(_ data: [UInt8]) async throws
 
   /// Reports what the agent is doing. This is not part of the response text.
+  ///
+  /// - Throws: If the message cannot be delivered.
   mutating func report(progress: String) async throws
 }
 

@@ -74,6 +74,9 @@ package final class AgentRun: EventSource {
   }
 
   /// Runs the agent to its end and returns the body for the client.
+  ///
+  /// - Throws: `APIError` if the model fails or its response is invalid, `JSONError` if the
+  ///   completion cannot be parsed for translation, or `CancellationError`.
   package func collect() async throws -> [UInt8] {
     var output = CollectedOutput()
     try await generate(to: &output)

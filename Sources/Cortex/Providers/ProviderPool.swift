@@ -81,6 +81,8 @@ package final class ProviderPool: Sendable {
   ///   - exchange: Sends the request, once for each provider and API key that is tried. If it
   ///     throws an `APIError`, the next provider is tried, and the error is thrown only if no
   ///     provider responds.
+  /// - Throws: If no provider responds, the `APIError` or `HTTPUpstreamError` that says why. Other
+  ///   errors of `exchange`, and `CancellationError`, end the call at once.
   package func send(
     _ call: ProviderCall, to provider: Provider? = nil,
     exchange: (ProviderSender) async throws -> ProviderReply
@@ -122,6 +124,9 @@ package final class ProviderPool: Sendable {
   }
 
   /// Streams a body to the preferred route. There is no failover, because it can be read only once.
+  ///
+  /// - Throws: `APIError` if no provider serves the model, or `HTTPUpstreamError` if `source` fails
+  ///   or no response arrives.
   package func send(
     _ call: ProviderCall, headers: HTTPHeaders, length: Int?, from source: any HTTPBodySource
   ) async throws -> ProviderReply {

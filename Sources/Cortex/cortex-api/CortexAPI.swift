@@ -4,7 +4,26 @@ import ServiceKit
 
 @main
 struct Program {
-  static func main() async { await CommandLineProgram.main(CortexAPI.self) }
+  private static let originalSettings: [OriginalSetting] =
+    ["host", "port"].map { .init($0, use: "address") }
+    + ["redis-host", "redis-port"].map { .init($0, use: "redis-address") }
+    + ["rate-limiter-type", "memory-type"].map { .init($0, because: "--redis-address decides") }
+    + ["embedding-model", "embedding-retrieval-url"].map {
+      .init($0, because: "the agent has no retrieval of its own; see --mcp-servers")
+    }
+    + ["failure-threshold", "reset-timeout-seconds", "evaluation-window-seconds", "fallback-tier"]
+    .map {
+      .init("flex-circuit-breaker-\($0)", because: "a failing tier is not replaced")
+    }
+    + [
+      .init("idle-timeout", use: "upstream-idle-timeout"),
+      .init("termination-grace-period-seconds", use: "termination-grace-period"),
+      .init("sse-buffer-ttl-seconds", because: "streams cannot be resumed"),
+    ]
+
+  static func main() async {
+    await CommandLineProgram.main(CortexAPI.self, refusing: originalSettings)
+  }
 }
 
 /// The root command.

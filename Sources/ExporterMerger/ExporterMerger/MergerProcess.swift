@@ -31,6 +31,8 @@ package struct MergerProcess: Sendable {
   package var address: ListenAddress { socket.address }
 
   /// Serves until SIGTERM.
+  ///
+  /// - Throws: As `ServiceRunner.run()` does, or `FatalError` on a second call.
   package func run() async throws {
     let descriptor = try socket.takeDescriptor()
     let merger = Merger(

@@ -5,7 +5,10 @@ import ServiceKit
 
 @main
 struct Program {
-  static func main() async { await CommandLineProgram.main(MergeCommand.self) }
+  static func main() async {
+    await CommandLineProgram.main(
+      MergeCommand.self, refusing: [.httpKeepalive, .init("merger-port", use: "address")])
+  }
 }
 
 /// The `exporter-merger` command, which serves several Prometheus exporters' metrics as one.

@@ -16,6 +16,10 @@ package struct SidecarCheckCommand: AsyncParsableCommand {
 
   package init() {}
 
+  /// Prints the probe's status and body.
+  ///
+  /// - Throws: `UsageError` for an invalid address, `FatalError` if the request fails, or
+  ///   `ExitWithCode` unless the status is 200.
   package func run() async throws {
     guard let address = ListenAddress(probeAddress) else {
       throw UsageError("probe-address", value: probeAddress, allowed: ListenAddress.syntax)

@@ -41,6 +41,8 @@ package struct StoreAPIServer: Service {
   }
 
   /// Serves until graceful shutdown or cancellation. Call it only once.
+  ///
+  /// - Throws: As `HTTPServer.run()` does, or `FatalError` on a second call.
   package func run() async throws {
     let descriptor = try socket.takeDescriptor()
     var limits = HTTPServerLimits()

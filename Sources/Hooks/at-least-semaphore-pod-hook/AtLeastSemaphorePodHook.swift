@@ -1,10 +1,14 @@
 import ArgumentParser
+import HookWebhook
 import PodContract
 import ServiceKit
 
 @main
 struct Program {
-  static func main() async { await CommandLineProgram.main(AtLeastSemaphorePodHook.self) }
+  static func main() async {
+    await CommandLineProgram.main(
+      AtLeastSemaphorePodHook.self, refusing: WebhookOptions.originalSettings)
+  }
 }
 
 /// The root command.

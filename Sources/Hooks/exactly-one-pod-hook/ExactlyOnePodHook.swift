@@ -1,10 +1,13 @@
 import ArgumentParser
+import HookWebhook
 import PodContract
 import ServiceKit
 
 @main
 struct Program {
-  static func main() async { await CommandLineProgram.main(ExactlyOnePodHook.self) }
+  static func main() async {
+    await CommandLineProgram.main(ExactlyOnePodHook.self, refusing: WebhookOptions.originalSettings)
+  }
 }
 
 /// The root command.

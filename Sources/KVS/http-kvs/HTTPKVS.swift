@@ -8,7 +8,9 @@ import ServiceKit
 
 @main
 struct Program {
-  static func main() async { await CommandLineProgram.main(HTTPKVS.self) }
+  static func main() async {
+    await CommandLineProgram.main(HTTPKVS.self, refusing: [.httpKeepalive])
+  }
 }
 
 /// The `http-kvs` command: reads the options, opens the storage backend and runs the server.

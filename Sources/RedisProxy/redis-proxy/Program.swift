@@ -5,7 +5,14 @@ import ServiceKit
 
 @main
 struct Program {
-  static func main() async { await CommandLineProgram.main(Proxy.self) }
+  static func main() async {
+    await CommandLineProgram.main(
+      Proxy.self,
+      refusing: [
+        .httpKeepalive, .init("local-address", use: "address"),
+        .init("jitter-percentage", because: "the jitter of --max-lifetime is always 10 %"),
+      ])
+  }
 }
 
 /// The `redis-proxy` command.

@@ -4,6 +4,8 @@ package struct DeadlineExceededError: Error {
 }
 
 /// Like ``TimeSource/withDeadline(_:_:)``, on the system's clock.
+///
+/// - Throws: `DeadlineExceededError`, or the error that `body` throws.
 package func withDeadline<Result: Sendable>(
   _ deadline: ContinuousClock.Instant,
   _ body: @escaping @Sendable () async throws -> Result

@@ -80,5 +80,7 @@ package struct HTTPUpstreamRequest: Sendable {
 /// Provides a streamed request body.
 package protocol HTTPBodySource: AnyObject {
   /// Returns the next chunk, or `nil` at the end.
+  ///
+  /// - Throws: Any error, which fails the request as the cause of an `HTTPUpstreamError`.
   func next() async throws -> ByteBuffer?
 }

@@ -14,6 +14,8 @@ package struct RequestTracing: Sendable {
 
   /// Runs `body` in the request's trace context. It returns the status code, or `nil` if it sent no
   /// response.
+  ///
+  /// - Throws: The error that `body` throws.
   package func run(
     _ method: HTTPMethod, _ headers: HTTPHeaders, _ body: () async throws -> Int?
   ) async throws {

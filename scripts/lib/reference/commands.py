@@ -9,9 +9,6 @@ import typing
 _VARIABLES = {
     **dict.fromkeys(("version", "help", "watch", "output", "value", "force", "pod", "path"), ""),
     "uninstall remove-finalizers": "",
-    **{f"create {option}": "" for option in ("owner", "name", "team", "expires", "models", "requests-per-minute",
-                                            "token-limit", "budget", "budget-period")},
-    **dict.fromkeys(("team budget", "team budget-period"), ""),
     "check probe-address": "",
     "exporter-merger url": "MERGER_URLS",
 }
@@ -74,6 +71,8 @@ def _option(entry: dict, command: str, is_switch: bool) -> Option:
     if default:
         text = text[:default.start()] + text[default.end():]
     variable = _VARIABLES.get(f"{command} {label}", _VARIABLES.get(label, environment_variable(label)))
+    if command in ("create", "update", "team", "user") and label != "api-keys-file":
+        variable = ""  # The fields of `cortex-api keys`.
     values = entry.get("completionKind", {}).get("list", {}).get("values", []) or entry.get("allValues", [])
     shown = (default[1] or default[2]) if default else ""
     if is_switch and not shown and "defaultValue" in entry:

@@ -37,6 +37,7 @@ package final class FilteringProxy: Service {
   /// Starts to listen on a free port.
   ///
   /// - Parameter onEvent: Called on an event loop. It must not block.
+  /// - Throws: NIO's error if no port of 127.0.0.1 can be bound.
   package init(
     _ configuration: Configuration = Configuration(), eventLoopGroup: any EventLoopGroup,
     logger: Logger, onEvent: @escaping @Sendable (FilteringProxyEvent) -> Void = { _ in }

@@ -18,6 +18,9 @@ package struct ChromiumProcess: Sendable {
   private static let shutdownMargin = Duration.seconds(3)
 
   /// Binds the addresses, reads the token file, and cleans up after a previous run.
+  ///
+  /// - Throws: `FatalError` if an address, the token file or the data directory is unusable, or
+  ///   NIO's error if the filtering proxy cannot listen.
   package init(
     options: ChromiumOptions, eventLoopGroup: any EventLoopGroup,
     telemetry: Telemetry
@@ -88,6 +91,8 @@ package struct ChromiumProcess: Sendable {
   }
 
   /// Runs until SIGTERM or until a service fails.
+  ///
+  /// - Throws: As `ServiceRunner.run()` does.
   package func run() async throws {
     logger.notice("Serving", metadata: ["address": "\(address)", "monitor": "\(monitorAddress)"])
     try await runner.run()

@@ -113,9 +113,11 @@ extension APIError {
   }
 
   package static func unknownPath(method: String, path: String) -> Self {
-    Self(
+    let advice = path == "/metrics" ? " Metrics are served at --monitor-address." : ""
+    return Self(
       status: 404,
-      ErrorObject("Unknown request: \(method) \(path).", type: invalid, code: "unknown_url"))
+      ErrorObject(
+        "Unknown request: \(method) \(path).\(advice)", type: invalid, code: "unknown_url"))
   }
 
   /// The client took too long to send its request.

@@ -20,6 +20,9 @@ package final class BufferedResponseReader: Sendable {
   }
 
   /// Reads the whole body and calls `process`. The permit is held until `process` returns.
+  ///
+  /// - Throws: `HTTPUpstreamError` if the body breaks off or times out, `APIError` if it is too
+  ///   large, `CancellationError`, or the error of `process`.
   package func read<Result>(
     _ response: HTTPUpstreamResponse, _ process: (ByteBuffer) async throws -> Result
   ) async throws -> Result {

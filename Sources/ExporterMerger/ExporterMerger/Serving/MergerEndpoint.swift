@@ -23,6 +23,10 @@ package final class MergerEndpoint: Sendable {
     self.logger = logger
   }
 
+  /// Serves `/metrics` and `/healthz`.
+  ///
+  /// - Throws: `HTTPServerError` if the response cannot be written, `GzipError` if compression
+  ///   cannot start, or `CancellationError`.
   package func respond(_ exchange: HTTPExchange) async throws {
     let path = exchange.request.uri.prefix { $0 != "?" }
     guard exchange.request.method == .GET || exchange.request.method == .HEAD else {

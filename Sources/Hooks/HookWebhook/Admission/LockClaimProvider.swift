@@ -130,11 +130,16 @@ package struct LockClaimProvider: ClaimProvider {
 
   private func expirationWarnings(for annotations: PodAnnotations) -> [String] {
     let expiration = annotations.expiration
+    let advice =
+      "it is the delay of a failover, not a limit on the run time, so 60 is usually right"
     if expiration > maximumExpiration {
       return [
         "expiration \(expiration) is reduced to \(maximumExpiration), the maximum with Leases; "
-          + "Redis and etcd allow more"
+          + advice
       ]
+    }
+    if expiration > LeaseStoreConfiguration.maximumExpiration {
+      return ["expiration \(expiration) is long: \(advice)"]
     }
     if usesLeases, expiration < Self.minimumLeaseExpiration, tolerance(for: annotations) == 0 {
       return [

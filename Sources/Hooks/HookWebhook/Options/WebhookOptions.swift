@@ -1,10 +1,19 @@
 package import ArgumentParser
 import HookStatus
-import ServiceKit
+package import ServiceKit
 import StoreAccess
 
 /// The options that the `webhook` commands of both hooks have.
 package struct WebhookOptions: ParsableArguments, Sendable {
+  /// The flags of controller-runtime, on which the original hooks are built.
+  package static let originalSettings: [OriginalSetting] = [
+    .init("metrics-bind-address", use: "monitor-address"),
+    .init("health-probe-bind-address", use: "monitor-address"),
+    .init("metrics-secure", because: "metrics are served over plain HTTP"),
+    .init("enable-http2", because: "the webhook serves HTTP/1.1"),
+    .init("zap-log-level", use: "log-level"),
+  ]
+
   @Option("host", .string, help: "The listen address for admission requests.")
   var host = "0.0.0.0"
 

@@ -36,6 +36,8 @@ package struct HTTPExchange {
   }
 
   /// Sends a complete response.
+  ///
+  /// - Throws: `HTTPServerError` if the connection is closed or a response has already begun.
   package func respond(_ head: HTTPServerResponseHead, _ body: ByteBuffer? = nil) async throws {
     try connection.beginResponse(head, length: body?.readableBytes ?? 0)
     if let body { try await connection.write(body) }
@@ -56,21 +58,29 @@ package struct HTTPExchange {
   /// - Parameters:
   ///   - head: The status and headers. They are sent with the first chunk.
   ///   - length: The length of the body in bytes, or `nil` if it is unknown.
+  /// - Throws: `HTTPServerError` if the connection is closed or a response has already begun.
   package func begin(_ head: HTTPServerResponseHead, length: Int?) throws {
     try connection.beginResponse(head, length: length)
   }
 
   /// Writes a chunk of the body, and suspends while the client is not keeping up.
+  ///
+  /// - Throws: `HTTPServerError` if the connection is closed or the body exceeds its length.
   package func write(_ chunk: ByteBuffer) async throws { try await connection.write(chunk) }
 
   /// Whether the client is keeping up, so that ``write(_:)`` would probably not suspend.
   package var isWritable: Bool { connection.channel.isWritable }
 
   /// Writes a chunk of the body without backpressure. The caller must observe ``isWritable``.
+  ///
+  /// - Throws: `HTTPServerError` if the connection is closed or the body exceeds its length.
   package func writeWithoutWaiting(_ chunk: [UInt8]) throws {
     try connection.writeWithoutWaiting(ByteBuffer(bytes: chunk))
   }
 
+  /// Ends a streamed response.
+  ///
+  /// - Throws: `HTTPServerError` if the connection is closed or the body is incomplete.
   package func finish() async throws { try await connection.finishResponse() }
 
   /// Writes `bytes` whenever the response has been silent for `interval`, so that proxies do not

@@ -63,6 +63,8 @@ package struct HTTPServer: Service {
 
   /// Serves until graceful shutdown, which lets responses in flight finish, or until cancellation,
   /// which aborts them. Call it only once.
+  ///
+  /// - Throws: NIO's error if the socket cannot accept connections, or `CancellationError`.
   package func run() async throws {
     // However accepting ends, no connection may stay open.
     defer {

@@ -75,6 +75,8 @@ package final class MonitorServer: Service, CustomStringConvertible {
   package var description: String { "\(name) server" }
 
   /// Serves until graceful shutdown or cancellation. Call it only once.
+  ///
+  /// - Throws: As `HTTPServer.run()` does, or `FatalError` on a second call.
   package func run() async throws {
     let descriptor = try socket.takeDescriptor()
     defer { socket.removeFile() }

@@ -83,6 +83,8 @@ package struct ServiceRunner: Sendable {
   }
 
   /// Runs until all services have ended.
+  ///
+  /// - Throws: The first `ExitWithCode` or failure of a service. A failure is a `FatalError`.
   package func run() async throws {
     let outcome = ServiceOutcome()
     let (events, continuation) = AsyncStream.makeStream(of: Event.self)

@@ -17,8 +17,10 @@ package enum CommandLineProgram {
     String(cString: hippocampus_version_file()).prefix(while: { !$0.isWhitespace }))
 
   /// Runs the command that the arguments name, then exits.
-  package static func main(_ root: any ParsableCommand.Type) async -> Never {
-    let code = await run(root, arguments: Array(processArguments.dropFirst()))
+  package static func main(
+    _ root: any ParsableCommand.Type, refusing settings: [OriginalSetting]
+  ) async -> Never {
+    let code = await run(root, arguments: Array(processArguments.dropFirst()), refusing: settings)
     fflush(nil)
     exit(code)
   }
@@ -42,14 +44,23 @@ package enum CommandLineProgram {
   ///   - root: The root command.
   ///   - arguments: The arguments without the program name.
   ///   - environment: The variables that options fall back to.
+  ///   - settings: The flags and variables that stop the program, except to print its help.
   ///   - output: Receives the text for standard output, including newlines.
   ///   - errors: Receives the text for standard error, including newlines.
   package static func run(
     _ root: any ParsableCommand.Type, arguments: [String],
     environment: [String: String] = ProcessEnvironment.current,
+    refusing settings: [OriginalSetting] = [],
     output: (String) -> Void = { StandardStream.write($0, to: STDOUT_FILENO) },
     errors: (String) -> Void = { StandardStream.write($0, to: STDERR_FILENO) }
   ) async -> Int32 {
+    let refusals = settings.compactMap { $0.error(arguments: arguments, environment: environment) }
+    guard refusals.isEmpty || arguments.contains(where: ["--help", "-h", "--version"].contains)
+    else {
+      for line in refusals { errors("error: \(line)\n") }
+      return ExitCode.validationFailure.rawValue
+    }
+    let arguments = movingSubcommandFirst(in: arguments, of: root)
     let context = OptionContext(arguments: arguments, environment: environment)
     do {
       try await OptionContext.$current.withValue(context) {
@@ -75,6 +86,18 @@ package enum CommandLineProgram {
     } catch {
       return report(error, of: root, output: output, errors: errors)
     }
+  }
+
+  /// Accepts a subcommand's options before its name, as Cobra does for Kubernetes programs.
+  private static func movingSubcommandFirst(
+    in arguments: [String], of root: any ParsableCommand.Type
+  ) -> [String] {
+    let configuration = root.configuration
+    guard configuration.defaultSubcommand == nil, arguments.first?.hasPrefix("--") == true,
+      let index = arguments.firstIndex(
+        where: configuration.subcommands.map { $0._commandName }.contains)
+    else { return arguments }
+    return [arguments[index]] + arguments[..<index] + arguments[(index + 1)...]
   }
 
   /// Also accepts `--flag=true` and `--flag=false`. The parser rejects both, so a command line

@@ -159,6 +159,7 @@ import Testing
     }
     #expect(try read("59").first?.hasPrefix("expiration 59 is short for Leases") == true)
     #expect(try read("3601").first?.hasPrefix("expiration 3601 is reduced to 3600") == true)
+    #expect(try read("86400").first?.contains("the delay of a failover") == true)
     #expect(try read("3600") == [])
     #expect(try read("60") + read("10", length: "200") == [])
     let refusal = #expect(throws: PodRefusal.self) { try read("60", length: "201") }

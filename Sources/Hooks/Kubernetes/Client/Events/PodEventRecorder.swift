@@ -46,6 +46,8 @@ package struct PodEventRecorder: Sendable {
   }
 
   /// Sends queued Events until the task is cancelled. Call it once.
+  ///
+  /// - Throws: `CancellationError`, which is the only way it ends.
   package func run() async throws {
     var deduplicator = EventDeduplicator()
     // The rate limiter's scheduled time for the previous Event.

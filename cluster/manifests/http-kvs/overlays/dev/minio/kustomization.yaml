@@ -9,4 +9,4 @@ resources:
   - ../../../../utilities/minio
   - network_policy.yaml
 patches:
-  - path: credentials.yaml
+  - path: patches/stateful_set.yaml

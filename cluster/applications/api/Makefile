@@ -1,0 +1,2 @@
+# The original implementation keeps cortex-api in this folder.
+include ../cortex-api/Makefile
