@@ -58,9 +58,12 @@ nav:
       - docs/how-to/inspect.md
       - docs/how-to/turn-off.md
       - docs/how-to/upgrade.md
+      - docs/how-to/migrate.md
       - docs/how-to/stores.md
       - docs/how-to/redis.md
       - docs/how-to/http-kvs.md
+      - docs/how-to/redis-proxy.md
+      - docs/how-to/chrome-devtools-protocol-server.md
       - docs/how-to/namespace-policies.md
       - docs/how-to/certificates.md
       - docs/how-to/monitoring.md

@@ -21,7 +21,7 @@ tables:
       /startupz/ID: [sidecar, "200 once the application may start, otherwise 503."]
       /metrics: ["sidecar, and webhook on port 8080", "Prometheus metrics."]
       /healthz: ["webhook on port 8081", "200 while the process runs."]
-      /readyz: ["webhook on port 8081", "200 if the certificate, the secret path and the store are usable, otherwise 503 with the reason. The path counts only at startup, and so does the store with Leases."]
+      /readyz: ["webhook on port 8081", "200 if the certificate, the secret path, the store, the queue of Jobs and the semaphore's limits are usable, otherwise 503 with the reason. The path counts only at startup, and so does the store with Leases."]
       /: ["webhook on port 8081", "The operator's page. The parameter `window` is `5m`, `1h` or `24h`."]
   Exit codes:
     note: "The supervisor uses these codes in a guarded container. Otherwise it passes on the application's exit code."

@@ -116,7 +116,7 @@ spec:
             # The RuntimeDefault seccomp profile prevents Chromium's sandbox from working. A page
             # that compromises the browser can then call cortex-api as any user. Remove this if your
             # nodes have a profile that allows the sandbox: see "Keep the sandbox on" in
-            # cluster/applications/chrome-devtools-protocol-server.
+            # docs/how-to/chrome-devtools-protocol-server.md.
             - name: SANDBOX
               value: "false"
             - name: TERMINATION_GRACE_PERIOD
