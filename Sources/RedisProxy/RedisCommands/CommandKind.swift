@@ -16,9 +16,9 @@ package enum CommandKind: Hashable, Sendable {
   case script
   /// Ends a script, a pause or the server, so it must not queue behind other clients' commands.
   case urgent
-  /// Lists, closes or unblocks clients: see ``ClientAdminCommand``.
+  /// Lists, closes or unblocks clients: see `ClientAdminCommand`.
   case clientAdmin
-  /// Changes or reads the client's settings: see ``ClientSession``.
+  /// Changes or reads the client's settings: see `ClientSession`.
   case session(SessionCommand)
   /// Would turn the connection into a replica's.
   case replication

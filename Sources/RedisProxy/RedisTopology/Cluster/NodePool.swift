@@ -3,7 +3,7 @@ package import NIOCore
 package import Redis
 package import RedisUpstream
 
-/// One event loop's connections to the nodes of a cluster. For each node and ``UpstreamKey`` it has
+/// One event loop's connections to the nodes of a cluster. For each node and `UpstreamKey` it has
 /// one that clients share, and dedicated ones that are leased to one client at a time.
 package final class NodePool {
   private struct Key: Hashable {

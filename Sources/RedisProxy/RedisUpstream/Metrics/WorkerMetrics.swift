@@ -18,7 +18,7 @@ package struct WorkerMetrics: Sendable {
     }
   }
 
-  /// Indexed like ``CommandTable/entries``.
+  /// Indexed like `CommandTable.entries`.
   package var commands: [Commands] = []
   package var primaryLatency = LatencyHistogram()
   package var readerLatency = LatencyHistogram()

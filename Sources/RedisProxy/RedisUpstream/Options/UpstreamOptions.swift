@@ -65,7 +65,7 @@ package struct UpstreamOptions: ParsableArguments, Sendable {
 
   package init() {}
 
-  /// Nil if the servers are listed in ``primary`` and ``reader``.
+  /// Nil if the servers are listed in `primary` and `reader`.
   package var sentinel: SentinelConfiguration? { sentinels.configuration(tls: security.tls) }
 
   /// The configured servers of a role. It is empty if the sentinels report them.
