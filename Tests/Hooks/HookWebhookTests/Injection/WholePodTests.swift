@@ -73,7 +73,9 @@ import Testing
     ]
   }
 
-  private func admit(_ name: String) async throws -> (before: JSONValue, after: Admitted) {
+  private func admit(
+    _ name: String, warnings: [String] = []
+  ) async throws -> (before: JSONValue, after: Admitted) {
     let images = StubImages([
       "nginx": (["/ep"], []), "nginx:1.27": (["/ep"], []), "example.test/mesh:1": (["/ep"], []),
     ])
@@ -84,7 +86,7 @@ import Testing
     let before = try #require(review["request"]?["object"])
     let verdict = try await webhookFixture.review(review)
     #expect(verdict.outcome == .granted)
-    #expect(verdict.response.warnings == [])
+    #expect(verdict.response.warnings == warnings)
     return (before, try Admitted(verdict, before, webhookFixture.identity))
   }
 
@@ -121,7 +123,10 @@ import Testing
   }
 
   @Test func aJobsPodWithoutInitContainers() async throws {
-    let (before, after) = try await admit("job-pod")
+    let warning =
+      "expiration 86400 is long: it is the delay of a failover, not a limit on the run time, "
+      + "so 60 is usually right"
+    let (before, after) = try await admit("job-pod", warnings: [warning])
     var expected = before
     addMetadata(&expected, after.token)
     Self.supervise("batch", in: &expected)
