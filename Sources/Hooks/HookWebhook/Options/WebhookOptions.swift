@@ -9,7 +9,6 @@ package struct WebhookOptions: ParsableArguments, Sendable {
   package static let originalSettings: [OriginalSetting] = [
     .init("metrics-bind-address", use: "monitor-address"),
     .init("health-probe-bind-address", use: "monitor-address"),
-    .init("metrics-secure", because: "metrics are served over plain HTTP"),
     .init("enable-http2", because: "the webhook serves HTTP/1.1"),
     .init("zap-log-level", use: "log-level"),
   ]
