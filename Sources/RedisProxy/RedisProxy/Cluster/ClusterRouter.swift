@@ -27,8 +27,9 @@ final class ClusterRouter {
   private let manager: UpstreamManager
   private let cluster: Cluster
   private lazy var transaction = ClusterTransaction(router: self, cluster: cluster)
-  private var queues: [Int: SlotQueue] = [:]
-  private var replies = CircularBuffer<PendingReply>(initialCapacity: 1)
+  // Every command changes these two, and never re-entrantly.
+  @exclusivity(unchecked) private var queues: [Int: SlotQueue] = [:]
+  @exclusivity(unchecked) private var replies = CircularBuffer<PendingReply>(initialCapacity: 1)
   private var writtenReplies = 0
   private var readYourWrites = ReadYourWrites()
   /// Whether the command in flight must end before the next one starts.

@@ -37,7 +37,12 @@ final class SlotQueue {
   }
 
   func append(_ request: SlotRequest) {
-    waiting.append(request)
+    // Most requests are alone in their queue, which then needs no storage.
+    if inFlight == 0, waiting.isEmpty, returned.isEmpty, !isRepeating {
+      send(request, on: connection(for: request))
+    } else {
+      waiting.append(request)
+    }
     advance()
   }
 
