@@ -11,7 +11,7 @@ final class Downloads: Sendable {
   }
 
   /// How long after its start other readers wait for a download. They get no bytes meanwhile.
-  private static let patience = Duration.seconds(1)
+  private static let waitTimeout = Duration.seconds(1)
 
   private let directory: CacheDirectory
   private let clock: any TimeSource
@@ -36,7 +36,7 @@ final class Downloads: Sendable {
   /// Returns when a key's download has ended, or has turned out to be slow.
   func wait(for key: ObjectKey) async {
     guard let download = running.withLock({ $0[key] }) else { return }
-    _ = try? await clock.withDeadline(download.start + Self.patience) {
+    _ = try? await clock.withDeadline(download.start + Self.waitTimeout) {
       try await download.hasEnded.first { $0 ? true : nil }
     }
   }

@@ -13,7 +13,7 @@ final class CommandRouter {
 
   private static let maximumInFlight = 1024
 
-  // Never accessed re-entrantly. Checking that at run time costs 9 % more instructions per command.
+  // These four are never accessed re-entrantly. Checks cost 9 % more instructions per command.
   @exclusivity(unchecked) private(set) var input = CommandBuffer()
   @exclusivity(unchecked) private(set) var session: ClientSession
   @exclusivity(unchecked) private(set) var pinning = PinningStateMachine()

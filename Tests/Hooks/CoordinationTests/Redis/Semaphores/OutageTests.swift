@@ -60,6 +60,7 @@ import Testing
       await #expect(throws: StoreError.self) {
         try await store.reconcile(key, length: 2, deadline: deadline)
       }
+      // Redis's own clock must pass this time, and a frozen server sends no event.
       try await Task.sleep(for: configuration.staleAfter)
       queue.server.resume()
       try await waitUntil("the late command has run") { try await store.counts(key).length == 2 }
