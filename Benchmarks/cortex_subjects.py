@@ -65,8 +65,6 @@ class Gateway(Subject):
             "ADDRESS": f"127.0.0.1:{port}",
             "MONITOR_ADDRESS": f"127.0.0.1:{free_port()}", "OPENAI_API_KEY": "sk-benchmark",
             "OPENAI_BASE_URL": f"http://127.0.0.1:{provider.port}/v1", "LAMEDUCK": "0s",
-            # nginx and smg run without their access logs too.
-            "LOG_LEVEL": "notice",
             # The budget is tracked but never exhausted.
             "RATE_LIMIT_PER_INTERVAL": "1000000000000",
         }
