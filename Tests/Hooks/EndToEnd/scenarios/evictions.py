@@ -5,7 +5,7 @@ import time
 
 from case import require, scenario
 from installation import LOCK
-from workloads import LABELS, application, deployment, job, lock, permit, pod, stateful_set
+from workloads import KEY, LABELS, application, deployment, job, lock, permit, pod, stateful_set
 
 EXPIRATION = 60
 LIMIT = 90
@@ -77,7 +77,8 @@ def dead_node(case):
                 "deny": (deployment, lock("deny", None, EXPIRATION)),
                 "forced": (stateful_set, lock("forced", None, EXPIRATION, force_delete="true"))}
     left = {"stateful": (stateful_set, lock("stateful", None, EXPIRATION)), "bare": (None, lock("bare")),
-            "permit": (deployment, permit(length=1)), "unguarded": (deployment, {})}
+            "permit": (deployment, permit(length=1)), "unguarded": (deployment, {}),
+            "stateful-permit": (stateful_set, permit(length=1, key="stateful-permit"))}
     before = start(case, replaced | left)
     with fault(case, "kill the node", case.cluster.kill_node, case.cluster.start_node) as killed:
         def seconds(name, timeout):
@@ -90,6 +91,12 @@ def dead_node(case):
         stranded = {before[name] for name in replaced} & {each["metadata"]["uid"] for each in case.list("pods")}
         require(not stranded, f"the Pods {stranded} are still terminating, and would block an update")
         unguarded = seconds("unguarded", 400)
+        # Kubernetes never replaces a StatefulSet's Pod on a dead node, so an operator has to act.
+        case.expect_alert("ExactlyOneNothingRuns", key="stateful")
+        case.expect_alert("AtLeastSemaphoreNothingRuns", key="stateful-permit")
+        paged = {alert.get("key") for alert in case.cluster.prometheus.fired(case.started, case.namespace)
+                 if alert["severity"] == "critical"}
+        require(paged <= {"stateful", "stateful-permit", KEY}, f"critical alerts fired for the keys {paged}")
     case.sleep(10)
     for name in replaced:
         runs = case.history(name).runs

@@ -170,8 +170,8 @@ def holder_and_witness_die(case):
 
 @scenario(alone=True, store="leases", limit=600)
 def cut_off_with_its_witness(case):
-    """The two reach only each other, for longer than a tolerance of two minutes."""
-    tolerance = 120
+    """The two reach only each other, for longer than a tolerance of three minutes. That delay pages."""
+    tolerance = 180
     move_leader_to_holder_node(case)
     case.start_pair(application("--ignore-term"), annotations=lock(expiration=EXPIRATION, outage_tolerance=tolerance))
     (witness,) = wait_for_witnesses(case, [KEY])
@@ -180,6 +180,7 @@ def cut_off_with_its_witness(case):
         stack.enter_context(case.cluster.partitioned(case.pod("holder"), but=witness["status"]["podIP"]))
         cut = case.note("cut the holder and its witness off")
         figures = case.expect_handover(timeout=tolerance + 60)
+    case.expect_alert("ExactlyOneFailoverDelayed")
     stopped = case.history().of("holder")[-1].end - cut
     require(stopped > EXPIRATION, f"the witness kept the holder running for only {stopped:.0f} s")
     case.sleep(10)
