@@ -92,12 +92,13 @@ def dead_node(case):
         require(not stranded, f"the Pods {stranded} are still terminating, and would block an update")
         unguarded = seconds("unguarded", 400)
         # Kubernetes never replaces a StatefulSet's Pod on a dead node, so an operator has to act.
-        case.expect_alert("ExactlyOneNothingRuns", key="stateful")
-        case.expect_alert("AtLeastSemaphoreNothingRuns", key="stateful-permit")
-        paged = {alert.get("key") for alert in case.cluster.prometheus.fired(case.started, case.namespace)
-                 if alert["severity"] == "critical"}
-        require(paged <= {"stateful", "stateful-permit", KEY}, f"critical alerts fired for the keys {paged}")
+        case.expect_alert("ExactlyOneNothingRuns", timeout=120, key="stateful")
+        case.expect_alert("AtLeastSemaphoreNothingRuns", timeout=120, key="stateful-permit")
     case.sleep(10)
+    paged = {alert.get("key") for alert in case.cluster.prometheus.fired(case.started, case.namespace)
+             if alert["severity"] == "critical"}
+    # Kubernetes evicts the bare Pod and the permit's after five minutes, which is also when their keys would page.
+    require(paged <= {"stateful", "stateful-permit", "bare", KEY}, f"critical alerts fired for the keys {paged}")
     for name in replaced:
         runs = case.history(name).runs
         require(len(runs) == 2 and runs[0].end < runs[1].start, f"{name} has the runs {runs}")
