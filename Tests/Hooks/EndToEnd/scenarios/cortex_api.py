@@ -49,8 +49,11 @@ class Gateway:
         self.cluster = case.cluster
         self.key = None
 
-    def deploy(self, folder):
-        """Applies a folder of manifests, with the provider's URL and this machine's Redis, and waits for all Pods."""
+    def deploy(self, folder, **variables):
+        """Applies a folder of manifests, with the provider's URL and this machine's Redis, and waits for all Pods.
+
+        `variables` are added to the environment of cortex-api.
+        """
         case = self.case
         self._start_stand_ins()
         overlay = self.cluster.state / case.namespace
@@ -61,9 +64,9 @@ class Gateway:
             "namespace": NAME,
             "resources": [os.path.relpath(self.cluster.hooks.checkout / "cluster/manifests" / NAME / folder, overlay)],
             "images": [{"name": "docker.io/library/redis", "newName": redis_name, "newTag": redis_tag}],
-            "patches": [{"target": {"kind": "Deployment"}, "patch": json.dumps([{
-                "op": "add", "path": "/spec/template/spec/containers/0/env/-",
-                "value": {"name": "OPENAI_BASE_URL", "value": url}}])}]}))
+            "patches": [{"target": {"kind": "Deployment"}, "patch": json.dumps([
+                {"op": "add", "path": "/spec/template/spec/containers/0/env/-", "value": {"name": name, "value": value}}
+                for name, value in {"OPENAI_BASE_URL": url, **variables}.items()])}]}))
 
         self.kubectl("create", "namespace", NAME)
         case.cleanup.callback(self.cluster.kubectl, "delete", "namespace", NAME, timeout=300)
@@ -151,7 +154,7 @@ class Gateway:
 @scenario(limit=1200, alone=True)
 def base(case):
     gateway = Gateway(case)
-    seconds = gateway.deploy("base")
+    seconds = gateway.deploy("base", AGENT_MODELS="stand-in")
     gateway.check()
     return f"ready after {seconds:.0f} s; a completion, a rendered page, a PDF and merged metrics"
 
