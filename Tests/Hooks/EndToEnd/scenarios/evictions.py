@@ -97,7 +97,7 @@ def dead_node(case):
     case.sleep(10)
     paged = {alert.get("key") for alert in case.cluster.prometheus.fired(case.started, case.namespace)
              if alert["severity"] == "critical"}
-    # Kubernetes evicts the bare Pod and the permit's after five minutes, which is also when their keys would page.
+    # The Pods "bare" and "permit" are evicted after five minutes, just as their alerts are due, so those may fire.
     require(paged <= {"stateful", "stateful-permit", "bare", KEY}, f"critical alerts fired for the keys {paged}")
     for name in replaced:
         runs = case.history(name).runs

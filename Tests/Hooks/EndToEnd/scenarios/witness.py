@@ -170,7 +170,7 @@ def holder_and_witness_die(case):
 
 @scenario(alone=True, store="leases", limit=600)
 def cut_off_with_its_witness(case):
-    """The two reach only each other, for longer than a tolerance of three minutes. That delay pages."""
+    """The two reach only each other, for longer than a tolerance of three minutes. An alert reports the delay."""
     tolerance = 180
     move_leader_to_holder_node(case)
     case.start_pair(application("--ignore-term"), annotations=lock(expiration=EXPIRATION, outage_tolerance=tolerance))
