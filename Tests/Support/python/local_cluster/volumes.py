@@ -40,12 +40,15 @@ def variable(pod, entry):
 
 
 def write(pod, volume):
-    """Creates or updates a volume's folder. Each file changes atomically."""
+    """Creates or updates a volume's folder. Each file changes atomically, and only if its content does."""
     folder = pod.folder / "volumes" / volume["name"]
     folder.mkdir(parents=True, exist_ok=True)
     (settings,) = (value for key, value in volume.items() if key != "name")
     for source in volume.get("projected", {}).get("sources") or [volume]:
         for path, content in files(pod, source):
+            # A container that is starting may be about to mount this file, which fails once it has been replaced.
+            if (folder / path).exists() and (folder / path).read_bytes() == content:
+                continue
             (folder / ".new").write_bytes(content)
             (folder / ".new").chmod(settings["defaultMode"])
             (folder / ".new").rename(folder / path)
