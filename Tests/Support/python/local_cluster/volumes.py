@@ -46,7 +46,7 @@ def write(pod, volume):
     (settings,) = (value for key, value in volume.items() if key != "name")
     for source in volume.get("projected", {}).get("sources") or [volume]:
         for path, content in files(pod, source):
-            # A container that is starting may be about to mount this file, which fails once it has been replaced.
+            # Replacing a file makes a concurrent bind mount of it fail with ENOENT.
             if (folder / path).exists() and (folder / path).read_bytes() == content:
                 continue
             (folder / ".new").write_bytes(content)
