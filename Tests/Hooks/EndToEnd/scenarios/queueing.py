@@ -31,10 +31,13 @@ def wait_for_completion(case, timeout):
 
 
 def resumed_jobs(case, *other_namespaces):
-    """Returns their names in order. Resource versions are ordered as the writes of the Events were."""
+    """Returns their names in the order in which they were resumed.
+
+    The Job controller's workers write their Events in any order, but each Event has the version of its resumed Job.
+    """
     events = [event for namespace in (case.namespace, *other_namespaces) for event in case.cluster.list("events", namespace)]
-    events.sort(key=lambda event: int(event["metadata"]["resourceVersion"]))
-    return [event["involvedObject"]["name"] for event in events if event["reason"] == "Resumed"]
+    jobs = [event["involvedObject"] for event in events if event["reason"] == "Resumed"]
+    return [each["name"] for each in sorted(jobs, key=lambda each: int(each["resourceVersion"]))]
 
 
 @scenario(limit=900, alone=True)
