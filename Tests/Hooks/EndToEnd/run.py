@@ -11,9 +11,12 @@
 """
 
 import argparse
+import contextlib
+import itertools
 import os
 import random
 import shutil
+import signal
 import subprocess
 import sys
 import threading
@@ -27,12 +30,17 @@ from case import SCENARIOS, Case
 from commands import ROOT, CommandError, wait_until
 from heartbeats import Failure
 from monitoring import Prometheus
+from namespace_cluster.backend import NamespaceCluster
 from workloads import KINDS, SELECTOR
 
 LOGS = ROOT / ".build/log/e2e"
 # Seconds between the starts of two scenarios. Starting Pods is what costs CPU time.
 STAGGER = 4
 TIMELINE_LINES = 30
+# Groups that spend an hour waiting for Kubernetes' timeouts, and those that use this hour on a second cluster.
+# All other groups have the machine to themselves.
+WAITING_GROUPS = {"evictions", "http-kvs", "leases", "on-call", "availability", "off-switch"}
+SECOND_CLUSTER_GROUPS = {"slow-writes", "chaos", "cortex-api", "stores", "install"}
 
 
 class Runner:
@@ -42,16 +50,58 @@ class Runner:
         self.cluster = cluster
         self.options = options
         self.passed = []
+        self.errors = []
         self._webhook = {}
 
     def run_all(self, selected):
         # An interrupted run leaves these behind in a cluster that is kept.
         self.cluster.kubectl("delete", KINDS, "--all-namespaces", f"--selector={SELECTOR}", "--now", "--wait=false")
         self._run_side_by_side([scenario for scenario in selected if not scenario.alone])
-        for scenario in selected:
-            if scenario.alone:
-                self._prepare_to_run_alone(scenario)
-                self._run(scenario)
+        alone = [scenario for scenario in selected if scenario.alone]
+        moved = self._for_second_cluster(alone)
+        staying = [scenario for scenario in alone if scenario not in moved]
+        for is_waiting, stretch in itertools.groupby(staying, key=lambda scenario: scenario.group in WAITING_GROUPS):
+            with contextlib.ExitStack() as stack:
+                if is_waiting and moved:
+                    stack.enter_context(self._running_on_second_cluster(moved))
+                    moved = []
+                for scenario in stretch:
+                    self._prepare_to_run_alone(scenario)
+                    self._run(scenario)
+
+    def _for_second_cluster(self, alone):
+        """Returns the scenarios that run on a second cluster: none if it would save no time or cannot be started."""
+        can_start = isinstance(self.cluster, NamespaceCluster) and not (self.options.keep or self.options.attach)
+        if not can_start or not any(scenario.group in WAITING_GROUPS for scenario in alone):
+            return []
+        return [scenario for scenario in alone if scenario.group in SECOND_CLUSTER_GROUPS]
+
+    @contextlib.contextmanager
+    def _running_on_second_cluster(self, selected):
+        """Runs scenarios in another process during a `with` block, whose end waits for them."""
+        by_name = {scenario.name: scenario for scenario in selected}
+        options = [f"--{name}={getattr(self.options, name)}" for name in ("programs", "manifests", "store", "seed")]
+
+        def relay(lines):
+            for line in lines:
+                print(f"{line.rstrip()}  [second cluster]\n", end="", flush=True)
+                if line.startswith("PASS  "):
+                    self.passed.append(by_name[line.split()[1]])
+
+        # In a session of its own, so that Ctrl-C reaches it only once, and it can remove its cluster.
+        with subprocess.Popen([sys.executable, "-B", __file__, *options, *by_name], text=True, start_new_session=True,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as process:
+            reader = threading.Thread(target=relay, args=[process.stdout], daemon=True)
+            reader.start()
+            try:
+                yield
+                process.wait()
+            finally:
+                process.send_signal(signal.SIGINT)
+                process.wait()
+                reader.join()
+        if process.returncode and all(scenario in self.passed for scenario in selected):
+            self.errors.append(f"the run on the second cluster ended with status {process.returncode}")
 
     def _run_side_by_side(self, selected):
         slots = threading.Semaphore(self.options.jobs)
@@ -138,13 +188,17 @@ def main():
         runner.run_all(selected)
         failed = [scenario.name for scenario in selected if scenario not in runner.passed]
         if failed:
-            cluster.collect_diagnostics(LOGS / "cluster", [*installation.HOOKS, installation.ETCD, installation.QUEUE])
+            folder = LOGS / cluster.state.name
+            cluster.collect_diagnostics(folder, [*installation.HOOKS, installation.ETCD, installation.QUEUE])
             for node in cluster.nodes:
-                (LOGS / "cluster" / f"{node}.log").write_text(cluster.node_log(node))
+                (folder / f"{node}.log").write_text(cluster.node_log(node))
+            print(f"Diagnostics of the cluster: {folder}", flush=True)
     print(f"{len(runner.passed)} of {len(selected)} scenarios passed in {time.monotonic() - started:.0f} s")
     if failed:
         sys.exit(f"Repeat the failed ones with: make e2e STORE={options.store} SEED={options.seed}"
                  f" ONLY=\"{' '.join(failed)}\"")
+    if runner.errors:
+        sys.exit("\n".join(runner.errors))
 
 
 if __name__ == "__main__":
