@@ -24,7 +24,7 @@ class Scenario:
     function: typing.Callable
     # The time limit in seconds.
     limit: float
-    # Whether it disturbs other scenarios, or is disturbed by them.
+    # Whether it needs a cluster to itself, because it disturbs other scenarios or is disturbed by them.
     alone: bool
     # The environment variables that it needs on the webhook of exactly-one-pod-hook.
     webhook: dict

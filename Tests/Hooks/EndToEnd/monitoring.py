@@ -35,8 +35,9 @@ class Prometheus:
                 "scrape_configs": [{"job_name": "pods", "file_sd_configs": [{"files": [str(folder / "targets.json")]}]},
                                    self._api_server_job()]}))
             with (self._cluster.state / "prometheus.log").open("w") as log, subprocess.Popen([
-                    *self._cluster.pod_network_command(), "prometheus", f"--config.file={folder / 'prometheus.yml'}",
-                    f"--storage.tsdb.path={folder / 'data'}", f"--web.listen-address={ADDRESS}"], stderr=log) as process:
+                    *self._cluster.pod_network_command(), "setpriv", "--pdeathsig=KILL", "prometheus",
+                    f"--config.file={folder / 'prometheus.yml'}", f"--storage.tsdb.path={folder / 'data'}",
+                    f"--web.listen-address={ADDRESS}"], stdout=log, stderr=log) as process:
                 threading.Thread(target=self._discover, args=[folder / "targets.json", stop], daemon=True).start()
                 try:
                     hooks = "count by (component) (hippocampus_build_info and on (instance) process_ready)"

@@ -41,6 +41,8 @@ TIMELINE_LINES = 30
 # All other groups have the machine to themselves.
 WAITING_GROUPS = {"evictions", "http-kvs", "leases", "on-call", "availability", "off-switch"}
 SECOND_CLUSTER_GROUPS = {"slow-writes", "chaos", "cortex-api", "stores", "install"}
+# It checks that `make uninstall` leaves nothing, which includes what the scenarios before it have caused.
+STAYS_ON_FIRST_CLUSTER = "install/uninstall-and-install"
 
 
 class Runner:
@@ -74,7 +76,8 @@ class Runner:
         can_start = isinstance(self.cluster, NamespaceCluster) and not (self.options.keep or self.options.attach)
         if not can_start or not any(scenario.group in WAITING_GROUPS for scenario in alone):
             return []
-        return [scenario for scenario in alone if scenario.group in SECOND_CLUSTER_GROUPS]
+        return [scenario for scenario in alone
+                if scenario.group in SECOND_CLUSTER_GROUPS and scenario.name != STAYS_ON_FIRST_CLUSTER]
 
     @contextlib.contextmanager
     def _running_on_second_cluster(self, selected):
@@ -89,7 +92,8 @@ class Runner:
                     self.passed.append(by_name[line.split()[1]])
 
         # In a session of its own, so that Ctrl-C reaches it only once, and it can remove its cluster.
-        with subprocess.Popen([sys.executable, "-B", __file__, *options, *by_name], text=True, start_new_session=True,
+        command = ["setpriv", "--pdeathsig=INT", sys.executable, "-B", __file__, *options, *by_name]
+        with subprocess.Popen(command, text=True, start_new_session=True,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as process:
             reader = threading.Thread(target=relay, args=[process.stdout], daemon=True)
             reader.start()
