@@ -27,7 +27,8 @@ groups:
           count by (namespace) (process_ready == 1 and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
           and on () increase(apiserver_admission_webhook_rejection_count{name="fail-closed.at-least-semaphore-pod-hook.kaidotio.github.io"}[3m]) > 0
           unless sum by (namespace) (increase(admissions_total[3m]) and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"}) > 0
-        for: 2m
+        # As long as the range, so that refusals from before the webhooks were ready cannot fire it.
+        for: 3m
         labels:
           severity: critical
         annotations:

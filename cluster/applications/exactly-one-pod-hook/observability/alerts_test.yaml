@@ -307,6 +307,19 @@ tests:
           - labels: '{alertname="ExactlyOneWebhookUnreachable",alertstate="firing",namespace="hippocampus",severity="critical"}'
             value: 1
 
+  - name: Pods are refused while no webhook runs, and none is created after its return
+    interval: 15s
+    input_series:
+      - series: hippocampus_build_info{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",component="exactly-one-pod-hook",version="v1"}
+        values: _x8 1x40
+      - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+        values: _x8 1x40
+      - series: apiserver_admission_webhook_rejection_count{name="fail-closed.exactly-one-pod-hook.kaidotio.github.io"}
+        values: 0+1x8 8x40
+    promql_expr_test:
+      - expr: max_over_time(ALERTS{alertname="ExactlyOneWebhookUnreachable",alertstate="firing"}[12m])
+        eval_time: 12m
+
   - name: keys with a failover, a refused second replica, a refused only Pod, a refused update, a crash and no sidecar
     interval: 1m
     input_series:
