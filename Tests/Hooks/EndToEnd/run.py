@@ -41,7 +41,7 @@ TIMELINE_LINES = 30
 # All other groups have the machine to themselves.
 WAITING_GROUPS = {"evictions", "http-kvs", "leases", "on-call", "availability", "off-switch"}
 SECOND_CLUSTER_GROUPS = {"slow-writes", "chaos", "cortex-api", "stores", "install"}
-# It checks that `make uninstall` leaves nothing, which includes what the scenarios before it have caused.
+# This scenario checks that `make uninstall` leaves nothing, so it must see the objects of the earlier scenarios.
 STAYS_ON_FIRST_CLUSTER = "install/uninstall-and-install"
 
 
@@ -91,7 +91,7 @@ class Runner:
                 if line.startswith("PASS  "):
                     self.passed.append(by_name[line.split()[1]])
 
-        # In a session of its own, so that Ctrl-C reaches it only once, and it can remove its cluster.
+        # The process has its own session, because a second SIGINT from Ctrl-C could interrupt the removal of its cluster.
         command = ["setpriv", "--pdeathsig=INT", sys.executable, "-B", __file__, *options, *by_name]
         with subprocess.Popen(command, text=True, start_new_session=True,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as process:
