@@ -11,6 +11,8 @@ from . import documents, programs
 # Environment variables that hold a listen address.
 LISTEN_VARIABLES = ("ADDRESS", "MONITOR_ADDRESS")
 _LOOPBACK = re.compile(r"(127\.|localhost:|\[::1\]:|unix:)")
+# Linux's default `net.ipv4.ip_local_port_range`. A port that an outgoing connection has taken cannot be bound.
+_EPHEMERAL_PORTS = range(32768, 61000)
 # The repositories of other projects. Add one only if the project's own makers publish it.
 UPSTREAM = {
     "docker.io/library/busybox", "docker.io/library/redis", "docker.io/chrislusf/seaweedfs",
@@ -45,14 +47,20 @@ def variables(text: str) -> dict:
 
 
 def port_problems(item: dict) -> list:
-    """Checks that each of our containers declares the non-loopback ports it listens on."""
+    """Checks that our containers listen on no ephemeral port, and declare their non-loopback ports."""
     template = documents.pod_template(item)
     found = []
     for container in documents.containers(template[1]) if template else []:
         if not programs.IMAGE.match(container.get("image", "")):
             continue
-        ports = {str(port["containerPort"]) for port in container.get("ports") or []}
-        found += [f"container {container['name']}: {entry['name']} is {entry['value']}, but that port is not declared"
-                  for entry in container.get("env") or [] if entry["name"] in LISTEN_VARIABLES
-                  and not _LOOPBACK.match(entry.get("value", "")) and entry["value"].rpartition(":")[2] not in ports]
+        declared = {str(port["containerPort"]) for port in container.get("ports") or []}
+        for entry in container.get("env") or []:
+            if entry["name"] not in LISTEN_VARIABLES:
+                continue
+            address = entry.get("value", "")
+            port, setting = address.rpartition(":")[2], f"container {container['name']}: {entry['name']} is {address}"
+            if not _LOOPBACK.match(address) and port not in declared:
+                found.append(f"{setting}, but that port is not declared")
+            if port.isdigit() and int(port) in _EPHEMERAL_PORTS:
+                found.append(f"{setting}, but an outgoing connection can take that port: use one below {_EPHEMERAL_PORTS.start}")
     return found

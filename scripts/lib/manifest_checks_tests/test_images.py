@@ -39,6 +39,11 @@ class ImageTests(unittest.TestCase):
                          "spec.template.spec.containers.0.ports.0.containerPort", 8000)
         self.assertRegex(" ".join(problems(objects)), "ADDRESS is 0.0.0.0:8080, but that port is not declared")
 
+    def test_a_sidecar_does_not_listen_on_an_ephemeral_port(self):
+        objects = change(rendered("cortex-api/overlays/dev"), "Deployment/cortex-api",
+                         "spec.template.spec.initContainers.1.env.0.value", "127.0.0.1:59222")
+        self.assertRegex(" ".join(problems(objects)), "ADDRESS is 127.0.0.1:59222, but an outgoing connection can take that port")
+
 
 if __name__ == "__main__":
     unittest.main()

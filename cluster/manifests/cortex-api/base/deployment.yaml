@@ -101,8 +101,10 @@ spec:
           imagePullPolicy: IfNotPresent
           restartPolicy: Always
           env:
+            # The default port, 59222, is an ephemeral port. While this container restarts, a
+            # connection between two other containers could take it.
             - name: ADDRESS
-              value: 127.0.0.1:59222
+              value: 127.0.0.1:9222
             - name: MONITOR_ADDRESS
               value: 0.0.0.0:8082
             - name: DATA_DIR
@@ -221,7 +223,7 @@ spec:
               value: /var/run/secrets/cortex-api/api-keys.json
             # The sidecar requires no token on a loopback address.
             - name: CHROME_DEVTOOLS_PROTOCOL_URL
-              value: http://127.0.0.1:59222
+              value: http://127.0.0.1:9222
           ports:
             - name: http
               containerPort: 8080
