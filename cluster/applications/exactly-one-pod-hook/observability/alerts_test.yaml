@@ -307,6 +307,22 @@ tests:
           - labels: '{alertname="ExactlyOneWebhookUnreachable",alertstate="firing",namespace="hippocampus",severity="critical"}'
             value: 1
 
+  - name: a controller has backed off, so that minutes pass between its refused Pods
+    interval: 30s
+    input_series:
+      - series: hippocampus_build_info{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",component="exactly-one-pod-hook",version="v1"}
+        values: 1x40
+      - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+        values: 1x40
+      - series: apiserver_admission_webhook_rejection_count{name="fail-closed.exactly-one-pod-hook.kaidotio.github.io"}
+        values: 16x9 17x10 18x19
+    promql_expr_test:
+      - expr: max_over_time(ALERTS{alertstate="firing",alertname="ExactlyOneWebhookUnreachable"}[20m])
+        eval_time: 20m
+        exp_samples:
+          - labels: '{alertname="ExactlyOneWebhookUnreachable",alertstate="firing",namespace="hippocampus",severity="critical"}'
+            value: 1
+
   - name: Pods are refused while no webhook runs, and none is created after its return
     interval: 15s
     input_series:

@@ -26,10 +26,12 @@ groups:
         # The API server has refused Pods for lack of a response, and the ready webhooks have seen none.
         expr: |
           count by (namespace) (process_ready == 1 and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
+          and on (namespace) (process_ready offset 1m == 1 and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"} offset 1m)
           and on () increase(apiserver_admission_webhook_rejection_count{name="fail-closed.exactly-one-pod-hook.kaidotio.github.io"}[3m]) > 0
           unless sum by (namespace) (increase(admissions_total[3m]) and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}) > 0
-        # As long as the range, so that refusals from before the webhooks were ready cannot fire it.
-        for: 3m
+        # Shorter than the range, because a controller that has backed off retries only after minutes. With the
+        # offset it equals the range, so refusals from before the webhooks were ready cannot fire the alert.
+        for: 2m
         labels:
           severity: critical
         annotations:
