@@ -9,6 +9,7 @@ class Checks:
     def __init__(self, root: pathlib.Path, validator, hooks: list):
         self.root, self.validator, self.hooks = root, validator, hooks
         self.sources = programs.Sources(root / "Sources")
+        self.image_variables = images.variables((root / "Dockerfile").read_text(encoding="utf-8"))
         self.non_public_ranges = addresses.non_public_ranges(root / "Sources")
         self.page = (root / "cluster/manifests/README.md").read_text(encoding="utf-8")
 
@@ -20,7 +21,7 @@ class Checks:
         for item in group:
             name = f"{item.get('kind')}/{item.get('metadata', {}).get('name')}"
             texts = self.validator.problems(item) + pod_security.problems(item) + rules.problems(item) \
-                + pods.problems(item) + programs.problems(item, self.sources) + images.port_problems(item)
+                + pods.problems(item) + programs.problems(item, self.sources) + images.port_problems(item, self.image_variables)
             if installed:
                 texts += rules.installed_problems(item)
                 texts += layout.base_problems(item) if layout.is_base(place) else []

@@ -46,21 +46,30 @@ def variables(text: str) -> dict:
     return {name: dict(re.findall(r"ENV (\w+)=(\S+)", lines)) for name, lines in stages}
 
 
-def port_problems(item: dict) -> list:
-    """Checks that our containers listen on no ephemeral port, and declare their non-loopback ports."""
+def port_problems(item: dict, image_variables: dict) -> list:
+    """Checks that our containers listen on no ephemeral port, and declare their non-loopback ports.
+
+    `image_variables` is the result of `variables`.
+    """
     template = documents.pod_template(item)
     found = []
     for container in documents.containers(template[1]) if template else []:
-        if not programs.IMAGE.match(container.get("image", "")):
+        if not (image := programs.IMAGE.match(container.get("image", ""))):
             continue
         declared = {str(port["containerPort"]) for port in container.get("ports") or []}
-        for entry in container.get("env") or []:
-            if entry["name"] not in LISTEN_VARIABLES:
-                continue
-            address = entry.get("value", "")
-            port, setting = address.rpartition(":")[2], f"container {container['name']}: {entry['name']} is {address}"
+        for name, address in _listen_addresses(container, image_variables.get(image[1], {})).items():
+            port, setting = address.rpartition(":")[2], f"container {container['name']}: {name} is {address}"
             if not _LOOPBACK.match(address) and port not in declared:
                 found.append(f"{setting}, but that port is not declared")
             if port.isdigit() and int(port) in _EPHEMERAL_PORTS:
                 found.append(f"{setting}, but an outgoing connection can take that port: use one below {_EPHEMERAL_PORTS.start}")
     return found
+
+
+def _listen_addresses(container: dict, defaults: dict) -> dict:
+    """Returns {variable: address}. An argument overrides the container's variable, which overrides the image's."""
+    settings = defaults | {entry["name"]: entry.get("value", "") for entry in container.get("env") or []}
+    for argument in container.get("args") or []:
+        if option := re.fullmatch(r"--([\w-]+)=(.*)", str(argument)):
+            settings[programs.environment_variable(option[1])] = option[2]
+    return {name: address for name, address in settings.items() if name in LISTEN_VARIABLES}

@@ -40,9 +40,16 @@ class ImageTests(unittest.TestCase):
         self.assertRegex(" ".join(problems(objects)), "ADDRESS is 0.0.0.0:8080, but that port is not declared")
 
     def test_a_sidecar_does_not_listen_on_an_ephemeral_port(self):
-        objects = change(rendered("cortex-api/overlays/dev"), "Deployment/cortex-api",
-                         "spec.template.spec.initContainers.1.env.0.value", "127.0.0.1:59222")
-        self.assertRegex(" ".join(problems(objects)), "ADDRESS is 127.0.0.1:59222, but an outgoing connection can take that port")
+        for path, value, address in (
+            ("env.0.value", "127.0.0.1:59222", "127.0.0.1:59222"),
+            ("args", ["--address=127.0.0.1:32768"], "127.0.0.1:32768"),
+            # Without a setting, the image's applies.
+            ("env", [], "0.0.0.0:59222"),
+        ):
+            with self.subTest(path):
+                objects = change(rendered("cortex-api/overlays/dev"), "Deployment/cortex-api",
+                                 f"spec.template.spec.initContainers.1.{path}", value)
+                self.assertIn(f"ADDRESS is {address}, but an outgoing connection can take that port", " ".join(problems(objects)))
 
 
 if __name__ == "__main__":

@@ -34,6 +34,9 @@ spec:
             # Half of the memory limit.
             - --max-reply-buffer-bytes=67108864
             - --monitor-address=:8080
+          ports:
+            - name: monitor
+              containerPort: 8080
           resources:
             requests:
               cpu: 100m
