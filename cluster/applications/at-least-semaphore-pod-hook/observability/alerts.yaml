@@ -28,8 +28,8 @@ groups:
           and on (namespace) (process_ready offset 1m == 1 and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"} offset 1m)
           and on () increase(apiserver_admission_webhook_rejection_count{name="fail-closed.at-least-semaphore-pod-hook.kaidotio.github.io"}[3m]) > 0
           unless sum by (namespace) (increase(admissions_total[3m]) and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"}) > 0
-        # Shorter than the range, because a controller that has backed off retries only after minutes. With the
-        # offset it equals the range, so refusals from before the webhooks were ready cannot fire the alert.
+        # A refusal counts for 3 minutes, so one retry of a controller that has backed off can fire the alert.
+        # One from before the webhooks were ready cannot: `offset` and `for` add up to those 3 minutes.
         for: 2m
         labels:
           severity: critical
