@@ -12,6 +12,7 @@ from workloads import EXPIRATION, LOCK_SIDECAR, application, lock, permit
 CREDENTIALS = "var/run/secrets/hippocampus-state/credentials"
 # The shortest that Kubernetes allows. The default is a day.
 TOKEN_SECONDS = 600
+WEBHOOK_ALERTS = ("ExactlyOneWebhookGone", "AtLeastSemaphoreWebhookGone")
 
 
 def expect_either_route(case):
@@ -65,6 +66,7 @@ def without_webhooks(case):
             if replicas:
                 case.cluster.hooks.wait_until_ready()
 
+    wait_for_webhook_alerts_to_resolve(case)
     try:
         scale(0)
         yield
@@ -72,8 +74,14 @@ def without_webhooks(case):
         scale(2)
 
 
+def wait_for_webhook_alerts_to_resolve(case):
+    """Waits until no WebhookGone alert fires. To Prometheus, two outages with no scrape between them are one."""
+    case.wait("the alerts of an earlier outage to resolve",
+              lambda: not any(map(case.cluster.prometheus.is_firing, WEBHOOK_ALERTS)), timeout=90, interval=2)
+
+
 def expect_webhook_alerts(case, timeout=60):
-    for name in ("ExactlyOneWebhookGone", "AtLeastSemaphoreWebhookGone"):
+    for name in WEBHOOK_ALERTS:
         case.expect_alert(name, timeout)
 
 

@@ -21,7 +21,7 @@ from workloads import (
     stateful_set,
 )
 
-from .availability import expect_webhook_alerts
+from .availability import expect_webhook_alerts, wait_for_webhook_alerts_to_resolve
 from .evictions import EXPIRATION, fault, move_leader_to_holder_node, start
 from .witness import kill_replicas, killed_afterwards, wait_for_witnesses
 
@@ -112,6 +112,7 @@ def remove_webhooks(case, by_force):
     workloads = {(name := f"{guard}-{kind}-{policy}"): (build, annotate(name, policy))
                  for guard, annotate in GUARDS.items() for kind, build in builders.items() for policy in POLICIES}
     start(case, workloads)
+    wait_for_webhook_alerts_to_resolve(case)
     if by_force:
         wait_for_witnesses(case, [name for name in workloads if name.startswith("lock-")])
     replicas = [pod for hook in HOOKS for pod in case.cluster.hooks.webhooks(hook)]
