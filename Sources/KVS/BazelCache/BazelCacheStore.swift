@@ -8,7 +8,11 @@ import ServiceLifecycle
 ///
 /// Bazel takes a cached action as a promise that it can download the outputs later, and fails if it
 /// cannot. An action whose outputs are gone is therefore missing, and a hit counts as a use of its
-/// outputs. Values that are not Bazel's pass through, as do uncached reads.
+/// outputs.
+///
+/// These rules apply only to the keys of build caches. Any other value is opaque, even if its key
+/// looks like one of Bazel's, as those of restic's packs do. In a build cache, uncached reads pass
+/// through, and so do values that cannot be parsed as an action, such as ccache's.
 package struct BazelCacheStore: ObjectStore {
   private enum Action: Sendable {
     case missing
@@ -25,8 +29,7 @@ package struct BazelCacheStore: ObjectStore {
   private let limiter = MessageLimiter()
 
   /// - Parameters:
-  ///   - rebuildableKeys: The keys of build caches. Only there are blobs verified and values written
-  ///     again. Actions are checked everywhere.
+  ///   - rebuildableKeys: The keys of build caches.
   ///   - hasLifecycle: Whether the store may remove values by their age, as a bucket can.
   ///   - hasLocalCache: Whether `base` is a `CachingObjectStore`.
   package init(
@@ -70,7 +73,7 @@ package struct BazelCacheStore: ObjectStore {
   }
 
   private func isAction(_ key: ObjectKey, _ request: ReadRequest) -> Bool {
-    request.cacheUse != .never && BazelKey(key, as: .action) != nil
+    request.cacheUse != .never && rebuildableKeys.contains(key) && BazelKey(key, as: .action) != nil
   }
 
   /// Reads an action, and checks its outputs.
@@ -78,10 +81,7 @@ package struct BazelCacheStore: ObjectStore {
     do {
       return try await base.read(key, ReadRequest()) { result in
         guard case .content(let info, _, let content) = result else { return .missing }
-        guard info.size <= OutputList.maximumBytes else {
-          return OutputList.beginsLikeActionResult(try await content.next())
-            ? .missing : .large(info)
-        }
+        guard info.size <= OutputList.maximumBytes else { return .large(info) }
         return try await limiter.withMessage(ofSize: info.size) {
           let bytes = try await content.collect()
           if let list = try? OutputList(actionResult: bytes, of: key) {

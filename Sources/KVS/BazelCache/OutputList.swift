@@ -51,11 +51,6 @@ package struct OutputList: Sendable {
     }
   }
 
-  /// Whether a value begins with an output, as the result of an action with many outputs does.
-  static func beginsLikeActionResult(_ bytes: ByteBuffer?) -> Bool {
-    [0x12, 0x1A].contains(bytes?.readableBytesView.first)
-  }
-
   private mutating func add(_ digest: BazelDigest) throws {
     if let file = try blob(digest) { files.insert(file) }
   }

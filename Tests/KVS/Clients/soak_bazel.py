@@ -23,7 +23,7 @@ class Bazel(ServerTest):
         return hits
 
     def test_outputs_outlast_the_load_of_other_clients_while_their_actions_are_used(self):
-        server = self.start("--store", self.folder(), "--max-store-bytes", "4MiB")
+        server = self.start("--store", self.folder(), "--max-store-bytes", "4MiB", "--build-cache-prefix", "bazel/")
         self.assertEqual(self.build_with_a_new_last_source(server), 0)
         numbers = itertools.count()
         for values, hits in (11, 4), (11, 4), (11, 4), (11, 4), (11, 4), (11, 4), (60, 0):

@@ -2,8 +2,10 @@
 
 import base64
 import hashlib
+import itertools
 import json
 import os
+import random
 import re
 import threading
 
@@ -41,7 +43,7 @@ class BazelTest(ServerTest):
 
 class InADirectory(BazelTest):
     def test_an_action_is_a_miss_without_any_one_of_its_outputs(self):
-        server = self.start()
+        server = self.start("--build-cache-prefix", "bazel/")
         self.replay(server, "store")
         # The action that makes a directory has a tree, two files and a message on standard error.
         self.assertEqual(sorted(len(outputs(action)) for action in ACTIONS), [1] * 9 + [4])
@@ -53,7 +55,7 @@ class InADirectory(BazelTest):
                 self.assertEqual([server.status(method, action) for method in ("GET", "HEAD")], [200, 200])
 
     def test_outputs_are_evicted_no_sooner_than_their_actions(self):
-        server = self.start("--store", self.folder(), "--max-store-bytes", "4MiB")
+        server = self.start("--store", self.folder(), "--max-store-bytes", "4MiB", "--build-cache-prefix", "bazel/")
         self.replay(server, "store")
         for number in range(60):
             if number % 10 == 0:
@@ -81,6 +83,27 @@ class InADirectory(BazelTest):
             for value in b"\xcc\xac\x01ccache", b'{"outputFiles": []}', b"", bytes(100_000), bytes(5 << 20):
                 self.assertEqual(server.status("PUT", path, value), 200)
                 self.assertTrue(server.request("GET", path).body == value)
+
+    def test_outside_a_prefix_every_value_comes_back_whatever_its_key(self):
+        randomness = random.Random(1)
+        # Actions whose outputs are missing, and values around the sizes that decide how an action is read.
+        values = [VALUES[action] for action in ACTIONS] + [
+            first + randomness.randbytes(size - 1)
+            for size, first in zip((1, 64 << 10, (64 << 10) + 1, 16 << 20, (16 << 20) + 1, 17 << 20),
+                                   itertools.cycle((b"\x1a", b"\x12")), strict=False)]
+        # The layouts of restic, Git LFS, Bazel and Gradle, and a neighbour of the prefix.
+        directories = "/backup/data/ac/", "/lfs/objects/ac/ac/", "/ac/", "/cas/", "/gradle/", "/bazel-old/ac/"
+        for options in [], ["--build-cache-prefix", "bazel/"]:
+            server = self.start(*options)
+            for directory, value in itertools.product(directories, values):
+                path = directory + randomness.randbytes(randomness.choice((20, 32, 48, 64))).hex()
+                with self.subTest(options=options, path=path, size=len(value)):
+                    self.assertEqual(server.status("PUT", path, value), 200)
+                    self.assertTrue(server.request("GET", path).body == value)
+                    self.assertEqual(server.request("GET", path, headers={"Range": "bytes=-1"}).body, value[-1:])
+                    self.assertEqual(server.status("HEAD", path), 200)
+                    self.assertEqual(server.status("PROPFIND", path, headers={"Depth": "0"}), 207)
+                    self.assertEqual(server.status("DELETE", path), 200)
 
     def test_a_build_cache_cannot_hold_state(self):
         response = self.start("--build-cache-prefix", "bazel/").request("LOCK", "/bazel/state", b'{"ID": "1"}')

@@ -31,7 +31,7 @@ tables:
       400: "The request is invalid, the body or a Bazel blob does not match its digest, or the S3 server cannot store this key."
       401: "The token is missing or unknown."
       403: "The token lacks the right, or a browser wrote with Basic authentication."
-      404: "The key is missing or has expired, or it is a Bazel action whose outputs are gone."
+      404: "The key is missing or has expired, or it is a Bazel action below a `--build-cache-prefix` whose outputs are gone."
       408: "The request stalled."
       409: "The lock is no longer held, or MinIO or SeaweedFS cannot store both `a` and `a/b`."
       412: "The condition failed."
@@ -57,7 +57,7 @@ tables:
     rows:
       ccache: ["4.7.5", "`remote_storage = http://ci:TOKEN@kvs:8080/ccache`"]
       sccache: ["0.16.0", "`SCCACHE_WEBDAV_ENDPOINT=http://kvs:8080`, `SCCACHE_WEBDAV_KEY_PREFIX=sccache`, `SCCACHE_WEBDAV_TOKEN=TOKEN`"]
-      Bazel: ["9.0.0", "`--remote_cache=http://ci:TOKEN@kvs:8080/bazel`"]
+      Bazel: ["9.0.0", "`--remote_cache=http://ci:TOKEN@kvs:8080/bazel`, and `--build-cache-prefix bazel/` on the server"]
       Gradle: ["9.3.1", "`HttpBuildCache` with `url = 'http://kvs:8080/gradle/'`, `allowInsecureProtocol = true`, `push = true`, and the token as the password"]
       OpenTofu: ["1.11.5", "`backend \"http\"`"]
       rclone: ["1.73.3", "`type = webdav`, `vendor = rclone`, `url = http://kvs:8080`, `bearer_token = TOKEN`. The token also needs `list`."]

@@ -92,8 +92,8 @@ struct StoreOptions: ParsableArguments {
     },
     help: """
       Comma-separated prefixes of data that can be rebuilt, such as bazel/,gradle/. It takes no \
-      locks, and Bazel's blobs are verified and kept while they are in use. All replicas need the \
-      same prefixes.
+      locks. Only there are Bazel's blobs verified, and its actions hidden once their outputs are \
+      gone. All replicas need the same prefixes.
       """)
   private var buildCachePrefixes: [String] = []
 

@@ -58,11 +58,12 @@ struct BazelCacheStoreTests {
     #expect(try await cache(origin).get(action) == .missing)
   }
 
-  @Test("An action that is too large to check is a miss")
-  func hugeAction() async throws {
+  @Test("A value that is too large to parse is served", arguments: ["\u{12}", "\u{1A}", "a"])
+  func hugeValue(byte: String) async throws {
     let origin = MemoryObjectStore(clock: clock)
-    try await origin.put(action, String(repeating: "\u{12}", count: OutputList.maximumBytes + 1))
-    #expect(try await cache(origin).get(action) == .missing)
+    let size = OutputList.maximumBytes + 1
+    try await origin.put(action, String(repeating: byte, count: size))
+    #expect(try await cache(origin).head(ObjectKey(action), ReadRequest()).info?.size == size)
   }
 
   @Test("An output of another size does not count")

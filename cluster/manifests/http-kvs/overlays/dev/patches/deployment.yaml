@@ -11,6 +11,8 @@ spec:
             # The mesh authorizes clients; see authorization_policy.yaml.
             - name: ALLOW_ANONYMOUS
               value: "true"
+            - name: BUILD_CACHE_PREFIX
+              value: bazel/,ccache/,gradle/,sccache/
             - name: S3_BUCKET
               value: http-kvs
             - name: S3_ENDPOINT_URL
