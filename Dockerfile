@@ -10,17 +10,16 @@ ARG TARGETARCH
 WORKDIR /source
 COPY scripts/setup/tools scripts/setup/
 # Static libraries such as expat come from this stage, and the pinned image does not get their security updates.
-RUN apt-get update && apt-get upgrade --yes && scripts/setup/tools c-libraries make
+RUN apt-get update && apt-get upgrade --yes && scripts/setup/tools c-libraries
 COPY Package.swift VERSION ./
 COPY Benchmarks Benchmarks
 COPY Sources Sources
 COPY Tests Tests
-COPY Makefile ./
 COPY scripts scripts
 ARG PRODUCT
 RUN --mount=type=cache,id=hippocampus-$TARGETARCH,target=/source/.build,sharing=locked \
     if [ "$PRODUCT" = minio ]; then scripts/setup/tools python3 minio && programs=.build/tools; \
-    else make "dist-$PRODUCT" && programs=.build/dist; fi \
+    else scripts/build/dist "$PRODUCT" && programs=.build/dist; fi \
     && scripts/release/image-root "$PRODUCT" "$programs" /image
 
 FROM scratch AS image

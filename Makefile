@@ -10,22 +10,17 @@ export PATH := $(CURDIR)/.build/tools:$(PATH)
 # The released executables. Each has an image of the same name.
 PRODUCTS := exactly-one-pod-hook at-least-semaphore-pod-hook http-kvs exporter-merger redis-proxy \
   chrome-devtools-protocol-server cortex-api
-DIST_BUILDS := $(addprefix dist-,$(PRODUCTS))
 CONTROL_PLANE := kubectl kube-apiserver kube-controller-manager etcd-3.5 openssl python3
 # `make e2e` uses kind if Docker is running. Otherwise it assembles a cluster from these programs.
 NAMESPACE_CLUSTER := $(CONTROL_PLANE) kube-scheduler kubelet kube-proxy containerd runc cni-plugins dnsmasq \
   ip iptables
-E2E_BUILDS := dist-exactly-one-pod-hook dist-at-least-semaphore-pod-hook dist-pod-supervisor dist-http-kvs
-# Only one group of scenarios needs the four programs in the Pod of cortex-api.
-ifneq ($(if $(filter cortex-api,$(SKIP)),,$(filter cortex-api%,$(or $(ONLY),cortex-api))),)
-E2E_BUILDS += dist-cortex-api dist-redis-proxy dist-chrome-devtools-protocol-server dist-exporter-merger
-endif
+E2E_PROGRAMS := exactly-one-pod-hook at-least-semaphore-pod-hook
+# Only one group of scenarios each needs http-kvs, and the four programs in the Pod of cortex-api.
+e2e_selects = $(if $(filter $(1),$(SKIP)),,$(filter all $(1)%,$(ONLY)))
+E2E_PROGRAMS += $(if $(call e2e_selects,http-kvs),http-kvs)
+E2E_PROGRAMS += $(if $(call e2e_selects,cortex-api),cortex-api redis-proxy chrome-devtools-protocol-server exporter-merger)
 SWIFT_SOURCES := Sources Tests Benchmarks Package.swift
-# Optimised builds have their own folders, so that they do not invalidate the build of demo and tests.
-# Swift exports every symbol of a static program, which also keeps the linker from dropping unused code.
-# A process reads all of its relocations at start, so packing them saves memory. That needs lld and glibc 2.36.
-STATIC := -c release --static-swift-stdlib --scratch-path .build/static -Xlinker --no-export-dynamic \
-  -Xswiftc -use-ld=lld -Xlinker -zpack-relative-relocs
+# This optimised build has its own folder, so that it does not invalidate the build of demo and tests.
 # scripts/release/sbom, which the tests run on these programs, reads the map of lld.
 SOAK_BUILD := -c release -Xswiftc -enable-testing -Xswiftc -use-ld=lld --scratch-path .build/soak
 SIMULATOR := .build/soak/release/simulator
@@ -47,8 +42,12 @@ demo: demo-needs ## Show both hooks at work, installed by their chart on a real 
 demo-needs:
 	@scripts/setup/tools c-libraries
 	@[ -x .build/unoptimised/exactly-one-pod-hook ] || echo "The first build takes 6 to 12 minutes on two cores."
-	@scripts/build/alongside 'scripts/setup/tools $(CONTROL_PLANE) helm' \
+	@scripts/build/alongside 'make --no-print-directory demo-tools' \
 	  scripts/build/product exactly-one-pod-hook at-least-semaphore-pod-hook
+
+.PHONY: demo-tools
+demo-tools:
+	@scripts/setup/tools $(CONTROL_PLANE) helm
 
 DEMO_CORTEX = python=$$(scripts/setup/python-environment Tests/Support/python/local_models.txt) && \
   "$$python" -B Demo/cortex_api.py
@@ -59,17 +58,20 @@ demo-cortex: cortex-api ## Chat with a small local model through cortex-api; MOD
 	@$(DEMO_CORTEX) $(if $(MODEL),'$(MODEL)')
 
 .PHONY: test
-test: ## Run all tests, or some: ONLY=KVS names folders in Tests/, FILTER=text names tests
+test: ## Run the tests that need no server but Redis; ONLY=KVS names folders in Tests/, FILTER=text names tests
 	@$(PREPARE_TESTS) $(ONLY)
 	@scripts/test/run $(ONLY) --filter '$(FILTER)'
 
-.PHONY: test-dist
-test-dist: test-tools $(DIST_BUILDS) dist-provider-constant ## Run the tests that start programs on those of `make build`
-	@PROGRAMS=$(DIST) scripts/test/run --programs-only $(ONLY) --filter '$(FILTER)'
+.PHONY: test-all
+test-all: ## Run all tests, also those with clusters, S3 servers and browsers; takes ONLY and FILTER too
+	@$(PREPARE_TESTS) --all $(ONLY)
+	@scripts/test/run --all $(ONLY) --filter '$(FILTER)'
 
-.PHONY: test-tools
-test-tools:
-	@$(PREPARE_TESTS) --no-build $(ONLY)
+.PHONY: test-dist
+test-dist: ## Run the tests that start programs on those of `make build`
+	@$(PREPARE_TESTS) --all --no-build $(ONLY)
+	@scripts/build/dist $(PRODUCTS) provider-constant
+	@PROGRAMS=$(DIST) scripts/test/run --all --programs-only $(ONLY) --filter '$(FILTER)'
 
 # The unit tests of all modules that use threads or tasks.
 CONCURRENT_TESTS := $(filter-out Tests/Fuzzing/% Tests/Support/% \
@@ -80,16 +82,16 @@ RACE_TESTS = $(or $(foreach path,$(ONLY),$(or $(filter Tests/$(path:Tests/%=%)%,
 
 .PHONY: test-races
 test-races: ## Run the unit tests of the concurrent modules under ThreadSanitizer; ONLY=… selects
-	@export RACES=1 && $(PREPARE_TESTS) $(RACE_TESTS)
-	@PROGRAMS=.build/races/unoptimised scripts/test/run --filter '$(FILTER)' $(RACE_TESTS)
+	@export RACES=1 && $(PREPARE_TESTS) --all $(RACE_TESTS)
+	@PROGRAMS=.build/races/unoptimised scripts/test/run --all --filter '$(FILTER)' $(RACE_TESTS)
 
 .PHONY: test-models
-test-models: cortex-api ## Test cortex-api on llama-server, Ollama and Open WebUI; RECORD=1 updates what `make test` replays
+test-models: cortex-api ## Test cortex-api on llama-server, Ollama and Open WebUI; RECORD=1 updates the recordings
 	@scripts/setup/tools python3 ollama llama-server
 	@scripts/setup/python-environment >/dev/null
 	@scripts/setup/python-environment Tests/Cortex/Clients/frameworks.txt >/dev/null
 	@python3 -B Tests/Support/python/local_models.py
-	@MODELS=$(if $(filter-out 0,$(RECORD)),record,real) scripts/test/run --filter '$(FILTER)' \
+	@MODELS=$(if $(filter-out 0,$(RECORD)),record,real) scripts/test/run --all --filter '$(FILTER)' \
 	  Cortex/Clients/test_{real_models,coding_clients}
 	@scripts/setup/tools chromium
 	@UV_EXCLUDE=Tests/Cortex/Clients/open_webui_excluded.txt \
@@ -98,17 +100,17 @@ test-models: cortex-api ## Test cortex-api on llama-server, Ollama and Open WebU
 	  .build/venv/bin/python -B Tests/Cortex/Clients/open_webui.py
 	@$(DEMO_CORTEX) .build/models/test.gguf </dev/null
 	@$(DEMO_CORTEX) </dev/null
-	@MODELS=real scripts/test/run --jobs 1 --filter '$(FILTER)' Documents/test_{cortex,coding_clients}
+	@MODELS=real scripts/test/run --all --jobs 1 --filter '$(FILTER)' Documents/test_{cortex,coding_clients}
 
 soak simulate fuzz: export ENABLE_TESTING = 1
 
 .PHONY: soak
 soak: ## Run the tests at full size, optimised, with their timing checks; takes hours
-	@export SOAK=1 && $(PREPARE_TESTS) $(ONLY)
+	@export SOAK=1 && $(PREPARE_TESTS) --all $(ONLY)
 	@scripts/setup/tools bazel chromedriver prometheus-3 vault syft
 	@for name in $(PRODUCTS); do scripts/release/image-root $$name; done
 	@scripts/build/with-progress build-soak swift build $(SOAK_BUILD) --product hippocampusPackageTests
-	@SOAK=1 PROGRAMS=.build/soak/release scripts/test/run --jobs 1 $(ONLY) --filter '$(FILTER)'
+	@SOAK=1 PROGRAMS=.build/soak/release scripts/test/run --all --jobs 1 $(ONLY) --filter '$(FILTER)'
 
 .PHONY: simulate
 simulate: ## Simulate the hooks under faults for DURATION=60 seconds; ONLY=lock/redis selects, SEED=… traces one
@@ -165,7 +167,8 @@ hook-manifests: ## Regenerate the hooks' Kustomize bases from the chart, and the
 	@scripts/generate/manifests
 
 .PHONY: reference
-reference: ## Regenerate docs/reference/ from the built executables and the manifests
+reference: ## Regenerate docs/reference/ from the executables and the manifests
+	@scripts/build/product $(PRODUCTS)
 	@scripts/setup/tools kubectl
 	@"$$(scripts/setup/python-environment)" scripts/generate/reference .build/unoptimised
 	@"$$(scripts/setup/python-environment)" scripts/generate/network-reference
@@ -177,10 +180,12 @@ screenshots: ## Retake the screenshots in docs/images/ from the built executable
 
 .PHONY: man
 man: ## Write manual pages into .build/man
+	@scripts/build/product $(PRODUCTS)
 	@"$$(scripts/setup/python-environment)" scripts/generate/reference --man .build/man .build/unoptimised
 
 .PHONY: e2e
-e2e: $(if $(PROGRAMS),,$(E2E_BUILDS)) ## Test on two real kubelets; STORE=leases|redis|etcd, ONLY=… names scenarios
+e2e: ## Run the core scenarios on two real kubelets; ONLY=all or ONLY=… selects others, STORE=leases|redis|etcd
+	@$(if $(PROGRAMS),,scripts/build/dist $(E2E_PROGRAMS))
 	@scripts/setup/tools kubectl openssl gcc busybox redis-server redis-8-server etcd-3.5 etcdctl crane curl docker-registry helm promtool \
 	  $$(docker info >/dev/null 2>&1 && echo kind || echo $(NAMESPACE_CLUSTER))
 	@"$$(scripts/setup/python-environment)" -B Tests/Hooks/EndToEnd/run.py --programs '$(or $(PROGRAMS),$(DIST))' \
@@ -210,14 +215,16 @@ docs-site: ## Build the documentation site into .build/site, and check its links
 	@"$$(scripts/setup/python-environment)" scripts/generate/site
 
 .PHONY: build
-build: $(addprefix dist-,$(or $(ONLY),$(PRODUCTS))) ## Build optimised, static, stripped binaries into .build/dist; ONLY=… names some
+build: ## Build optimised, static, stripped binaries into .build/dist; ONLY=… names some
+	@scripts/build/dist $(or $(ONLY),$(PRODUCTS))
+
+IMAGE_PROGRAMS = $(if $(PROGRAMS)$(PLATFORM),,$(filter $(PRODUCTS),$(or $(ONLY),$(PRODUCTS))))
 
 .PHONY: images
 images: ## Build the images; ONLY=… names some, REGISTRY=… PUSH=1 publishes them
 	@$(NEED_PYTHON)
 	@scripts/release/images --check $(ONLY)
-	@for name in $(if $(PROGRAMS)$(PLATFORM),,$(filter $(PRODUCTS),$(or $(ONLY),$(PRODUCTS)))); do \
-	  $(MAKE) --no-print-directory dist-$$name; done
+	@$(if $(IMAGE_PROGRAMS),scripts/build/dist $(IMAGE_PROGRAMS))
 	@scripts/release/images $(ONLY)
 
 .PHONY: release
@@ -229,16 +236,6 @@ release: ## Test this version, publish it to REGISTRY=…, and sign it with COSI
 products:
 	@echo $(PRODUCTS)
 
-# The images of both hooks contain the supervisor.
-dist-exactly-one-pod-hook dist-at-least-semaphore-pod-hook: dist-pod-supervisor
-
-dist-%:
-	@scripts/setup/tools c-libraries
-	@mkdir -p $(DIST)
-	@scripts/build/with-progress release-$* swift build $(STATIC) --product $*
-	@strip --strip-all -o $(DIST)/$* .build/static/release/$*
-	@ls -lh $(DIST)/$* | awk '{ print $$9, $$5 }'
-
 .PHONY: bench
 bench: bench-binaries ## Compare the release binaries with their peers: Benchmarks/RESULTS.md; ONLY=http-kvs
 	@Benchmarks/all $(ONLY)
@@ -248,12 +245,12 @@ bench-quick: bench-binaries ## Check in a few minutes that the benchmarks work: 
 	@Benchmarks/all --quick $(ONLY)
 
 .PHONY: bench-binaries
-bench-binaries: dependencies $(DIST_BUILDS) dist-admission-constant dist-s3-constant dist-exposition-parse \
-  dist-provider-constant
+bench-binaries: dependencies
+	@scripts/build/dist $(PRODUCTS) admission-constant s3-constant exposition-parse provider-constant
 
 .PHONY: dependencies
 dependencies: ## Install the servers and clients that the tests use
-	@$(PREPARE_TESTS) --no-build
+	@$(PREPARE_TESTS) --all --no-build
 
 .PHONY: clean
 clean: ## Remove everything that was built or downloaded

@@ -10,7 +10,7 @@ let executables = [
   "exporter-merger", "chrome-devtools-protocol-server",
 ]
 
-/// The executables that the Python tests start. scripts/build/product sets `SELECTED_PROGRAMS`.
+/// The executables that the Python tests start. scripts/build/swiftpm sets `SELECTED_PROGRAMS`.
 let selectedPrograms =
   names(in: "SELECTED_PROGRAMS")
   ?? executables + ["admission-constant", "exposition-parse", "provider-constant", "s3-constant"]
@@ -57,6 +57,7 @@ let shared: [Target] = [
   tests("Shared/WebSocket", [.nioWebSocket]),
   tests("Shared/Redis"),
   tests("Shared/ChromeDevTools", ["DevToolsTestSupport"]),
+  integrationTests("Shared/ChromeDevTools", ["DevToolsTestSupport"]),
 ]
 
 // MARK: - Components
@@ -90,13 +91,18 @@ let hooks: [Target] = [
   tests("Hooks/GrantFile"),
   tests("Hooks/Kubernetes", fixtures: true, ["JSONPatchSupport"]),
   tests("Hooks/EtcdClient"),
-  tests("Hooks/Coordination", ["RedisModel"]),
+  tests("Hooks/Coordination"),
   tests("Hooks/StoreAPI", ["HookTestSupport"]),
   tests("Hooks/HookSidecar", ["HookTestSupport"]),
   tests("Hooks/HookStatus", ["HookTestSupport"]),
   // These also test PodInjection through admission, and that a sidecar reads what the webhook
   // wrote.
   tests("Hooks/HookWebhook", ["HookSidecar", "HookTestSupport", "JSONPatchSupport"]),
+
+  integrationTests("Hooks/ImageRegistry", [.crypto]),
+  integrationTests("Hooks/EtcdClient"),
+  integrationTests("Hooks/Coordination", ["RedisModel"]),
+  integrationTests("Hooks/HookWebhook", ["HookTestSupport"]),
 ]
 
 let cortex: [Target] = [
@@ -119,6 +125,7 @@ let cortex: [Target] = [
   tests("Cortex/Accounting"),
   tests("Cortex/Streaming"),
   tests("Cortex/Gateway"),
+  integrationTests("Cortex/WebTools", ["DevToolsTestSupport"]),
 ]
 
 let kvs: [Target] = [
@@ -131,8 +138,9 @@ let kvs: [Target] = [
   executable("KVS/http-kvs", ["KeyValueServer"]),
 
   tool("Tests/KVS/file-store-worker", ["ObjectStore"]),
-  tests("KVS/ObjectStore", fixtures: true, ["BazelCache", "file-store-worker"]),
+  tests("KVS/ObjectStore", ["BazelCache", "file-store-worker"]),
   tests("KVS/KeyValueServer"),
+  integrationTests("KVS/ObjectStore"),
 ]
 
 let redisProxy: [Target] = [
@@ -404,13 +412,20 @@ func supportLibrary(
 
 /// The tests of the library in `folder`. They depend on that library and on `TestSupport`.
 func tests(
-  _ folder: String, fixtures: Bool = false, _ dependencies: [Target.Dependency] = []
+  _ folder: String, suffix: String = "Tests", fixtures: Bool = false,
+  _ dependencies: [Target.Dependency] = []
 ) -> Target {
   let libraries = Set([name(folder), "TestSupport"]).sorted()
   return .testTarget(
-    name: "\(name(folder))Tests",
-    dependencies: libraries.map { .target(name: $0) } + dependencies, path: "Tests/\(folder)Tests",
-    resources: fixtures ? [.copy("Fixtures")] : [],
+    name: name(folder) + suffix,
+    dependencies: libraries.map { .target(name: $0) } + dependencies,
+    path: "Tests/\(folder)\(suffix)", resources: fixtures ? [.copy("Fixtures")] : [],
     // Tests gain nothing from optimisation, and the optimiser of Swift 6.3 crashes on some.
     swiftSettings: settings() + [.unsafeFlags(["-Onone"], .when(configuration: .release))])
+}
+
+/// The tests of the library in `folder` that need a server other than Redis. Only `make test-all`
+/// builds them. They link to the helpers that they share with the library's other tests.
+func integrationTests(_ folder: String, _ dependencies: [Target.Dependency] = []) -> Target {
+  tests(folder, suffix: "IntegrationTests", dependencies)
 }

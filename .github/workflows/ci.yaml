@@ -8,6 +8,15 @@ permissions:
   contents: read
 jobs:
   test:
+    name: ${{ matrix.name }}
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - name: test
+            command: .ci/run
+          - name: test-all
+            command: make test-all docs docs-site
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     container:
@@ -21,10 +30,10 @@ jobs:
           persist-credentials: false
       # The checkout belongs to the runner's user, and the container runs as root.
       - run: git config --global --add safe.directory "$PWD"
-      - run: .ci/run
+      - run: ${{ matrix.command }}
       - if: failure()
         uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
         with:
-          name: logs
+          name: logs-${{ matrix.name }}
           path: .build/log
           include-hidden-files: true

@@ -23,7 +23,8 @@ class ScriptCase(unittest.TestCase):
                 (root / "scripts" / script).parent.mkdir(parents=True, exist_ok=True)
                 shutil.copy(ROOT / "scripts" / script, root / "scripts" / script)
             (root / ".build").mkdir(exist_ok=True)
-            (root / ".build/venv").symlink_to(ROOT / ".build/venv")
+            for venv in "venv", "venv-quick":
+                (root / ".build" / venv).symlink_to(ROOT / ".build/venv")
             result = subprocess.run([root / "scripts" / name, *arguments], text=True, timeout=TIMEOUT,
                                     env=os.environ | {"PROGRAMS": str(root / "programs")},
                                     stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
@@ -31,11 +32,11 @@ class ScriptCase(unittest.TestCase):
 
 
 def module(body):
-    return f"import os, unittest\nclass Case(unittest.TestCase):\n    def test_it(self): {body}\n"
+    return f"import os, shutil, unittest\nclass Case(unittest.TestCase):\n    def test_it(self): {body}\n"
 
 
 class RunTests(ScriptCase):
-    PASSING = {"Tests/A/test_passing.py": module("pass")}
+    PASSING = {"Tests/A/needs.toml": "", "Tests/A/test_passing.py": module("pass")}
 
     def test_one_summary_covers_all_jobs(self):
         status, output = self.run_script("test/run", {**self.PASSING, "Tests/A/test_b.py": module("pass")}, "A")
@@ -66,6 +67,7 @@ class RunTests(ScriptCase):
 
     def test_a_bundle_that_lacks_a_selected_target_is_an_error(self):
         files = {"Tests/A/OneTests/One.swift": "", "Tests/B/TwoTests/Two.swift": "",
+                 "Tests/A/needs.toml": "", "Tests/B/needs.toml": "",
                  "programs/hippocampusPackageTests.xctest":
                      '#!/bin/sh\n[ "$3" = --list-tests ] && echo "OneTests.Suite/it()" || echo "Ran 1 test in 0 s"'}
         status, output = self.run_script("test/run", files)
@@ -74,13 +76,37 @@ class RunTests(ScriptCase):
         status, output = self.run_script("test/run", files, "A")
         self.assertEqual(status, 0, output)
 
+    def test_only_a_run_of_all_tiers_includes_the_listed_tests(self):
+        files = {**self.PASSING, "Tests/A/Slow/test_one.py": module("pass"), "Tests/A/test_pods.py": module("pass"),
+                 "Tests/A/needs.toml": '[test-all]\ntests = ["Slow"]\nclusters = ["test_po*"]'}
+        self.assertRegex(self.run_script("test/run", files)[1], "runs 2 more modules.*\nRan 1 tests .* 1 passed")
+        self.assertRegex(self.run_script("test/run", files, "--all")[1], "in all\n\nRan 3 tests .* 3 passed")
+        self.assertEqual(self.run_script("test/run", files, "A/Slow"),
+                         (1, "error: `make test` leaves out Tests/A/Slow; run `make test-all ONLY=A/Slow`\n"))
+
+    def test_the_quick_tier_finds_only_its_own_tools_and_programs(self):
+        finds = ("print('found:', *filter(shutil.which, ['sh', 'curl', 'openssl', 'jq']),"
+                 " *sorted({'a', 'b'} & set(os.listdir(os.environ['PROGRAMS'])))); self.fail()")
+        files = {"Tests/A/test_it.py": module(finds), "programs/a": "", "programs/b": "",
+                 "Tests/A/needs.toml": 'programs = ["a"]\ntools = ["curl"]\n[test-all]\nprograms = ["b"]\ntools = ["jq"]'}
+        self.assertIn("found: sh curl a\n", self.run_script("test/run", files)[1])
+        self.assertIn("found: sh curl openssl jq a b\n", self.run_script("test/run", files, "--all")[1])
+
+    def test_two_clusters_never_run_at_once(self):
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        exclusive = module(f"self.assertEqual(os.system('flock --nonblock {folder}/lock sleep 1'), 0)")
+        files = {f"Tests/A/test_{number}.py": exclusive for number in range(3)}
+        status, output = self.run_script("test/run", {**files, "Tests/A/needs.toml": '[test-all]\nclusters = ["*"]'}, "--all")
+        self.assertEqual(status, 0, output)
+
 
 class PrepareTests(ScriptCase):
     FILES = {
-        "Tests/A/needs.toml": 'programs = ["a"]\ntools = ["minio"]\npackages = ["boto3"]',
+        "Tests/A/needs.toml": 'programs = ["a"]\ntools = ["curl"]\npackages = ["redis"]\n'
+                              '[test-all]\ntests = ["Clients/test_own", "S*"]\ntools = ["minio"]\npackages = ["boto3"]',
         "Tests/A/Clients/test_one.py": "", "Tests/A/Clients/test_own.py": "", "Tests/A/Clients/test_own.txt": "",
         "Tests/A/StoreTests/Store.swift": "struct ListTests {}",
-        "Tests/AB/needs.toml": 'programs = ["b"]\ntools = ["helm"]\nimages = ["b"]',
+        "Tests/AB/needs.toml": '[test-all]\ntests = ["test_two"]\nprograms = ["b"]\ntools = ["helm"]\nimages = ["b"]',
         "Tests/AB/test_two.py": "", "Tests/AB/HookTests/Hook.swift": ""}
 
     def commands(self, *paths):
@@ -88,24 +114,29 @@ class PrepareTests(ScriptCase):
         self.assertEqual(status, 0, output)
         return output.replace(" >/dev/null", "").splitlines()
 
+    def test_the_quick_tier_builds_and_installs_nothing_for_the_other(self):
+        self.assertEqual(self.commands(), [
+            "scripts/setup/tools curl ip python3", "scripts/setup/python-environment --quick redis",
+            "scripts/build/product HookTests a"])
+
     def test_a_component_gets_only_its_own_needs(self):
-        self.assertEqual(self.commands("A"), [
-            "scripts/setup/tools ip minio python3", "scripts/setup/python-environment --only boto3",
+        self.assertEqual(self.commands("--all", "A"), [
+            "scripts/setup/tools curl ip minio python3", "scripts/setup/python-environment --only boto3 redis",
             "scripts/setup/python-environment Tests/A/Clients/test_own.txt", "scripts/build/product StoreTests a"])
 
     def test_a_python_module_needs_no_swift_tests_and_no_other_environment(self):
-        self.assertEqual(self.commands("Tests/A/Clients/test_one.py")[2:], ["scripts/build/product a"])
+        self.assertEqual(self.commands("--all", "Tests/A/Clients/test_one.py")[2:], ["scripts/build/product a"])
 
     def test_a_swift_suite_needs_no_programs(self):
-        self.assertEqual(self.commands("A/StoreTests/ListTests")[-1], "scripts/build/product StoreTests")
+        self.assertEqual(self.commands("--all", "A/StoreTests/ListTests")[-1], "scripts/build/product StoreTests")
 
     def test_several_paths_get_the_needs_of_all(self):
-        self.assertEqual(self.commands("A/StoreTests", "AB/"), [
-            "scripts/setup/tools helm ip minio python3", "scripts/setup/python-environment --only boto3",
+        self.assertEqual(self.commands("--all", "A/StoreTests", "AB/"), [
+            "scripts/setup/tools curl helm ip minio python3", "scripts/setup/python-environment --only boto3 redis",
             "scripts/release/image-root b", "scripts/build/product StoreTests HookTests b"])
 
     def test_without_a_selection_everything_is_built(self):
-        self.assertEqual(self.commands()[-1], "scripts/build/product --all-tests")
+        self.assertEqual(self.commands("--all")[-1], "scripts/build/product StoreTests HookTests a b")
 
     def test_an_unknown_path_is_refused_with_the_closest_choices(self):
         for path, choices in (("a", "A, AB"), ("A/Client/test_one", "A/Clients, A/StoreTests"),
@@ -114,8 +145,13 @@ class PrepareTests(ScriptCase):
                 self.assertEqual(self.run_script("test/prepare", self.FILES, "AB", path),
                                  (1, f"error: no test matches Tests/{path}; choose from {choices}\n"))
 
-    def test_missing_or_misspelt_needs_are_an_error(self):
-        for files, error in (({}, "needs.toml is missing"), ({"Tests/C/needs.toml": "tool = []"}, "has a list tool")):
+    def test_missing_or_invalid_needs_are_an_error(self):
+        for files, error in (
+                ({}, "needs.toml is missing"), ({"Tests/C/needs.toml": "tool = []"}, "has a list tool"),
+                ({"Tests/C/needs.toml": 'images = ["c"]'}, "has a list images at its top"),
+                ({"Tests/C/needs.toml": 'tools = ["etcd"]'}, "installs etcd for `make test`"),
+                ({"Tests/C/needs.toml": '[test-all]\ntests = ["test_old"]'}, "lists test_old, which matches no test"),
+                ({"Tests/C/needs.toml": "", "Tests/C/test_it.txt": ""}, "has a Python environment of its own")):
             with self.subTest(error):
                 status, output = self.run_script("test/prepare", {"Tests/C/test_it.py": "", **files})
                 self.assertEqual(status, 1, output)

@@ -13,7 +13,7 @@ from playwright.sync_api import expect
 
 import http_client
 import shapes
-import test_teams
+import test_browser
 from agents import Site
 from local_process import Process
 from testbed import ROOT, free_port
@@ -23,7 +23,7 @@ PASSWORD = "correct horse battery"
 ANSWER = "The bakery opens at nine, and is closed on Sundays."
 
 
-class OpenWebUI(test_teams.TeamCase):
+class OpenWebUI(test_browser.BrowserCase):
     def setUp(self):
         super().setUp()
         self.site = self.enterContext(Site())

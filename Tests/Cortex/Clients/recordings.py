@@ -1,6 +1,6 @@
 """Puts a real model server, or a recording of it, behind the gateway.
 
-`make test` replays recordings/CLASS.jsonl. `make test-models` sets MODELS=real, and the provider
+The tests replay recordings/CLASS.jsonl. `make test-models` sets MODELS=real, and the provider
 relays to a real server instead. With MODELS=record, it also rewrites the recordings.
 
 A recording holds each response, and an outline of its request without any prompt text. A replay

@@ -3,7 +3,7 @@
 import unittest
 
 import shapes
-import test_teams
+import test_browser
 from testbed import ROOT, free_port
 
 # Owner, key, team, model and number of requests.
@@ -11,7 +11,7 @@ TRAFFIC = [("ada", "laptop", "search", "claude-sonnet-4-5", 140), ("ada", "ci", 
            ("grace", "codex", "search", "gpt-4.1", 85), ("linus", "support-bot", "support", "gpt-4.1", 45)]
 
 
-class Screenshot(test_teams.TeamCase):
+class Screenshot(test_browser.BrowserCase):
     def test_take(self):
         self.keys("team", "search", "--budget=50")
         self.keys("team", "support", "--budget=20")

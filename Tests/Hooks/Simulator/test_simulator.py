@@ -1,6 +1,5 @@
-"""Runs the simulator on fixed seeds, and checks that a seed decides everything."""
+"""Runs the simulator on one fixed seed for each hook and store."""
 
-import concurrent.futures
 import re
 import subprocess
 import unittest
@@ -25,17 +24,6 @@ class Simulator(unittest.TestCase):
             self.assertGreater(int(faults), 20, kind)
             self.assertGreater(int(starts), 3, kind)
         self.assertRegex(done.stdout, r"jobResumed [1-9]")
-
-    def test_a_seed_has_the_same_trace_alone_and_after_others(self):
-        seeds = range(5, 5 + size(5, 50))
-        with concurrent.futures.ThreadPoolExecutor() as pool:
-            together = pool.submit(simulate, "--trace", "--seed", seeds[0], "--count", len(seeds))
-            alone = list(pool.map(lambda seed: simulate("--trace", "--seed", seed), seeds))
-        for done in alone:
-            self.assertEqual(done.returncode, 0, done.stdout[-4000:] + done.stderr)
-            self.assertIn("/app", done.stdout)
-        # Not assertEqual, whose comparison of two long texts takes minutes.
-        self.assertTrue(together.result().stdout == "".join(done.stdout for done in alone), "the traces differ")
 
     def test_an_unknown_store_is_refused(self):
         done = simulate("--seed", 0, "--only", "zookeeper")

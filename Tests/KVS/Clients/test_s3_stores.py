@@ -1,6 +1,6 @@
 """Replicas of http-kvs and boto3 share a bucket of MinIO, SeaweedFS or Garage.
 
-The behavior of a single store is in ObjectStoreTests/Conformance.
+The behavior of a single store is in ObjectStoreIntegrationTests/Conformance.
 """
 
 import concurrent.futures

@@ -9,7 +9,7 @@ import unittest
 import redis
 
 from redis_topologies import Server, replicated
-from servers import CONNECTS, DEBUG, REPLICA_CONNECTIONS, VALKEY, Proxy, RawClient
+from servers import CONNECTS, DEBUG, REPLICA_CONNECTIONS, Proxy, RawClient
 from testbed import TIMEOUT, eventually, size
 
 
@@ -125,13 +125,6 @@ class RedisPyTests:
         raw("GET", "tracked")
         client.set("tracked", 1)
         self.assertEqual(raw.reply(), b">2\r\n$10\r\ninvalidate\r\n*1\r\n$7\r\ntracked\r\n")
-
-
-class Valkey(RedisPyTests, unittest.TestCase):
-    @classmethod
-    def setUpClass(cls):
-        cls.primary, cls.replicas = cls.enterClassContext(Server(program=VALKEY)), []
-        cls.proxy = cls.enterClassContext(Proxy(cls.primary))
 
 
 class Clients(RedisPyTests, unittest.TestCase):

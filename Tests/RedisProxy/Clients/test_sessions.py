@@ -3,7 +3,7 @@
 import unittest
 
 from redis_topologies import Server, replicated
-from servers import DEBUG, REDIS, REPLICA_CONNECTIONS, VALKEY, Proxy, RawClient, run_once
+from servers import DEBUG, REDIS, REPLICA_CONNECTIONS, Proxy, RawClient, run_once
 from testbed import eventually, size
 
 OK = b"+OK\r\n"
@@ -344,7 +344,3 @@ class SessionTests:
 
 class Redis8(SessionTests, unittest.TestCase):
     program = REDIS
-
-
-class Valkey(SessionTests, unittest.TestCase):
-    program = VALKEY

@@ -27,12 +27,12 @@ package final class RedisServer: Sendable {
 
     /// Settings for Redis 6.2, the oldest supported version.
     package static func redis6(arguments: [String] = []) -> Settings {
-      Settings(arguments: arguments, executable: Repository.tool("redis-6-server"))
+      Settings(arguments: arguments, executable: "redis-6-server")
     }
 
     /// Settings for Redis 8, the current version.
     package static func redis8(arguments: [String] = []) -> Settings {
-      Settings(arguments: arguments, executable: Repository.tool("redis-8-server"))
+      Settings(arguments: arguments, executable: "redis-8-server")
     }
   }
 

@@ -20,7 +20,4 @@ package enum Repository {
   package static func pythonScript(_ name: String) -> String {
     "\(root)/Tests/Support/python/\(name)"
   }
-
-  /// Returns the path of a program that `scripts/setup/tools` puts into `.build/tools`.
-  package static func tool(_ name: String) -> String { "\(root)/.build/tools/\(name)" }
 }

@@ -25,7 +25,7 @@ class Process:
 
     def __init__(self, *command, environment=None, **options):
         if not shutil.which(command[0]):
-            raise RuntimeError(f"{command[0]} is missing: `make test` installs and builds what tests need")
+            raise RuntimeError(f"{command[0]} is missing: list it in needs.toml, and use `make test` or `make test-all`")
         self.directory = pathlib.Path(tempfile.mkdtemp(prefix="process-"))
         self._command, self._options = [str(word) for word in command], {"env": environment, **options}
         self.start()

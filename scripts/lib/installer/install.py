@@ -72,7 +72,7 @@ def _images(*arguments) -> str:
 def _build(hooks: list) -> list:
     """Builds and pushes the images, and returns the values that pin them."""
     if not (os.environ.get("PROGRAMS") or os.environ.get("PLATFORM")):
-        if subprocess.run(["make", "--no-print-directory", "-C", ROOT, *(f"dist-{hook}" for hook in hooks)]).returncode:
+        if subprocess.run([ROOT / "scripts/build/dist", *hooks]).returncode:
             raise Failure("the build failed, so nothing was installed")
     print("Building and pushing the images.")
     references = dict(line.split() for line in _images(*hooks).splitlines())

@@ -12,19 +12,6 @@ import WebSocket
 @testable import WebTools
 
 @Suite struct BrowserEndpointTests {
-  @Test func aRealBrowserIsFoundThroughItsVersionPage() async throws {
-    try await withLocalProcesses { processes in
-      let browser = try await ChromiumBrowser.start(in: processes)
-      try await withBrowser(
-        at: BrowserEndpoint("http://127.0.0.1:\(browser.port)/", token: "secret"),
-        configuration: testConfiguration, on: MultiThreadedEventLoopGroup.singleton
-      ) { found in
-        let version = try await found.client.call("Browser.getVersion")
-        #expect(version["product"]?.string?.contains("Chrome") == true)
-      }
-    }
-  }
-
   /// The token is sent with discovery and with the upgrade, but never to another origin.
   @Test func theTokenGoesToItsOwnHostOnly() async throws {
     let heads = Observed<[String]>([])

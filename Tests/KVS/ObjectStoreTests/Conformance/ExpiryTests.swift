@@ -4,7 +4,7 @@ import Testing
 
 @Suite("Object stores: expiry")
 struct ExpiryTests {
-  @Test("A value is missing from its expiry time on", arguments: StoreKind.allCases)
+  @Test("A value is missing from its expiry time on", arguments: conformanceKinds)
   func expiring(_ kind: StoreKind) async throws {
     let clock = ManualTime()
     try await withObjectStore(kind, clock: clock) { store in
@@ -24,7 +24,7 @@ struct ExpiryTests {
 
   @Test(
     "Expired keys, and prefixes with only expired keys, are not listed",
-    arguments: StoreKind.allCases)
+    arguments: conformanceKinds)
   func listing(_ kind: StoreKind) async throws {
     let clock = ManualTime()
     try await withObjectStore(kind, clock: clock) { store in
@@ -39,7 +39,7 @@ struct ExpiryTests {
     }
   }
 
-  @Test("A value that has expired counts as missing for conditions", arguments: StoreKind.allCases)
+  @Test("A value that has expired counts as missing for conditions", arguments: conformanceKinds)
   func conditions(_ kind: StoreKind) async throws {
     let clock = ManualTime()
     try await withObjectStore(kind, clock: clock) { store in
@@ -63,7 +63,7 @@ struct ExpiryTests {
 
   @Test(
     "Exactly one concurrent creator of identical content replaces an expired value",
-    arguments: StoreKind.allCases)
+    arguments: conformanceKinds)
   func racingCreators(_ kind: StoreKind) async throws {
     let clock = ManualTime()
     try await withObjectStore(kind, clock: clock) { store in
@@ -84,7 +84,7 @@ struct ExpiryTests {
     }
   }
 
-  @Test("A write without an expiry clears the previous expiry", arguments: StoreKind.allCases)
+  @Test("A write without an expiry clears the previous expiry", arguments: conformanceKinds)
   func replacing(_ kind: StoreKind) async throws {
     let clock = ManualTime()
     try await withObjectStore(kind, clock: clock) { store in

@@ -6,7 +6,7 @@ import Testing
 struct KeyTests {
   @Test(
     "Unusual keys are either rejected, or stored separately and listed in byte order",
-    arguments: StoreKind.allCases)
+    arguments: conformanceKinds)
   func everyKey(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
       let keys = try await store.putAll(SampleKeys.all, on: kind)
@@ -25,7 +25,7 @@ struct KeyTests {
   }
 
   @Test(
-    "A key above or below another is stored and listed, or refused", arguments: StoreKind.allCases)
+    "A key above or below another is stored and listed, or refused", arguments: conformanceKinds)
   func nesting(_ kind: StoreKind) async throws {
     let clock = ManualTime()
     try await withObjectStore(kind, clock: clock) { store in
@@ -45,7 +45,7 @@ struct KeyTests {
   }
 
   @Test(
-    "All accepted keys are listed after concurrent creation", arguments: StoreKind.allCases)
+    "All accepted keys are listed after concurrent creation", arguments: conformanceKinds)
   func racingRelatives(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
       let stored = try await withThrowingTaskGroup(of: [String].self) { group in
@@ -65,7 +65,7 @@ struct KeyTests {
     }
   }
 
-  @Test("Canonically equivalent Unicode strings are different keys", arguments: StoreKind.allCases)
+  @Test("Canonically equivalent Unicode strings are different keys", arguments: conformanceKinds)
   func normalization(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
       try await store.put("\u{e9}", "one letter")

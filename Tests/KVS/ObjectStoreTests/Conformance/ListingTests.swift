@@ -3,7 +3,7 @@ import Testing
 
 @Suite("Object stores: listing")
 struct ListingTests {
-  @Test("A page has keys with their metadata", arguments: StoreKind.allCases)
+  @Test("A page has keys with their metadata", arguments: conformanceKinds)
   func entries(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
       #expect(try await store.list(ListRequest()) == ListPage(entries: []))
@@ -22,7 +22,7 @@ struct ListingTests {
 
   @Test(
     "Pagination returns every key, and the last page has no next position",
-    arguments: StoreKind.allCases)
+    arguments: conformanceKinds)
   func paging(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
       let keys = (0..<25).map { "key/\($0 / 10)/\($0 % 10)" }
@@ -45,7 +45,7 @@ struct ListingTests {
     }
   }
 
-  @Test("A prefix is bytes, not a directory", arguments: StoreKind.allCases)
+  @Test("A prefix is bytes, not a directory", arguments: conformanceKinds)
   func prefixes(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
       let keys = try await store.putAll(
@@ -61,7 +61,7 @@ struct ListingTests {
     }
   }
 
-  @Test("A delimiter groups keys into common prefixes", arguments: StoreKind.allCases)
+  @Test("A delimiter groups keys into common prefixes", arguments: conformanceKinds)
   func commonPrefixes(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
       let keys = ["a-1", "a-2", "a/b", "a/c/d", "a/c/e", "b", "c/d/e"]
@@ -91,7 +91,7 @@ struct ListingTests {
     }
   }
 
-  @Test("Byte order holds across directories", arguments: StoreKind.allCases)
+  @Test("Byte order holds across directories", arguments: conformanceKinds)
   func acrossDirectories(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
       let keys = ["p/app-web-2/1", "p/app-web/1", "p/app.x", "p/app/1", "p/app/2", "p/app0"]

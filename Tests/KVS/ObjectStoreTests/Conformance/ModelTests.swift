@@ -6,7 +6,7 @@ import Testing
 struct ModelTests {
   @Test(
     "A store behaves like a dictionary, or refuses what its server cannot do",
-    arguments: StoreKind.allCases, 1...UInt64(Soak.size(2, soaking: 20)))
+    arguments: conformanceKinds, 1...UInt64(Soak.size(2, soaking: 20)))
   func matchesModel(_ kind: StoreKind, seed: UInt64) async throws {
     let clock = ManualTime()
     try await withObjectStore(kind, clock: clock) { store in
@@ -18,7 +18,7 @@ struct ModelTests {
 
   @Test(
     "Two replicas with local caches behave like one dictionary",
-    arguments: StoreKind.allCases, 101...UInt64(100 + Soak.size(1, soaking: 20)))
+    arguments: conformanceKinds, 101...UInt64(100 + Soak.size(1, soaking: 20)))
   func cachedReplicasMatchModel(_ kind: StoreKind, seed: UInt64) async throws {
     let clock = ManualTime()
     try await withReplicas(2, of: kind, isCached: true, clock: clock) { replicas in

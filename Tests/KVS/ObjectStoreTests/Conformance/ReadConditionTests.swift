@@ -4,7 +4,7 @@ import Testing
 @Suite("Object stores: read preconditions")
 struct ReadConditionTests {
   /// RFC 9110, section 13.2.2.
-  @Test("Preconditions are evaluated in the order of RFC 9110", arguments: StoreKind.allCases)
+  @Test("Preconditions are evaluated in the order of RFC 9110", arguments: conformanceKinds)
   func conditions(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
       let info = try await store.putAndVerify("key", "value")
@@ -51,7 +51,7 @@ struct ReadConditionTests {
   }
 
   @Test(
-    "A range with a stale validator returns the whole value", arguments: StoreKind.allCases)
+    "A range with a stale validator returns the whole value", arguments: conformanceKinds)
   func rangeValidator(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
       let info = try await store.putAndVerify("key", "0123456789")
@@ -75,7 +75,7 @@ struct ReadConditionTests {
     }
   }
 
-  @Test("Preconditions are evaluated before the range", arguments: StoreKind.allCases)
+  @Test("Preconditions are evaluated before the range", arguments: conformanceKinds)
   func conditionBeforeRange(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
       let info = try await store.putAndVerify("key", "value")

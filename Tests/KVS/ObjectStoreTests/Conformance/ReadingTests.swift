@@ -5,7 +5,7 @@ import Testing
 
 @Suite("Object stores: reading")
 struct ReadingTests {
-  @Test("A read returns the content and the metadata", arguments: StoreKind.allCases)
+  @Test("A read returns the content and the metadata", arguments: conformanceKinds)
   func whole(_ kind: StoreKind) async throws {
     let clock = ManualTime()
     try await withObjectStore(kind, clock: clock) { store in
@@ -22,7 +22,7 @@ struct ReadingTests {
     }
   }
 
-  @Test("A key without a value is missing", arguments: StoreKind.allCases)
+  @Test("A key without a value is missing", arguments: conformanceKinds)
   func missing(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
       try await store.put("a/b", "below")
@@ -40,7 +40,7 @@ struct ReadingTests {
     }
   }
 
-  @Test("An empty value can be stored and read", arguments: StoreKind.allCases)
+  @Test("An empty value can be stored and read", arguments: conformanceKinds)
   func empty(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
       let info = try await store.putAndVerify("key", "", type: "text/x")
@@ -54,7 +54,7 @@ struct ReadingTests {
     }
   }
 
-  @Test("A range returns its bytes", arguments: StoreKind.allCases)
+  @Test("A range returns its bytes", arguments: conformanceKinds)
   func ranges(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
       let info = try await store.putAndVerify("key", "0123456789")
@@ -82,7 +82,7 @@ struct ReadingTests {
     }
   }
 
-  @Test("Ranges of a large value are consistent", arguments: StoreKind.allCases)
+  @Test("Ranges of a large value are consistent", arguments: conformanceKinds)
   func largeRanges(_ kind: StoreKind) async throws {
     let size = 1_500_000
     try await withObjectStore(kind) { store in
@@ -110,7 +110,7 @@ struct ReadingTests {
     }
   }
 
-  @Test("A reader keeps the version that it opened", arguments: StoreKind.allCases)
+  @Test("A reader keeps the version that it opened", arguments: conformanceKinds)
   func oneVersion(_ kind: StoreKind) async throws {
     let size = 2_000_000
     try await withObjectStore(kind) { store in
@@ -142,7 +142,7 @@ struct ReadingTests {
     }
   }
 
-  @Test("A reader may stop in the middle", arguments: StoreKind.allCases)
+  @Test("A reader may stop in the middle", arguments: conformanceKinds)
   func stopping(_ kind: StoreKind) async throws {
     let size = 3_000_000
     try await withObjectStore(kind) { store in
@@ -161,7 +161,7 @@ struct ReadingTests {
     }
   }
 
-  @Test("A cancelled read ends", arguments: StoreKind.allCases)
+  @Test("A cancelled read ends", arguments: conformanceKinds)
   func cancellation(_ kind: StoreKind) async throws {
     let size = 3_000_000
     try await withObjectStore(kind) { store in

@@ -6,7 +6,7 @@ import Testing
 
 @Suite("Object stores: write preconditions")
 struct WriteConditionTests {
-  @Test("Create only, and compare and swap", arguments: StoreKind.allCases)
+  @Test("Create only, and compare and swap", arguments: conformanceKinds)
   func conditions(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
       let other = WriteCondition.matches(.oneOf([try #require(ETag("other"))]))
@@ -38,7 +38,7 @@ struct WriteConditionTests {
     }
   }
 
-  @Test("The condition is checked after the body has arrived", arguments: StoreKind.allCases)
+  @Test("The condition is checked after the body has arrived", arguments: conformanceKinds)
   func lateCondition(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
       let old = try await store.put("key", "old")
@@ -56,7 +56,7 @@ struct WriteConditionTests {
     }
   }
 
-  @Test("Exactly one concurrent create succeeds", arguments: StoreKind.allCases)
+  @Test("Exactly one concurrent create succeeds", arguments: conformanceKinds)
   func racingCreators(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
       for round in 0..<Soak.size(4, soaking: 50) {
@@ -82,7 +82,7 @@ struct WriteConditionTests {
     }
   }
 
-  @Test("No concurrent increment is lost", arguments: StoreKind.allCases)
+  @Test("No concurrent increment is lost", arguments: conformanceKinds)
   func counter(_ kind: StoreKind) async throws {
     // All concurrent writers but one must retry.
     let clients = Soak.size(6, soaking: 32)
@@ -103,7 +103,7 @@ struct WriteConditionTests {
     }
   }
 
-  @Test("Readers see complete values during concurrent writes", arguments: StoreKind.allCases)
+  @Test("Readers see complete values during concurrent writes", arguments: conformanceKinds)
   func concurrentReadersAndWriters(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
       let key = try ObjectKey("key")

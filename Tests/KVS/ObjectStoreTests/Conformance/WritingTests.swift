@@ -4,7 +4,7 @@ import Testing
 
 @Suite("Object stores: writing")
 struct WritingTests {
-  @Test("A write replaces the content and the metadata", arguments: StoreKind.allCases)
+  @Test("A write replaces the content and the metadata", arguments: conformanceKinds)
   func replacing(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
       let first = try await store.put("key", "a longer value", type: "text/one")
@@ -19,7 +19,7 @@ struct WritingTests {
   }
 
   @Test(
-    "A body is stored intact however it is chunked", arguments: StoreKind.allCases, [true, false])
+    "A body is stored intact however it is chunked", arguments: conformanceKinds, [true, false])
   func chunking(_ kind: StoreKind, lengthIsKnown: Bool) async throws {
     try await withObjectStore(kind) { store in
       let key = try ObjectKey("key")
@@ -40,7 +40,7 @@ struct WritingTests {
     }
   }
 
-  @Test("A body of the wrong length leaves the old value", arguments: StoreKind.allCases)
+  @Test("A body of the wrong length leaves the old value", arguments: conformanceKinds)
   func refusedBodies(_ kind: StoreKind) async throws {
     let size = 700_000
     try await withObjectStore(kind) { store in
@@ -76,7 +76,7 @@ struct WritingTests {
 
   @Test(
     "A write that is cancelled in the middle leaves the old value",
-    arguments: StoreKind.allCases, [1_000, 2_000_000])
+    arguments: conformanceKinds, [1_000, 2_000_000])
   func cancellation(_ kind: StoreKind, after count: Int) async throws {
     try await withObjectStore(kind) { store in
       try await store.put("key", "old")
@@ -102,7 +102,7 @@ struct WritingTests {
     }
   }
 
-  @Test("An operation in a cancelled task changes nothing", arguments: StoreKind.allCases)
+  @Test("An operation in a cancelled task changes nothing", arguments: conformanceKinds)
   func cancelledBefore(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
       try await store.put("key", "old")
@@ -130,7 +130,7 @@ struct WritingTests {
     }
   }
 
-  @Test("A large value round-trips", arguments: StoreKind.allCases)
+  @Test("A large value round-trips", arguments: conformanceKinds)
   func large(_ kind: StoreKind) async throws {
     let size = kind.largeSize
     try await withObjectStore(kind) { store in
@@ -143,7 +143,7 @@ struct WritingTests {
     }
   }
 
-  @Test("The health check passes", arguments: StoreKind.allCases)
+  @Test("The health check passes", arguments: conformanceKinds)
   func check(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
       try await store.check()

@@ -5,8 +5,9 @@ import ServiceLifecycle
 import TestSupport
 import Testing
 
-/// The backends that the conformance suites run against.
-enum StoreKind: String, CaseIterable, Sendable, CustomTestStringConvertible {
+/// The backends that the conformance suites run against. Two targets share those suites, and each
+/// lists its own backends in `conformanceKinds`.
+enum StoreKind: String, Sendable, CustomTestStringConvertible {
   case memory
   case file
   case minio
@@ -75,9 +76,9 @@ extension ObjectStore {
       var expected: ObjectStoreError.Kind?
       if kind.refusesNesting(key, among: stored.map(Bytes.init)) { expected = .conflict }
       if kind.refusesName(key) { expected = .invalidKey }
-      let outcome = try await ObjectStoreTests.failure {
-        try await self.put(key, "value of \(key)")
-      }
+      let value = "value of \(key)"
+      let outcome = try await failure(
+        writing: key, WriteRequest(length: value.utf8.count), from: ChunkedSource(value))
       #expect(outcome == expected, "\(key.debugDescription)")
       if outcome == nil { stored.append(key) }
     }

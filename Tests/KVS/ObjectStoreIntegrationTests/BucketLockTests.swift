@@ -8,8 +8,6 @@ import Testing
 
 @Suite("S3: replicas on servers that need locks")
 struct BucketLockTests {
-  private static let kinds: [StoreKind] = [.minio, .seaweedfs, .garage]
-
   @Test("A write waits for a delete that may be in flight, but only until its lock expires")
   func writeWaits() async throws {
     let clock = ManualTime()
@@ -47,7 +45,7 @@ struct BucketLockTests {
     }
   }
 
-  @Test("A value that replaces an expired one survives the removal", arguments: kinds)
+  @Test("A value that replaces an expired one survives the removal", arguments: conformanceKinds)
   func replaced(_ kind: StoreKind) async throws {
     let clock = ManualTime()
     try await withReplicas(2, of: kind, clock: clock) { replicas in
@@ -64,7 +62,7 @@ struct BucketLockTests {
     }
   }
 
-  @Test("A conditional write never undoes another replica's delete", arguments: kinds)
+  @Test("A conditional write never undoes another replica's delete", arguments: conformanceKinds)
   func deleteStays(_ kind: StoreKind) async throws {
     try await withReplicas(2, of: kind) { replicas in
       for round in 0..<Soak.size(15, soaking: 300) {
@@ -77,7 +75,7 @@ struct BucketLockTests {
     }
   }
 
-  @Test("A conditional delete never removes another replica's write", arguments: kinds)
+  @Test("A conditional delete never removes another replica's write", arguments: conformanceKinds)
   func writeStays(_ kind: StoreKind) async throws {
     try await withReplicas(2, of: kind) { replicas in
       for round in 0..<Soak.size(15, soaking: 300) {
@@ -90,7 +88,9 @@ struct BucketLockTests {
     }
   }
 
-  @Test("Replicas that increment one counter lose no update, and none starves", arguments: kinds)
+  @Test(
+    "Replicas that increment one counter lose no update, and none starves",
+    arguments: conformanceKinds)
   func counter(_ kind: StoreKind) async throws {
     let increments = Soak.size(5, soaking: 100)
     try await withReplicas(3, of: kind) { replicas in

@@ -14,7 +14,7 @@ import Testing
 enum EtcdVersion: CaseIterable, CustomTestStringConvertible {
   /// Debian's.
   case v3_4
-  /// The one in `.build/tools`.
+  /// `etcd-3.5` of `scripts/setup/tools`.
   case v3_5
 
   var testDescription: String { "\(self)" }
@@ -23,7 +23,7 @@ enum EtcdVersion: CaseIterable, CustomTestStringConvertible {
     var settings = EtcdServer.Settings(arguments: ["--bcrypt-cost", "4"])
     // A lone member cannot lose an election, and starts sooner with a short election timeout.
     if members == 1 { settings.heartbeatMilliseconds = 20 }
-    if self == .v3_5 { settings.executable = Repository.tool("etcd-3.5") }
+    if self == .v3_5 { settings.executable = "etcd-3.5" }
     return settings
   }
 }

@@ -101,10 +101,6 @@ extension RedlockStore.Configuration {
   }
 }
 
-extension Logger {
-  static var silent: Logger { Logger(label: "test") { _ in SwiftLogNoOpLogHandler() } }
-}
-
 extension Cluster {
   /// Each server's value for the lock's key.
   func values(of key: NamespacedKey) async throws -> [String?] {

@@ -34,8 +34,11 @@ extension StoreContractTests {
       #expect(bound?.token == claim.token)
       #expect(bound?.fencingToken == claim.fencingToken)
 
-      let copy = try await store.extend(key, claim.token, as: .pod("copy", uid: "u2"))
-      #expect(copy.owner?.record.holder == .pod("a", uid: "u1"))
+      // The first refusal can make a store forget what it has cached about the lock.
+      for _ in 0..<2 {
+        let copy = try await store.extend(key, claim.token, as: .pod("copy", uid: "u2"))
+        #expect(copy.owner?.record.holder == .pod("a", uid: "u1"))
+      }
       let withoutUID = try await store.extend(key, claim.token, as: .pod("nobody"))
       #expect(withoutUID.owner?.record.holder == .pod("a", uid: "u1"))
       let again = try await store.extend(key, claim.token, as: .pod("a", uid: "u1"))

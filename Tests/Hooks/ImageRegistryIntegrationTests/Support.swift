@@ -1,0 +1,1 @@
+../ImageRegistryTests/Support.swift

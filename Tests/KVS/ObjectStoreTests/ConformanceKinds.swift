@@ -1,0 +1,2 @@
+/// The backends that need no server. `ObjectStoreIntegrationTests` has the others.
+let conformanceKinds: [StoreKind] = [.memory, .file]

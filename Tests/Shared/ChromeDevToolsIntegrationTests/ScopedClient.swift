@@ -1,0 +1,1 @@
+../ChromeDevToolsTests/ScopedClient.swift
