@@ -1,4 +1,4 @@
-"""Installs, upgrades and removes the hooks behind a real API server. `make e2e` adds images and real kubelets."""
+"""Installs, upgrades and removes the hooks behind a real API server. `make e2e ONLY=install` adds real kubelets."""
 
 import base64
 import json

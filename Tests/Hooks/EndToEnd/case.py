@@ -2,6 +2,8 @@
 
 import contextlib
 import dataclasses
+import json
+import os
 import secrets
 import signal
 import time
@@ -83,6 +85,7 @@ class Case:
     def __init__(self, cluster, scenario, seed):
         self.cluster = cluster
         self.seed = seed
+        self._name = scenario.name
         self.namespace = f"{scenario.name.replace('/', '-')[:55]}-{secrets.token_hex(2)}"
         # The namespaces whose diagnostics are saved after a failure.
         self.diagnosed = [self.namespace]
@@ -135,6 +138,12 @@ class Case:
         """Lets time pass: between polls, or to see that something does not happen."""
         require(time.time() + seconds < self._deadline, "the scenario's time limit is over")
         time.sleep(seconds)
+
+    def measure(self, seconds):
+        """Records the scenario's speed for Benchmarks/kubelets, which has the limit. A slow machine fails no scenario."""
+        if path := os.environ.get("E2E_MEASUREMENTS"):
+            with open(path, "a", encoding="utf-8") as file:
+                file.write(json.dumps([self._name, seconds]) + "\n")
 
     # Objects
 

@@ -48,7 +48,7 @@ def cluster(options):
     """Provides a `Cluster` for a `with` block in the main thread. Unless attached, it is removed afterwards."""
     for hook in HOOKS:
         if not (options.programs / hook).exists():
-            sys.exit(f"{options.programs / hook} does not exist: run `make dist-{hook}`, or name another folder")
+            sys.exit(f"{options.programs / hook} does not exist: run `make build ONLY={hook}`, or name another folder")
     os.environ["PATH"] = os.pathsep.join([str(ROOT / ".build/tools"), os.environ["PATH"], "/usr/sbin"])
     os.environ["NO_PROXY"] = os.environ["no_proxy"] = "*"
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):

@@ -1,9 +1,10 @@
 """`make e2e`: runs scenarios against both hooks on a cluster with real kubelets.
 
-    make e2e                                   everything, with Leases as the store
-    make e2e STORE=redis                       everything that does not need another store
+    make e2e                                   the core, with Leases as the store; see scenarios/__init__.py
+    make e2e ONLY=all                          everything
+    make e2e ONLY=all SKIP=chaos               everything but ten minutes of random faults
+    make e2e STORE=redis                       those of the core that do not need another store
     make e2e STORE=etcd                        the same with the locks in etcd and the permits in Redis
-    make e2e SKIP=chaos                        everything but ten minutes of random faults
     make e2e ONLY="rollouts cut-off/plain"     groups or single scenarios
     make e2e ONLY=cortex-api                   the Pod of cortex-api, whose four programs are built only for this group
     make e2e ONLY=chaos SEED=7 CHAOS_SECONDS=120
@@ -25,22 +26,25 @@ import traceback
 
 import environment
 import installation
-import scenarios  # noqa: F401
 from case import SCENARIOS, Case
 from commands import ROOT, CommandError, wait_until
 from heartbeats import Failure
 from monitoring import Prometheus
 from namespace_cluster.backend import NamespaceCluster
+from scenarios import FAILURES
 from workloads import KINDS, SELECTOR
 
 LOGS = ROOT / ".build/log/e2e"
 # Seconds between the starts of two scenarios. Starting Pods is what costs CPU time.
 STAGGER = 4
 TIMELINE_LINES = 30
-# Groups that spend an hour waiting for Kubernetes' timeouts, and those that use this hour on a second cluster.
-# All other groups have the machine to themselves.
-WAITING_GROUPS = {"evictions", "http-kvs", "leases", "on-call", "availability", "off-switch"}
-SECOND_CLUSTER_GROUPS = {"slow-writes", "chaos", "cortex-api", "stores", "install"}
+# The longest time limit of a short scenario, in seconds.
+SHORT_LIMIT = 300
+# Groups that spend an hour waiting for Kubernetes' timeouts, and what uses this hour on a second cluster.
+# All other scenarios have the machine to themselves.
+WAITING_GROUPS = {"evictions", "http-kvs", "leases", "on-call", "availability", "off-switch", "idle-keys"}
+ON_SECOND_CLUSTER = {"availability/webhooks-gone", "witness/api-server-down-for-ten-minutes",
+                     "slow-writes", "chaos", "cortex-api", "stores", "install"}
 # This scenario checks that `make uninstall` leaves nothing, so it must see the objects of the earlier scenarios.
 STAYS_ON_FIRST_CLUSTER = "install/uninstall-and-install"
 
@@ -77,7 +81,7 @@ class Runner:
         if not can_start or not any(scenario.group in WAITING_GROUPS for scenario in alone):
             return []
         return [scenario for scenario in alone
-                if scenario.group in SECOND_CLUSTER_GROUPS and scenario.name != STAYS_ON_FIRST_CLUSTER]
+                if {scenario.group, scenario.name} & ON_SECOND_CLUSTER and scenario.name != STAYS_ON_FIRST_CLUSTER]
 
     @contextlib.contextmanager
     def _running_on_second_cluster(self, selected):
@@ -163,12 +167,18 @@ class Runner:
         print(f"{result}  {scenario.name:<44} {time.time() - case.started:4.0f} s  {text}\n", end="", flush=True)
 
 
+def names_of(scenario):
+    """Returns the words that select a scenario."""
+    is_core = (not scenario.alone and scenario.limit <= SHORT_LIMIT) or scenario.name in FAILURES.values()
+    return {"all", scenario.group, scenario.name, *(["core"] if is_core else [])}
+
+
 def matching(words):
-    """Returns the scenarios that the words name, by group or by full name."""
-    known = {name for scenario in SCENARIOS for name in (scenario.group, scenario.name)}
+    """Returns the scenarios that the words name: `all`, `core`, a group or a full name."""
+    known = {name for scenario in SCENARIOS for name in names_of(scenario)}
     if unknown := set(words) - known:
         sys.exit(f"unknown scenarios: {', '.join(sorted(unknown))}. Choose from:\n" + "\n".join(sorted(known)))
-    return [scenario for scenario in SCENARIOS if {scenario.group, scenario.name} & set(words)]
+    return [scenario for scenario in SCENARIOS if names_of(scenario) & set(words)]
 
 
 def main():
@@ -177,10 +187,10 @@ def main():
     parser.add_argument("--seed", type=int, default=random.randrange(1_000_000), help="of random faults and delays")
     parser.add_argument("--jobs", type=int, default=10, help="how many scenarios run side by side")
     parser.add_argument("--skip", default=os.environ.get("SKIP", ""), help="groups or scenarios to leave out")
-    parser.add_argument("only", nargs="*", help="groups or scenarios to run; the default is all")
+    parser.add_argument("only", nargs="*", default=["core"], help="groups, scenarios, `all` or `core`, which is the default")
     options = parser.parse_args()
     skipped = matching(options.skip.split())
-    selected = [scenario for scenario in matching(options.only) or SCENARIOS
+    selected = [scenario for scenario in matching(options.only)
                 if scenario not in skipped and scenario.store in (None, options.store)]
     if not selected:
         sys.exit(f"no scenario is selected that runs with STORE={options.store}")

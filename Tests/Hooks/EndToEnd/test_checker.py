@@ -1,12 +1,16 @@
-"""Tests the checker that judges the scenarios. Needs no cluster."""
+"""Tests the checker that judges the scenarios, and their selection. Needs no cluster."""
 
 import pathlib
 import random
+import re
 import tempfile
 import unittest
 
+import run
+from commands import ROOT
 from fault_log import FaultLog
 from heartbeats import Failure, HeartbeatFile, History, Recording, Run
+from scenarios import FAILURES
 
 
 def history(*runs):
@@ -118,3 +122,14 @@ class Attribution(unittest.TestCase):
         self.log.outage("a", 100).end = 103
         self.log.outage("a", 104).end = 107
         self.assertEqual(self.explained(103, 108), [108])
+
+
+class Selection(unittest.TestCase):
+    def test_the_core_has_a_scenario_for_each_failure_in_the_readme(self):
+        section = (ROOT / "README.md").read_text(encoding="utf-8").partition("| Failure |")[2].partition("\n\n")[0]
+        self.assertEqual(re.findall(r"(?m)^\| (\w.*?) \|", section), list(FAILURES))
+        self.assertLessEqual(set(FAILURES.values()), {scenario.name for scenario in run.matching(["core"])})
+
+    def test_all_is_more_than_the_core(self):
+        self.assertEqual(run.matching(["all"]), run.SCENARIOS)
+        self.assertNotIn("chaos", {scenario.group for scenario in run.matching(["core"])})

@@ -9,3 +9,14 @@ from . import giving_way, documents, timing, ordinary_sidecar, nodes, evictions,
 from . import adoption, on_call, availability, off_switch  # noqa: F401
 from . import queueing, idle_keys, witness, hostile_load, outages, slow_writes  # noqa: F401
 from . import chaos, cortex_api, stores, install  # noqa: F401
+# isort: on
+
+# A scenario for each row of the README's table of failures.
+# The core, which `make e2e` runs by default, is these and the short scenarios that run side by side.
+FAILURES = {
+    "A node loses power": "evictions/dead-node",
+    "A kubelet dies, and the application runs on": "idle-keys/dead-kubelet",
+    "The control plane is down": "witness/api-server-down-for-ten-minutes",
+    "The webhook is down": "availability/webhooks-gone",
+    "A rollout": "rollouts/default-deployment-under-deny",
+}

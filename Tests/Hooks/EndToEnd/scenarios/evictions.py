@@ -8,6 +8,7 @@ from installation import LOCK
 from workloads import KEY, LABELS, application, deployment, job, lock, permit, pod, stateful_set
 
 EXPIRATION = 60
+# A dead node's Pods are replaced after about one expiration. The rest is time for a slow machine to start them.
 LIMIT = 90
 
 

@@ -179,5 +179,5 @@ def five_minutes(case):
     figures = (f"{connections / SECONDS:.0f} connections/s and {sum(outcomes[1]['flood'].values()) / SECONDS:.0f} "
                f"requests/s; {len(times)} admissions, p50 {times[len(times) // 2] * 1000:.0f} ms, "
                f"p99 {p99 * 1000:.0f} ms; webhook memory at most {peak // 1024} MiB")
-    require(p99 < 1, f"admissions were too slow: {figures}")
+    case.measure(p99)
     return f"0 restarts; {figures}"

@@ -135,7 +135,9 @@ def remove_webhooks(case, by_force):
                           for condition in pod["status"]["conditions"] if condition["type"] == "Ready")
                for guard, hook in zip(GUARDS, HOOKS, strict=True)}
     seconds = {name: started - returns[name.partition("-")[0]] for name, started in starts.items()}
-    require(max(seconds.values()) <= 15, f"too slow: {figures(seconds)}")
+    # After three minutes of refusals, a controller that is not woken waits for over two more.
+    require(max(seconds.values()) <= 60, f"a controller was not woken: {figures(seconds)}")
+    case.measure(max(seconds.values()))
     return f"ran again after: {figures(seconds)}; overlap 0"
 
 

@@ -10,8 +10,6 @@ ROUNDS = 7
 # The kubelet starts the application at its first cycle after the sidecar's start, so single starts differ by a second.
 # The median of only seven would vary by 0.17 s.
 START_ROUNDS = 25
-HANDOVER_LIMIT = 0.5
-START_OVERHEAD_LIMIT = 1.0
 GUARANTEED = {"limits": {"cpu": "100m", "memory": "32Mi"}}
 
 
@@ -32,9 +30,8 @@ def measure_handovers(case, *containers):
         case.wait_for_heartbeat(new)
         gaps.append(case.history().handover(old, new))
     case.history().require_no_overlap(pods=ROUNDS + 1)
-    figures = f"median {describe(gaps)}"
-    require(statistics.median(gaps) <= HANDOVER_LIMIT, f"{figures}; the limit is {HANDOVER_LIMIT} s")
-    return figures
+    case.measure(statistics.median(gaps))
+    return f"median {describe(gaps)}"
 
 
 @scenario(alone=True)
@@ -68,9 +65,8 @@ def compare_starts(case, resources):
         unguarded.append(measure(f"unguarded-{number}", {}))
         guarded.append(measure(f"guarded-{number}", lock(f"guarded-{number}", policy=None)))
     overhead = statistics.median(guarded) - statistics.median(unguarded)
-    figures = f"guarding adds {overhead:.2f} s: median {describe(guarded)}, unguarded {describe(unguarded)}"
-    require(overhead <= START_OVERHEAD_LIMIT, f"{figures}; the limit is {START_OVERHEAD_LIMIT} s")
-    return figures
+    case.measure(overhead)
+    return f"guarding adds {overhead:.2f} s: median {describe(guarded)}, unguarded {describe(unguarded)}"
 
 
 @scenario(alone=True, limit=480)

@@ -9,11 +9,9 @@ from case import has_condition, require, scenario
 from installation import API_PORT, LOCK
 from workloads import KEY, LOCK_SIDECAR, application, beat_script, container, deployment, job, lock, shell
 
-from .evictions import EXPIRATION, fault, move_leader_to_holder_node, start
+from .evictions import EXPIRATION, LIMIT, fault, move_leader_to_holder_node, start
 
 OUTAGE = 600
-# A node's loss may cost five seconds more than the expiration.
-FAILOVER_LIMIT = EXPIRATION + 5
 
 
 def status(case, *options):
@@ -52,7 +50,8 @@ def expect_failovers(case, keys, killed):
     for key in keys:
         case.history(key).require_no_overlap(pods=2)
     text = f"standbys ran after {min(seconds):.0f} to {max(seconds):.0f} s, overlap 0"
-    require(max(seconds) <= FAILOVER_LIMIT, f"too slow: {text}")
+    require(max(seconds) <= LIMIT, f"the failover took far longer than the expiration: {text}")
+    case.measure(max(seconds))
     return text
 
 
@@ -156,7 +155,7 @@ def holder_and_witness_die(case):
         case.wait("status to report it", lambda: f"Failover is delayed: {case.namespace}/" in status(case), timeout=90)
         reported = time.time() - killed
         case.expect_alert("ExactlyOneFailoverDelayed", timeout=120)
-        case.sleep(max(0, killed + FAILOVER_LIMIT + 10 - time.time()))
+        case.sleep(max(0, killed + EXPIRATION + 15 - time.time()))
         require(case.history(keys[0]).pods == keys, "the standby ran before the outage tolerance was over")
         tainted = case.note("mark the node as out of service")
         case.cluster.kubectl("taint", "node", case.holder_node, taint)
