@@ -174,7 +174,9 @@ reference: ## Regenerate docs/reference/ from the executables and the manifests
 	@"$$(scripts/setup/python-environment)" scripts/generate/network-reference
 
 .PHONY: screenshots
-screenshots: ## Retake the screenshots in docs/images/ from the built executables (5 minutes)
+screenshots: ## Retake the screenshots in docs/images/ from the executables (5 minutes)
+	@scripts/setup/tools chromium redis-8-server openssl
+	@scripts/build/product $(PRODUCTS)
 	@PYTHONPATH=Tests/Support/python "$$(scripts/setup/python-environment)" Tests/Hooks/Programs/screenshots.py
 	@PYTHONPATH=Tests/Support/python "$$(scripts/setup/python-environment)" Tests/Cortex/Clients/screenshot.py
 

@@ -424,8 +424,8 @@ func tests(
     swiftSettings: settings() + [.unsafeFlags(["-Onone"], .when(configuration: .release))])
 }
 
-/// The tests of the library in `folder` that need a server other than Redis. Only `make test-all`
-/// builds them. They link to the helpers that they share with the library's other tests.
+/// The tests of the library in `folder` that need more than a Redis server. Only `make test-all`
+/// builds them. Symbolic links give them the files that they share with the library's other tests.
 func integrationTests(_ folder: String, _ dependencies: [Target.Dependency] = []) -> Target {
   tests(folder, suffix: "IntegrationTests", dependencies)
 }

@@ -16,7 +16,7 @@ jobs:
           - name: test
             command: .ci/run
           - name: test-all
-            command: make test-all docs docs-site
+            command: make --keep-going test-all docs docs-site
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     container:

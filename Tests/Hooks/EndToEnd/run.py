@@ -64,7 +64,8 @@ class Runner:
         self.cluster.kubectl("delete", KINDS, "--all-namespaces", f"--selector={SELECTOR}", "--now", "--wait=false")
         self._run_side_by_side([scenario for scenario in selected if not scenario.alone])
         alone = [scenario for scenario in selected if scenario.alone]
-        moved = self._for_second_cluster(alone)
+        can_start = isinstance(self.cluster, NamespaceCluster) and not (self.options.keep or self.options.attach)
+        moved = for_second_cluster(alone) if can_start else []
         staying = [scenario for scenario in alone if scenario not in moved]
         for is_waiting, stretch in itertools.groupby(staying, key=lambda scenario: scenario.group in WAITING_GROUPS):
             with contextlib.ExitStack() as stack:
@@ -74,14 +75,6 @@ class Runner:
                 for scenario in stretch:
                     self._prepare_to_run_alone(scenario)
                     self._run(scenario)
-
-    def _for_second_cluster(self, alone):
-        """Returns the scenarios that run on a second cluster: none if it would save no time or cannot be started."""
-        can_start = isinstance(self.cluster, NamespaceCluster) and not (self.options.keep or self.options.attach)
-        if not can_start or not any(scenario.group in WAITING_GROUPS for scenario in alone):
-            return []
-        return [scenario for scenario in alone
-                if {scenario.group, scenario.name} & ON_SECOND_CLUSTER and scenario.name != STAYS_ON_FIRST_CLUSTER]
 
     @contextlib.contextmanager
     def _running_on_second_cluster(self, selected):
@@ -165,6 +158,13 @@ class Runner:
     def _print(result, scenario, case, text):
         # One write, so that the lines of different threads do not mix.
         print(f"{result}  {scenario.name:<44} {time.time() - case.started:4.0f} s  {text}\n", end="", flush=True)
+
+
+def for_second_cluster(alone):
+    """Returns the scenarios that run on a second cluster: none, unless the first one has a wait for them to use."""
+    movable = [scenario for scenario in alone
+               if {scenario.group, scenario.name} & ON_SECOND_CLUSTER and scenario.name != STAYS_ON_FIRST_CLUSTER]
+    return movable if any(scenario.group in WAITING_GROUPS for scenario in alone if scenario not in movable) else []
 
 
 def names_of(scenario):

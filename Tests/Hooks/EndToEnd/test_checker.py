@@ -133,3 +133,12 @@ class Selection(unittest.TestCase):
     def test_all_is_more_than_the_core(self):
         self.assertEqual(run.matching(["all"]), run.SCENARIOS)
         self.assertNotIn("chaos", {scenario.group for scenario in run.matching(["core"])})
+
+    def test_scenarios_move_to_a_second_cluster_only_beside_a_wait_on_the_first(self):
+        generator, alone = random.Random(1), [scenario for scenario in run.SCENARIOS if scenario.alone]
+        self.assertTrue(run.for_second_cluster(alone))
+        for selected in [alone, *([each] for each in alone), *(generator.sample(alone, 4) for _ in range(200))]:
+            moved = run.for_second_cluster(selected)
+            self.assertTrue(not moved or {each.group for each in selected if each not in moved} & run.WAITING_GROUPS)
+            # The second cluster's runner applies the same rule, and must keep what it is given.
+            self.assertEqual(run.for_second_cluster(moved), [])

@@ -29,7 +29,7 @@ sys.dont_write_bytecode = True
 
 from http_client import Response
 from local_process import Process
-from testbed import ROOT, TIMEOUT, free_port
+from testbed import TIMEOUT, TOOLS, free_port
 
 MERGE_PATCH = "application/merge-patch+json"
 ADMISSION = "/apis/admissionregistration.k8s.io/v1"
@@ -164,7 +164,7 @@ class ControlPlane:
         return http.client.HTTPSConnection("127.0.0.1", self.port, timeout=TIMEOUT, context=self._tls)
 
     def _start(self, program, *arguments):
-        process = Process(ROOT / ".build/tools" / program, *arguments, environment=GO_SETTINGS)
+        process = Process(TOOLS / program, *arguments, environment=GO_SETTINGS)
         self._stack.callback(process.stop)
         return process
 

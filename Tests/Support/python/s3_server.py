@@ -16,11 +16,10 @@ import tempfile
 
 import http_client
 from local_process import Process
-from testbed import ROOT, TIMEOUT, free_port
+from testbed import TIMEOUT, TOOLS, free_port
 
 # Tests/Support/LocalServers/S3/S3Server.swift has the same credentials.
 ACCESS_KEY, SECRET_KEY = "AKIDTEST", "test/secret+key"
-TOOLS = ROOT / ".build/tools"
 
 
 class S3Server(Process):

@@ -13,6 +13,8 @@ import time
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 # The folder with the built executables.
 PROGRAMS = pathlib.Path(os.environ.get("PROGRAMS") or ROOT / ".build/unoptimised")
+# The folder with the programs of scripts/setup/tools that Debian lacks.
+TOOLS = pathlib.Path(os.environ.get("TEST_TOOLS") or ROOT / ".build/tools")
 # True under `make soak`.
 SOAK = "SOAK" in os.environ
 # Seconds after which a wait counts as a hang. It is not a speed limit.

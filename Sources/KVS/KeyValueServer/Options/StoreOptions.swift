@@ -92,8 +92,8 @@ struct StoreOptions: ParsableArguments {
     },
     help: """
       Comma-separated prefixes of data that can be rebuilt, such as bazel/,gradle/. It takes no \
-      locks. Only there are Bazel's blobs verified, and its actions hidden once their outputs are \
-      gone. All replicas need the same prefixes.
+      locks. Below these prefixes, and nowhere else, Bazel's blobs are verified, and an action \
+      without its outputs is a miss. All replicas need the same prefixes.
       """)
   private var buildCachePrefixes: [String] = []
 

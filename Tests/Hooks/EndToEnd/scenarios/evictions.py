@@ -104,7 +104,7 @@ def dead_node(case):
         runs = case.history(name).runs
         require(len(runs) == 2 and runs[0].end < runs[1].start, f"{name} has the runs {runs}")
     figures = ", ".join(f"{name} {value:.0f} s" for name, value in (guarded | {"unguarded": unguarded}).items())
-    require(max(guarded.values()) <= min(LIMIT, unguarded / 3), f"too slow: {figures}")
+    require(max(guarded.values()) <= min(LIMIT, unguarded / 3), f"the failover took far longer than the expiration: {figures}")
     return f"ran again after: {figures}; overlap 0"
 
 

@@ -22,7 +22,7 @@ from workloads import (
 )
 
 from .availability import expect_webhook_alerts, wait_for_webhook_alerts_to_resolve
-from .evictions import EXPIRATION, fault, move_leader_to_holder_node, start
+from .evictions import EXPIRATION, LIMIT, fault, move_leader_to_holder_node, start
 from .witness import kill_replicas, killed_afterwards, wait_for_witnesses
 
 GUARDS = {"lock": lambda key, policy: lock(key, policy, EXPIRATION), "permit": lambda key, policy: permit(1, key, policy)}
@@ -84,7 +84,8 @@ def stop_kubelet(case, kills_witnesses):
     for key in (*standbys, *healthy):
         case.history(key).require_no_overlap(pods=2)
     text = f"standbys ran after: {figures(standbys)}; after the unguarded Pod: {figures(replacements)}"
-    require(max(standbys.values()) <= 90 and max(replacements.values()) <= 100, f"too slow: {text}")
+    # A standby needs no deletion, and a deleted holder stops without its kubelet. Either takes about a minute.
+    require(max(standbys.values()) <= LIMIT and max(replacements.values()) <= 100, f"a key stayed idle: {text}")
     return f"{text}; overlap 0"
 
 
@@ -157,7 +158,7 @@ def correct_cron_job(case, annotations):
     scheduled = (time.time() // 60 + 1) * 60
     seconds = [case.wait_for_heartbeat(since=due, timeout=180).start - due for due in (scheduled, scheduled + 60)]
     case.history().require_no_overlap(pods=2)
-    require(max(seconds) <= 60, f"the runs were {seconds} s late")
+    require(max(seconds) <= 60, f"a run missed its minute: they were {seconds} s late")
     return f"the next two runs started {seconds[0]:.0f} s and {seconds[1]:.0f} s after their schedules"
 
 
