@@ -9,6 +9,7 @@ import re
 
 from bazel import RECORDING
 from servers import ServerTest
+from testbed import PROGRAMS
 
 BUILDS = json.loads(RECORDING.read_text())
 VALUES = {request["path"]: base64.b64decode(request["body"]) for request in BUILDS["store"] if "body" in request}
@@ -98,6 +99,11 @@ class InADirectory(BazelTest):
                     self.assertEqual(server.status("HEAD", path), 200)
                     self.assertEqual(server.status("PROPFIND", path, headers={"Depth": "0"}), 207)
                     self.assertEqual(server.status("DELETE", path), 200)
+
+    def test_a_prefix_must_be_a_whole_directory(self):
+        for prefixes in "bazel", "gradle/,bazel", "bazel/*", "/bazel/":
+            output = self.run_client(PROGRAMS / "http-kvs", "--store", "memory:", "--build-cache-prefix", prefixes, status=64)
+            self.assertIn("end with a slash", output)
 
     def test_a_build_cache_cannot_hold_state(self):
         response = self.start("--build-cache-prefix", "bazel/").request("LOCK", "/bazel/state", b'{"ID": "1"}')

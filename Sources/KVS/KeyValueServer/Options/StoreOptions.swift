@@ -87,8 +87,9 @@ struct StoreOptions: ParsableArguments {
 
   @Option(
     "build-cache-prefix",
-    .list(of: "key prefixes that do not begin with a slash or a dot, such as bazel/") {
-      $0.isEmpty || $0.hasPrefix("/") || $0.hasPrefix(".") ? nil : $0
+    // Without the last slash, `bazel` would also apply Bazel's rules to `bazel-backup/`.
+    .list(of: "prefixes such as bazel/, which end with a slash and begin with no slash or dot") {
+      !$0.hasSuffix("/") || $0.hasPrefix("/") || $0.hasPrefix(".") ? nil : $0
     },
     help: """
       Comma-separated prefixes of data that can be rebuilt, such as bazel/,gradle/. It takes no \
