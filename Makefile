@@ -185,13 +185,17 @@ man: ## Write manual pages into .build/man
 	@scripts/build/product $(PRODUCTS)
 	@"$$(scripts/setup/python-environment)" scripts/generate/reference --man .build/man .build/unoptimised
 
+E2E = "$$(scripts/setup/python-environment)" -B Tests/Hooks/EndToEnd/run.py --programs '$(or $(PROGRAMS),$(DIST))' \
+  --manifests '$(or $(MANIFESTS),.)' --store '$(or $(STORE),leases)' $(if $(SEED),--seed '$(SEED)') $(ONLY)
+
+# The first command refuses a wrong selection before the build.
 .PHONY: e2e
 e2e: ## Run the core scenarios on two real kubelets; ONLY=all or ONLY=… selects others, STORE=leases|redis|etcd
+	@$(E2E) --list >/dev/null
 	@$(if $(PROGRAMS),,scripts/build/dist $(E2E_PROGRAMS))
 	@scripts/setup/tools kubectl openssl gcc busybox redis-server redis-8-server etcd-3.5 etcdctl crane curl docker-registry helm promtool \
 	  $$(docker info >/dev/null 2>&1 && echo kind || echo $(NAMESPACE_CLUSTER))
-	@"$$(scripts/setup/python-environment)" -B Tests/Hooks/EndToEnd/run.py --programs '$(or $(PROGRAMS),$(DIST))' \
-	  --manifests '$(or $(MANIFESTS),.)' --store '$(or $(STORE),leases)' $(if $(SEED),--seed '$(SEED)') $(ONLY)
+	@$(E2E)
 
 # `make uninstall ONLY=…` must not remove both hooks.
 REFUSE_ONLY = $(if $(ONLY),$(error make $@ does not take ONLY; to keep one hook, run make install with \

@@ -45,18 +45,25 @@ class RunTests(ScriptCase):
 
     def test_a_job_fails_unless_its_tests_ran_and_passed(self):
         broken = {"fails": module("self.fail()"), "skips": module("self.skipTest('')"),
-                  "exits": module("os._exit(0)"), "empty": "", "unimportable": "import no_such_module"}
+                  "exits": module("os._exit(0)"), "empty": "", "unimportable": "import no_such_module",
+                  "generator": module("yield")}
         files = {f"Tests/A/test_{name}.py": text for name, text in broken.items()}
         status, output = self.run_script("test/run", {**self.PASSING, **files}, "A")
         self.assertEqual(status, 1, output)
         for name in broken:
             self.assertIn(f"FAIL A/test_{name}: see", output)
-        self.assertRegex(output.splitlines()[-1], "5 of 6 jobs failed$")
+        self.assertRegex(output.splitlines()[-1], "6 of 7 jobs failed$")
 
     def test_a_filter_may_leave_a_module_empty(self):
         files = {**self.PASSING, "Tests/A/test_other.py": module("self.fail()")}
         status, output = self.run_script("test/run", files, "A", "--filter", "test_passing")
         self.assertEqual(status, 0, output)
+
+    def test_a_filter_does_not_hide_a_skipped_class(self):
+        skipped = module("pass") + "    @classmethod\n    def setUpClass(cls): raise unittest.SkipTest\n"
+        status, output = self.run_script("test/run", {**self.PASSING, "Tests/A/test_b.py": skipped}, "--filter", "test_it")
+        self.assertEqual(status, 1, output)
+        self.assertIn("A/test_b: a test was skipped", output)
 
     def test_a_selection_without_tests_is_an_error(self):
         for arguments in (["A", "Typo"], ["A", "Typo", "--filter", "test"], ["A", "--filter", "typo"]):
@@ -88,6 +95,7 @@ class RunTests(ScriptCase):
         finds = ("print('found:', *filter(shutil.which, ['sh', 'curl', 'openssl', 'jq']),"
                  " *sorted({'a', 'b'} & set(os.listdir(os.environ['PROGRAMS'])))); self.fail()")
         files = {"Tests/A/test_it.py": module(finds), "programs/a": "", "programs/b": "",
+                 "Tests/B/test_it.py": module("pass"), "Tests/B/needs.toml": 'programs = ["b"]\ntools = ["openssl"]',
                  "Tests/A/needs.toml": 'programs = ["a"]\ntools = ["curl"]\n[test-all]\nprograms = ["b"]\ntools = ["jq"]'}
         self.assertIn("found: sh curl a\n", self.run_script("test/run", files)[1])
         self.assertIn("found: sh curl openssl jq a b\n", self.run_script("test/run", files, "--all")[1])
@@ -148,6 +156,9 @@ class PrepareTests(ScriptCase):
     def test_missing_or_invalid_needs_are_an_error(self):
         for files, error in (
                 ({}, "needs.toml is missing"), ({"Tests/C/needs.toml": "tool = []"}, "has a list tool"),
+                ({"Tests/C/needs.toml": "tools = [curl"}, "Tests/C/needs.toml is not valid TOML"),
+                ({"Tests/C/needs.toml": 'programs = "c"'}, "programs must be a list of strings"),
+                ({"Tests/C/needs.toml": 'test-all = ["c"]'}, "has a list test-all at its top"),
                 ({"Tests/C/needs.toml": 'images = ["c"]'}, "has a list images at its top"),
                 ({"Tests/C/needs.toml": 'tools = ["etcd"]'}, "installs etcd for `make test`"),
                 ({"Tests/C/needs.toml": '[test-all]\ntests = ["test_old"]'}, "lists test_old, which matches no test"),

@@ -102,15 +102,20 @@ class Selection:
         return found
 
     def needs(self):
-        needs = Needs()
-        for name in self.modules + self.targets:
-            quick, rest = _read_needs(name.partition("/")[0])
-            for table in [quick] if is_quick(name) else [quick, rest]:
-                for kind, names in vars(needs).items():
-                    # Swift tests start no released program.
-                    if name in self.modules or kind not in ("programs", "images"):
-                        names.update(table.get(kind, []))
-        return needs
+        return needs_of(self.modules, self.targets)
+
+
+def needs_of(modules, targets=()):
+    """Returns what some Python modules and Swift targets need."""
+    needs = Needs()
+    for name in [*modules, *targets]:
+        quick, rest = _read_needs(name.partition("/")[0])
+        for table in [quick] if is_quick(name) else [quick, rest]:
+            for kind, names in vars(needs).items():
+                # Swift tests start no released program.
+                if name in modules or kind not in ("programs", "images"):
+                    names.update(table.get(kind, []))
+    return needs
 
 
 @functools.cache
@@ -119,12 +124,18 @@ def _read_needs(folder):
     file, shown = TESTS / folder / "needs.toml", f"Tests/{folder}/needs.toml"
     if not file.exists():
         sys.exit(f"error: {shown} is missing; scripts/lib/selection.py describes it")
-    quick = tomllib.loads(file.read_text(encoding="utf-8"))
-    rest = quick.pop("test-all", {})
+    try:
+        quick = tomllib.loads(file.read_text(encoding="utf-8"))
+    except tomllib.TOMLDecodeError as error:
+        sys.exit(f"error: {shown} is not valid TOML: {error}")
+    rest = quick.pop("test-all") if isinstance(quick.get("test-all"), dict) else {}
     for table, place, allowed in ((quick, "at its top", ["programs", "tools", "packages"]),
                                   (rest, "in [test-all]", [*vars(Needs()), "tests", "clusters"])):
-        for kind in table.keys() - allowed:
-            sys.exit(f"error: {shown} has a list {kind} {place}; allowed are {', '.join(allowed)}")
+        for kind, names in table.items():
+            if kind not in allowed:
+                sys.exit(f"error: {shown} has a list {kind} {place}; allowed are {', '.join(allowed)}")
+            if not isinstance(names, list) or not all(isinstance(name, str) for name in names):
+                sys.exit(f"error: in {shown}, {kind} must be a list of strings")
     for tool in sorted(set(quick.get("tools", [])) - QUICK_TOOLS):
         sys.exit(f"error: {shown} installs {tool} for `make test`, which may use only {', '.join(sorted(QUICK_TOOLS))}; "
                  "move it and its tests to [test-all]")

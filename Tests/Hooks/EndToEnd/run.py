@@ -187,13 +187,17 @@ def main():
     parser.add_argument("--seed", type=int, default=random.randrange(1_000_000), help="of random faults and delays")
     parser.add_argument("--jobs", type=int, default=10, help="how many scenarios run side by side")
     parser.add_argument("--skip", default=os.environ.get("SKIP", ""), help="groups or scenarios to leave out")
+    parser.add_argument("--list", action="store_true", help="print the selected scenarios instead of running them")
     parser.add_argument("only", nargs="*", default=["core"], help="groups, scenarios, `all` or `core`, which is the default")
     options = parser.parse_args()
     skipped = matching(options.skip.split())
     selected = [scenario for scenario in matching(options.only)
                 if scenario not in skipped and scenario.store in (None, options.store)]
     if not selected:
-        sys.exit(f"no scenario is selected that runs with STORE={options.store}")
+        sys.exit(f"no selected scenario is left: SKIP names them, or they do not run with STORE={options.store}")
+    if options.list:
+        print(*(scenario.name for scenario in selected), sep="\n")
+        return
 
     started = time.monotonic()
     with environment.cluster(options) as cluster, Prometheus(cluster).running() as cluster.prometheus:
