@@ -12,16 +12,16 @@ struct ClusterTests {
   func labels() async throws {
     try await ReaperCluster.with { cluster in
       let client = cluster.client
-      let label = WatchedPods.identity.holderLabel
+      let label = HookIdentity.exactlyOne(variant: nil).holderLabel
       let pod = try await cluster.create("app")
       try await client.setLabel(label, to: "true", of: pod)
       let namesake = PodReference(namespace: pod.namespace, name: pod.name, uid: "earlier")
       await #expect(throws: KubernetesError.self) {
         try await client.setLabel(label, to: nil, of: namesake)
       }
-      #expect(try await cluster.read(pod).label(label) == "true")
+      #expect(try await cluster.label(label, of: pod) == "true")
       try await client.setLabel(label, to: nil, of: pod)
-      #expect(try await cluster.read(pod).label(label) == nil)
+      #expect(try await cluster.label(label, of: pod) == nil)
       try await client.setLabel(
         label, to: nil, of: PodReference(namespace: pod.namespace, name: "gone", uid: "gone"))
     }

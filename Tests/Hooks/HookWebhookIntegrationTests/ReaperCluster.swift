@@ -39,7 +39,8 @@ struct ReaperCluster {
     return try KubernetesPod(JSONDocument(parsing: response).root).reference
   }
 
-  func read(_ pod: PodReference) async throws -> JSONValue {
-    try JSONValue(parsing: await client.perform(.init(target: "\(Self.podsPath)/\(pod.name)")))
+  func label(_ name: String, of pod: PodReference) async throws -> String? {
+    let response = try await client.perform(.init(target: "\(Self.podsPath)/\(pod.name)"))
+    return try JSONValue(parsing: response)["metadata"]?["labels"]?[name]?.string
   }
 }
