@@ -47,6 +47,8 @@ class Cluster:
             "certificate-authority-data": ca_bundle(self.api.certificate)})
         variables = objects["Deployment"]["spec"]["template"]["spec"]["containers"][0]["env"]
         environment = {item["name"]: item["value"] for item in variables if "value" in item}
+        # Earlier revisions know the controller by another name.
+        environment["ENABLE_REAPER"] = environment["ENABLE_CONTROLLER"] = "true"
         # The benchmarks also send admission requests themselves.
         environment["ENABLE_SECRET_PATH"] = "false"
         self.processes = {"kube-apiserver": Attached(self.api.api_server.process),
@@ -108,12 +110,13 @@ class Cluster:
         return self.token("default", "default", audiences=[SERVER_NAME], boundObjectRef={
             "apiVersion": "v1", "kind": "Pod", "name": pod["metadata"]["name"], "uid": pod["metadata"]["uid"]})
 
-    def create_pod(self, name, query="", **annotations):
+    def create_pod(self, name, query="", node=None, **annotations):
         annotations["exactly-one-pod"] = "true"
         return self.api.create(f"/api/v1/namespaces/default/pods{query}", {
             "metadata": {"name": name, "annotations": {
                 f"{HOOK}.kaidotio.github.io/{key}": value for key, value in annotations.items()}},
-            "spec": {"containers": [{"name": "app", "image": "example.test/app:1", "command": ["/app"]}]}})
+            "spec": {"containers": [{"name": "app", "image": "example.test/app:1", "command": ["/app"]}],
+                     **({"nodeName": node} if node else {})}})
 
     def counters(self):
         """Returns the API server's requests by verb, resource and status, and the size of etcd's database in MB."""
