@@ -25,6 +25,11 @@ package struct NamespacedKey: Sendable, Hashable, CustomStringConvertible {
     if namespace.isEmpty || key.isEmpty { return nil }
   }
 
+  /// Whether a Pod may use this ``key``. It becomes a process argument, so it cannot contain NUL.
+  package static func isValid(key: String) -> Bool {
+    (1...maximumKeyBytes).contains(key.utf8.count) && !key.utf8.contains(0)
+  }
+
   /// Compares bytes, as Redis and etcd do, and not Unicode equivalence.
   package static func == (left: NamespacedKey, right: NamespacedKey) -> Bool {
     left.namespace.utf8.elementsEqual(right.namespace.utf8)

@@ -78,7 +78,7 @@ struct StoreAPIHandler: Sendable {
         if isOverdue == true, operation.isAcquisition {
           try await refuse(operation, request, ofOverdue: pod, deadline)
         }
-        // This renewal must not restore the direct ones that the reaper has ended.
+        // This renewal must not restore the direct ones that the controller has ended.
         if operation == .extend, isOverdue == true { credentials.credentialIDs = [] }
         let reply = try await endpoint.respond(
           to: operation, request, from: pod, credentialIDs: credentials.credentialIDs,

@@ -18,7 +18,7 @@ package struct StoreFactory: Sendable {
   /// The most store operations that a webhook runs at once for admissions and sidecars. Half of
   /// them are enough for a few hundred renewals of Leases per second, at 100 ms for each.
   package static let maximumTenantOperations = 64
-  /// Leaves connections for the webhook's own work, such as the watch and the reaper.
+  /// Leaves connections for the webhook's own work, such as the watch and the controller.
   private static let maximumLeaseConnections = maximumTenantOperations + 32
 
   private let clientName: String

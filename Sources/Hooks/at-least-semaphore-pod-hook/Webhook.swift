@@ -19,7 +19,7 @@ struct Webhook: AsyncParsableCommand {
     let identity = HookIdentity.atLeastSemaphore(variant: webhook.variant)
     let process = try WebhookProcess(webhook, identity: identity)
     let queue = permit.queue
-    // The reaper's leader election needs a lock store even if the queue does not.
+    // The controller's leader election needs a lock store even if the queue does not.
     let locks = try process.stores.makeLockStore(queue.locks, followsFailovers: true)
     let permits = try process.stores.makePermitStore(queue)
     queue.warn(process.logger)

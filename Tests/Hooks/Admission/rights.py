@@ -77,7 +77,7 @@ class RightsCase(ChartCase):
 
     def wait_for_revocation(self, running, key):
         target = f"{self.lease_path(key)}?dryRun=All"
-        poll(lambda: self.status(issued_token(running), "PATCH", target, LATER) == 403, "the reaper revokes the token")
+        poll(lambda: self.status(issued_token(running), "PATCH", target, LATER) == 403, "the controller revokes the token")
 
     @contextlib.contextmanager
     def outage(self):
@@ -206,7 +206,7 @@ class Tenants(RightsCase):
                 for item in self.cluster.leases(LOCK, "kube-system")}
         self.assertEqual(left, {"kube-system/short": 60, "kube-system/long": 3636})
 
-    def test_the_largest_and_deepest_pods_do_not_stop_the_reaper(self):
+    def test_the_largest_and_deepest_pods_do_not_stop_the_controller(self):
         def create_large_pod(name):
             # The API server escapes this character, which makes 8.7 MB of JSON.
             self.create(pod(name, {}, nodeName="", schedulerName="none", containers=[
@@ -228,7 +228,7 @@ class Tenants(RightsCase):
         holder = self.start("large")
         create_large_pod("watched")
         self.addCleanup(self.hook.stop)
-        # The reaper learns of this only if it has read both the list and the event.
+        # The controller learns of this only if it has read both the list and the event.
         self.force_delete(holder)
         self.wait_for_revocation(holder, "large")
         self.assertEqual(self.hook.metric("reaper_watch_failures_total"), 0)

@@ -1,6 +1,6 @@
-"""The reaper releases a lock that its sidecar did not release, but only once the Pod has provably stopped.
+"""The controller releases a lock that its sidecar did not release, but only once the Pod has provably stopped.
 
-Leases and claims last an hour here, so only the reaper can have freed a lock.
+Leases and claims last an hour here, so only the controller can have freed a lock.
 """
 
 import time
@@ -10,7 +10,7 @@ from fixture import Case, ChartCase, OverlayCase, finish
 from manifests import LOCK, hook_annotations, pod
 from testbed import SOAK
 
-# In seconds: the documented delay of the reaper.
+# In seconds: the documented delay of the controller.
 REAPER_DELAY = 2
 
 
@@ -27,11 +27,11 @@ class Reaper(Case):
             return False
 
     def hold(self, key, **spec):
-        """Creates a Pod that claims the lock, and returns it once the reaper's watch is running."""
-        # The reaper never learns of a Pod that came and went before its first list.
+        """Creates a Pod that claims the lock, and returns it once the controller's watch is running."""
+        # The controller never learns of a Pod that came and went before its first list.
         hook = self.hooks[LOCK]
         found = self.create(pod(self.unique("holder"), hook_annotations(LOCK, key), **spec))
-        poll(lambda: hook.metric("reaper_pods"), "the reaper watches Pods")
+        poll(lambda: hook.metric("reaper_pods"), "the controller watches Pods")
         self.assertFalse(self.is_free(key))
         return found
 
@@ -57,7 +57,7 @@ class Reaper(Case):
         self.cluster.delete("pods", self.namespace_a, running.name, force=True)
 
     def release_one(self):
-        """Kills a Pod with its own lock, and returns it once the reaper has released the lock."""
+        """Kills a Pod with its own lock, and returns it once the controller has released the lock."""
         key = self.unique("key")
         running = self.run_pod(self.hold(key))
         self.kill(running)
@@ -129,7 +129,7 @@ class Stopped(Reaper, ChartCase):
         self.cluster.report(collected.name, self.namespace_a, {"phase": "Failed", "conditions": [
             {"type": "DisruptionTarget", "status": "True", "reason": "DeletionByPodGC"}]})
         self.remove(collected)
-        # The reaper works in batches, in the order of its watch. After two later batches it is done with these Pods.
+        # The controller works in batches, in the order of its watch. After two later batches it is done with these Pods.
         self.release_one()
         self.release_one()
         self.assertEqual([key for key in keys if self.is_free(key)], [])

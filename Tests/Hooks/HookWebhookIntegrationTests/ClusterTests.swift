@@ -6,11 +6,11 @@ import Testing
 
 @testable import HookWebhook
 
-@Suite("Reaper: with an API server", .timeLimit(.minutes(5)))
+@Suite("Controller: with an API server", .timeLimit(.minutes(5)))
 struct ClusterTests {
   @Test("A label is set and removed only on the Pod with the given UID")
   func labels() async throws {
-    try await ReaperCluster.with { cluster in
+    try await LabelCluster.with { cluster in
       let client = cluster.client
       let label = HookIdentity.exactlyOne(variant: nil).holderLabel
       let pod = try await cluster.create("app")

@@ -14,7 +14,7 @@ tables:
     rows:
       /api/v1/semaphores: ["webhook on port 8081", "The output of `status -o json`. Parameters: `key` (exact), `filter` (substring) and `limit` (default 100, at most 1000)."]
   Events:
-    note: "The webhook records these Events on Pods if it runs with `--enable-reaper`."
+    note: "The webhook records these Events on Pods if it runs with `--enable-controller`."
     columns: [Reason, Meaning]
     rows:
       WaitingForPermit: "The Pod or Job is waiting for a permit. The Event names the holders."

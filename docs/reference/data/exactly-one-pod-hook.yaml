@@ -16,7 +16,7 @@ tables:
     rows:
       /api/v1/locks: ["webhook on port 8081", "The output of `status -o json`. Parameters: `key` (exact), `filter` (substring) and `limit` (default 100, at most 1000)."]
   Events:
-    note: "The webhook records these Events on Pods if it runs with `--enable-reaper`."
+    note: "The webhook records these Events on Pods if it runs with `--enable-controller`."
     columns: [Reason, Meaning]
     rows:
       WaitingForLock: "The Pod or Job is waiting for the lock. The Event names the holder."

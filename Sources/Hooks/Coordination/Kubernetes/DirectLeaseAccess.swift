@@ -47,21 +47,41 @@ extension LeaseStorage: DirectLeaseAccess {
 
 extension LeaseSemaphoreStore {
   package var directAccess: any DirectLeaseAccess { storage }
+  package var watch: any LeaseWatch { storage }
 
-  /// The holders as the watch shows them, or nil if it may be outdated. This sends no request.
-  package func watchedHolders(_ key: NamespacedKey) -> [Holder]? {
-    storage.watchedState(key)?.inFlight.map(\.holder)
+  /// Returns the permits, the waiters and the length with one read.
+  ///
+  /// - Parameters:
+  ///   - key: The semaphore.
+  ///   - allowsCached: Whether the result may be a few seconds old, which usually saves the request.
+  ///   - deadline: When to give up, on the store's `TimeSource`.
+  /// - Throws: `StoreError` if the Lease cannot be read in time.
+  package func inspect(
+    _ key: NamespacedKey, allowsCached: Bool, deadline: Duration
+  ) async throws(StoreError) -> (permits: [Permit], waiters: [Holder], counts: SemaphoreCounts) {
+    let state =
+      allowsCached
+      ? try await storage.readRecent(key, deadline: deadline)
+      : try await storage.read(key, deadline: deadline)
+    let now = time.now
+    return (
+      state.permits(staleAfter: staleAfter, now: now), state.waitQueue.waitingPods(now: now),
+      state.counts(staleAfter: staleAfter, now: now)
+    )
   }
 }
 
 extension LeaseLockStore {
   package var directAccess: any DirectLeaseAccess { storage }
+  package var watch: any LeaseWatch { storage }
 
-  /// The holder as the watch shows it, or nil if it may be outdated. This sends no request.
-  package func watchedHolders(_ key: NamespacedKey) -> [Holder]? {
-    storage.watchedState(key).map {
-      [$0.ownership(now: time.now)?.record.holder].compactMap(\.self)
-    }
+  /// Reads a lock as it was a few seconds ago or later, usually without a request.
+  ///
+  /// - Throws: `StoreError` if the watch is outdated, and the Lease cannot be read in time.
+  package func inspectRecent(
+    _ key: NamespacedKey, deadline: Duration
+  ) async throws(StoreError) -> LockSnapshot {
+    try await storage.readRecent(key, deadline: deadline).snapshot(now: time.now)
   }
 
   /// Whether the watch last showed the lock as held. This sends no request.
@@ -69,15 +89,13 @@ extension LeaseLockStore {
     storage.cache[key]?.state.ownership(now: time.now) != nil
   }
 
-  /// The Pods that may keep their locks without the store API's renewals, as the watch last showed
-  /// them: they have tokens for the API server, or a witness.
-  package var directRenewers: [(key: NamespacedKey, pod: PodReference)] {
-    storage.cache.all.compactMap { key, entry in
-      guard let owner = entry.state.owner, let uid = owner.holder.podUID,
-        owner.credentialIDs != nil || owner.witness != nil && owner.isRevoked != true
-      else { return nil }
-      return (key, PodReference(namespace: key.namespace, name: owner.holder.pod, uid: uid))
-    }
+  /// The holder, if it may keep its lock without the store API's renewals, as the watch last showed
+  /// it: it has tokens for the API server, or a witness. This sends no request.
+  package func directRenewer(of key: NamespacedKey) -> PodReference? {
+    guard let owner = storage.cache[key]?.state.owner, let uid = owner.holder.podUID,
+      owner.credentialIDs != nil || owner.witness != nil && owner.isRevoked != true
+    else { return nil }
+    return PodReference(namespace: key.namespace, name: owner.holder.pod, uid: uid)
   }
 
   /// Ends the direct renewals and the promises of this Pod's lock. It stays until it expires.

@@ -31,6 +31,7 @@ final class LeaseCache<State: LeaseState>: Sendable {
   private let bytesByNamespace = Mutex<[String: Int]>([:])
   private let eventTime = Mutex<Duration?>(nil)
   private let hasListed = Mutex(false)
+  private let subscriber = Mutex<(@Sendable (NamespacedKey) -> Void)?>(nil)
 
   init(layout: LeaseLayout<State>, time: any TimeSource) {
     self.layout = layout
@@ -46,6 +47,11 @@ final class LeaseCache<State: LeaseState>: Sendable {
 
   /// Whether the watch has ever listed all Leases, so that a missing entry means something.
   var isListed: Bool { hasListed.withLock { $0 } }
+
+  /// Calls `receive` with the key of each later version of a tenant's Lease.
+  func subscribe(_ receive: @escaping @Sendable (NamespacedKey) -> Void) {
+    subscriber.withLock { $0 = receive }
+  }
 
   /// The size of the Leases of a tenant's namespace.
   func bytes(of namespace: String) -> Int { bytesByNamespace.withLock { $0[namespace] ?? 0 } }
@@ -77,7 +83,7 @@ final class LeaseCache<State: LeaseState>: Sendable {
       replace(key, with: new, in: &entries)
       return (old, new)
     }
-    wakeups.signal(key, from: old?.state, to: new.state)
+    if old?.lease.version != new.lease.version { didChange(key, from: old?.state, to: new.state) }
     return new
   }
 
@@ -88,7 +94,12 @@ final class LeaseCache<State: LeaseState>: Sendable {
       replace(key, with: nil, in: &entries)
       return old
     }
-    if let old { wakeups.signal(key, from: old.state, to: State()) }
+    if let old { didChange(key, from: old.state, to: State()) }
+  }
+
+  private func didChange(_ key: NamespacedKey, from old: State?, to new: State) {
+    wakeups.signal(key, from: old, to: new)
+    if key.isTenantKey { subscriber.withLock { $0 }?(key) }
   }
 
   private func replace(

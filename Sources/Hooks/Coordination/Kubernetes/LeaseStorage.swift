@@ -244,6 +244,8 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
     return try await read(key, deadline: deadline)
   }
 
+  package var isCurrent: Bool { cache.lastEventAt.map { time.now - $0 < Self.recentAge } ?? false }
+
   /// Returns the cached state, unless both its Lease and the watch have been silent for a while.
   func watchedState(_ key: NamespacedKey) -> State? {
     guard let entry = cache[key] else { return nil }

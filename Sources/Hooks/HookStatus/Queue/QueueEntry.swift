@@ -1,4 +1,5 @@
 package import Coordination
+import Core
 package import JSON
 package import Kubernetes
 package import PodContract
@@ -52,14 +53,23 @@ package struct QueueEntry: Sendable {
   package let queuedAt: Int
   /// The resource version with which it was created, or a lower bound for that.
   var arrival = 0
-  /// The names of a Pod's scheduling gates.
-  private let gates: [String]
+  /// The scheduling gates that a Pod keeps when this hook admits it.
+  private let laterGates: [String]
+
+  /// Each installation of a hook adds at most one gate. Further ones count as another controller's.
+  private static let maximumHooks = 16
 
   /// Returns nil if the object has ended, is being deleted, or is not guarded by this hook.
   ///
+  /// Admission does not see every version of an object, so nothing in it is trusted. A length that
+  /// admission would refuse counts as 1: the entry gets its turn, and its Pods are refused with the reason.
+  ///
+  /// - Parameter maximumLength: The most permits that a key can have, or 1 for a lock.
   /// - Throws: `JSONError` if a field that it reads appears twice.
-  package init?(_ object: JSONNode, kind: BuiltInKind, of identity: HookIdentity) throws(JSONError)
-  {
+  package init?(
+    _ object: JSONNode, kind: BuiltInKind, of identity: HookIdentity,
+    maximumLength: Int = PermitTerms.lengthRange.upperBound
+  ) throws(JSONError) {
     let pod = kind == .job ? try object.field("spec", "template") : object
     let annotations = try pod?.field("metadata", "annotations")
     let status = try object.field("status")
@@ -67,7 +77,7 @@ package struct QueueEntry: Sendable {
       try metadata.field("deletionTimestamp")?.string == nil, try !Self.hasEnded(status),
       try annotations?.field(identity.guardAnnotation)?.string == "true",
       let key = try annotations?.field(identity.keyAnnotation)?.string,
-      (1...NamespacedKey.maximumKeyBytes).contains(key.utf8.count)
+      NamespacedKey.isValid(key: key)
     else { return nil }
     func text(_ name: String) throws(JSONError) -> String { try metadata.field(name)?.string ?? "" }
     self.kind = kind
@@ -80,17 +90,15 @@ package struct QueueEntry: Sendable {
     queuedAt = max(time.flatMap { Int($0) } ?? 0, 0)
     priority = kind == .job ? nil : try pod?.field("spec", "priority")?.integer
     priorityClass = try pod?.field("spec", "priorityClassName")?.string
-    let permits = try annotations?.field(identity.lengthAnnotation)?.string.flatMap { Int($0) }
-    requestedLength = min(max(permits ?? 1, 1), PermitTerms.lengthRange.upperBound)
+    var permits = try annotations?.field(identity.lengthAnnotation)?.string.flatMap { Int($0) } ?? 1
     let controller = try metadata.field("ownerReferences")?.elements.first {
       (try? $0.field("controller"))?.bool == true
     }
     isOfJob = try controller?.field("kind")?.string == "Job"
-    ownerUID = try controller?.field("uid")?.string
+    ownerUID = try controller?.field("uid")?.string?.truncated(toBytes: 64)
 
     let queues: [String]
     if kind == .job {
-      gates = []
       mayShare = true
       queues = try Self.queues(ofJob: object)
       waiterID = nil
@@ -100,22 +108,26 @@ package struct QueueEntry: Sendable {
         sum + ((try? status?.field(name))?.integer ?? 0)
       }
     } else {
-      gates = (try object.field("spec", "schedulingGates")?.elements ?? []).compactMap {
+      queues = (try object.field("spec", "schedulingGates")?.elements ?? []).compactMap {
         (try? $0.field("name"))?.string
       }
       let arguments = try KubernetesPod(object).arguments(ofContainer: identity.containerName)
-      mayShare = SidecarSettings(containerArguments: arguments ?? [])?.key != self.key
-      queues = gates
+      let settings = SidecarSettings(containerArguments: arguments ?? [])
+      mayShare = settings?.key != self.key
+      // Unlike the annotation, this cannot have changed since the admission.
+      if case .permit(let terms) = settings?.terms { permits = terms.length }
       waiterID = try metadata.field("labels", identity.lockIDLabel)?.string
       requestedSize = 1
       startedCount = try status?.field("phase")?.string == "Running" ? 1 : 0
     }
+    requestedLength = (1...maximumLength).contains(permits) ? permits : 1
     isWaiting = queues.contains(identity.queueLabel)
+    let others = queues.filter { $0 != identity.queueLabel }
     let condition = try metadata.field("labels", identity.conditionLabel)?.string
     obstacle =
-      condition == PodCondition.deferred.rawValue
-      ? .earlierQueue
-      : try Self.obstacle(queues.filter { $0 != identity.queueLabel }, status, identity)
+      condition == PodCondition.deferred.rawValue || others.count > Self.maximumHooks
+      ? .earlierQueue : try Self.obstacle(others, status, identity)
+    laterGates = obstacle == .laterQueue ? others : []
   }
 
   /// Gives it the key and the length that an administrator has set.
@@ -158,13 +170,13 @@ package struct QueueEntry: Sendable {
     return holder
   }
 
-  /// The merge patch that ends its wait in this hook's queue. It fails if the object has changed.
+  /// The merge patch that ends its wait in this hook's queue, once no earlier one holds it back. It
+  /// fails if the object has changed.
   package func admissionPatch(of identity: HookIdentity) -> JSONValue {
     let labels: JSONValue = [identity.queueLabel: .string(QueueState.admitted.rawValue)]
     var patch: JSONValue = ["metadata": ["resourceVersion": .string(version), "labels": labels]]
     if kind == .pod {
-      let others = gates.filter { $0 != identity.queueLabel }
-      patch["spec"] = ["schedulingGates": .array(others.map { ["name": .string($0)] })]
+      patch["spec"] = ["schedulingGates": .array(laterGates.map { ["name": .string($0)] })]
     } else if obstacle == nil {
       patch["spec"] = ["suspend": false]
     }

@@ -56,7 +56,7 @@ package struct QueueReader: Sendable {
       }
     }
     _ = try await client.list(.priorityClasses) { object in
-      queue.setPriorityClass((try? object.field("metadata", "name"))?.string ?? "", to: object)
+      if let found = try? PriorityClass(object) { queue.setPriorityClass(found.name, to: found) }
     }
     return queue
   }

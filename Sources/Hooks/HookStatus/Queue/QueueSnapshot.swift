@@ -1,5 +1,4 @@
 import Coordination
-package import JSON
 import Kubernetes
 package import PodContract
 
@@ -7,9 +6,6 @@ package import PodContract
 package struct QueueSnapshot: Sendable {
   /// The entries of each key, by UID.
   package private(set) var entries: [NamespacedKey: [String: QueueEntry]] = [:]
-  /// For each key, a number that changes whenever one of its entries does.
-  package private(set) var revisions: [NamespacedKey: Int] = [:]
-  private var lastRevision = 0
   /// The highest arrival of each kind. It does not change while that kind is listed.
   private var lastArrivals: [BuiltInKind: Int] = [:]
   private var keysByUID: [String: NamespacedKey] = [:]
@@ -20,6 +16,14 @@ package struct QueueSnapshot: Sendable {
 
   package init() {}
 
+  /// The entries of one key. The result shares no storage with those of other keys.
+  package subscript(key: NamespacedKey) -> KeyQueue {
+    KeyQueue(entries: entries[key] ?? [:], priorities: priorities, defaultClass: defaultClass)
+  }
+
+  /// Returns the key of the entry with this UID, if there is one.
+  package func key(of uid: String) -> NamespacedKey? { keysByUID[uid] }
+
   /// How many entries of a namespace are waiting, apart from the Pods of Jobs.
   package func waitingCount(in namespace: String) -> Int { waitingCounts[namespace] ?? 0 }
 
@@ -28,14 +32,12 @@ package struct QueueSnapshot: Sendable {
   /// - Parameter isWatched: Whether a watch reported it. The version of a new entry then shows its
   ///   order among those of the same second. Otherwise the clocks of the webhook's replicas decide that.
   package mutating func setEntry(_ uid: String, to entry: QueueEntry?, isWatched: Bool = false) {
-    lastRevision += 1
     var arrival = isWatched ? entry.flatMap { Int($0.version) } : nil
     if let key = keysByUID.removeValue(forKey: uid) {
       let old = entries[key]?.removeValue(forKey: uid)
       arrival = old?.arrival ?? arrival
       if let old, old.isCounted { count(-1, in: old.reference.namespace) }
       if entries[key]?.isEmpty == true { entries[key] = nil }
-      revisions[key] = entries[key] == nil ? nil : lastRevision
     }
     guard var entry else { return }
     let lastArrival = lastArrivals[entry.kind] ?? 0
@@ -43,7 +45,6 @@ package struct QueueSnapshot: Sendable {
     lastArrivals[entry.kind] = max(lastArrival, entry.arrival)
     entry.apply(limits)
     keysByUID[uid] = entry.key
-    revisions[entry.key] = lastRevision
     entries[entry.key, default: [:]][uid] = entry
     if entry.isCounted { count(1, in: entry.reference.namespace) }
   }
@@ -55,19 +56,11 @@ package struct QueueSnapshot: Sendable {
     for (uid, entry) in entries.values.joined() { setEntry(uid, to: entry) }
   }
 
-  /// Adds or replaces a PriorityClass, or removes it if `object` is nil.
-  package mutating func setPriorityClass(_ name: String, to object: JSONNode?) {
-    priorities[name] = (try? object?.field("value"))?.integer
+  /// Adds or replaces a PriorityClass, or removes it if `priorityClass` is nil.
+  package mutating func setPriorityClass(_ name: String, to priorityClass: PriorityClass?) {
+    priorities[name] = priorityClass?.value
     if defaultClass == name { defaultClass = nil }
-    if (try? object?.field("globalDefault"))?.bool == true { defaultClass = name }
-  }
-
-  /// Whether `left` is ahead of `right`, which has the same key: by priority, and then by submission.
-  package func isAhead(_ left: QueueEntry, of right: QueueEntry) -> Bool {
-    let (first, second) = (rank(of: left), rank(of: right))
-    if first != second { return first < second }
-    return (left.arrival, left.queuedAt, left.reference.name)
-      < (right.arrival, right.queuedAt, right.reference.name)
+    if priorityClass?.isDefault == true { defaultClass = name }
   }
 
   /// Those who wait in the store for a key, followed by the other entries that wait for it. Namespaces
@@ -78,24 +71,13 @@ package struct QueueSnapshot: Sendable {
     let queued = Dictionary(grouping: waiting, by: \.reference.namespace).flatMap {
       namespace, own in
       let turn = stored.firstIndex { $0.namespace ?? key.namespace == namespace } ?? stored.count
-      return own.sorted(by: isAhead).enumerated().map { (rank: ($0, turn, namespace), entry: $1) }
+      return own.sorted(by: self[key].isAhead).enumerated().map {
+        (rank: ($0, turn, namespace), entry: $1)
+      }
     }.sorted { $0.rank < $1.rank }.map(\.entry.holder)
     // The first entry has places in the store too, one for each of its permits.
     var seen: Set<String> = []
     return (stored + queued).filter { $0.podUID.map { seen.insert($0).inserted } ?? true }
-  }
-
-  /// A Job's Pods count as submitted with it, so that a Job that has begun can finish. Those of a Job
-  /// that started its Pods together come before all others, because the running ones may wait for them.
-  private func rank(of entry: QueueEntry) -> (Int, Int, String, Int, Int) {
-    let job = entry.ownerUID.flatMap { entries[entry.key]?[$0] }
-    let submitted = job ?? entry
-    let priority =
-      entry.priority ?? (entry.priorityClass ?? defaultClass).flatMap { priorities[$0] } ?? 0
-    return (
-      job?.size ?? 0 > 1 ? 0 : 1, -priority, submitted.createdAt, submitted.arrival,
-      submitted.queuedAt
-    )
   }
 
   private mutating func count(_ change: Int, in namespace: String) {

@@ -33,11 +33,11 @@ struct PodAdmission: Sendable {
   let claims: any ClaimProvider
   /// `nil` if the webhook cannot look for Pods.
   var claimCollector: OrphanedClaimCollector?
-  /// Told of each decision; `nil` without the reaper.
-  var waker: ControllerWaker?
+  /// Told of each decision; `nil` if it is off.
+  var controller: KeyController?
   /// Finds the commands of containers that have none; `nil` if look-ups are off.
   var images: (any ImageLookup)?
-  /// Whether the reaper runs, and so can set the `holder` label that `standby: ready` needs.
+  /// Whether the controller runs, and so can set the `holder` label that `standby: ready` needs.
   var canLabelHolders = false
   /// Knows how sidecars reach the store API; `nil` unless the store is Leases.
   var storeRoutes: StoreRouteMonitor?
@@ -45,7 +45,7 @@ struct PodAdmission: Sendable {
   var queuedCount: @Sendable (_ namespace: String) -> Int? = { _ in nil }
   /// Returns the LimitRanges and ResourceQuotas of a namespace.
   var resourcePolicies: @Sendable (_ namespace: String) -> [ResourcePolicy] = { _ in [] }
-  /// Whether a controller's workload has Pods without the sidecar; `nil` without the reaper. It throws
+  /// Whether a controller's workload has Pods without the sidecar; `nil` without the controller. It throws
   /// if the API server does not tell in time.
   var hasUnguardedPods:
     (@Sendable (ControllerReference, _ deadline: Duration) async throws -> Bool)?
@@ -59,8 +59,8 @@ struct PodAdmission: Sendable {
     var owner: String?
     let verdict = await decide(request, owner: &owner, deadline: deadline)
     if !request.isDryRun {
-      let controller = ControllerReference(owner ?? "", in: request.namespace)
-      waker?.record(verdict.outcome, for: verdict.key, of: controller)
+      let reference = ControllerReference(owner ?? "", in: request.namespace)
+      controller?.record(verdict.outcome, for: verdict.key, of: reference)
     }
     return verdict
   }
@@ -118,7 +118,7 @@ struct PodAdmission: Sendable {
   }
 
   /// Whether the Pod has to wait for its workload's unguarded Pods, or they could not be listed.
-  /// `AdoptionController` ends that wait.
+  /// ``AdoptionRule`` ends that wait.
   private func isDeferred(_ pod: GuardedPod, in namespace: String, deadline: Duration) async -> Bool
   {
     guard let owner = pod.owner, let hasUnguardedPods else { return false }
@@ -126,7 +126,7 @@ struct PodAdmission: Sendable {
     return (try? await hasUnguardedPods(controller, deadline - Self.storeReserve / 2)) ?? true
   }
 
-  /// Returns nil if nothing can be queued, as without the reaper.
+  /// Returns nil if nothing can be queued, as without the controller.
   func queue(in namespace: String) -> QueueAdmission? {
     queuedCount(namespace).map {
       QueueAdmission(identity: identity, waitingCount: $0, now: time.unixMilliseconds)

@@ -6,11 +6,9 @@ import Logging
 import PodContract
 import PodInjection
 import ServiceLifecycle
-import StoreAccess
-import TLS
 
-/// The reaper's services, which use the Kubernetes API to release locks and permits that Pods left
-/// behind, the waker of refused controllers, and the caches of the queue and of resource policies.
+/// Assembles what needs `--enable-controller`: the informers, the controller, and the searches for Pods
+/// that admission makes.
 struct ClusterServices: Sendable {
   /// The most searches for Pods that admissions run at once. Two watches share their client.
   private static let podSearches = 16
@@ -20,49 +18,40 @@ struct ClusterServices: Sendable {
   let claimCollector: OrphanedClaimCollector
   /// Whether a controller's workload has Pods without the sidecar.
   let hasUnguardedPods: @Sendable (ControllerReference, _ deadline: Duration) async throws -> Bool
-  let waker: ControllerWaker
-  let queue: QueueCache
-  let policyCaches: [ResourcePolicyCache]
+  let cache: ClusterCache
+  let controller: KeyController
+  private let policies: [Informer<ResourcePolicy>]
   /// Everything that must run.
   let services: [any Service]
 
-  /// Returns `nil` after a warning if there is no access to the API server. That is not an error,
-  /// because guarded Pods cannot be created while the webhook is down.
+  /// Returns `nil` without access to the API server.
   ///
   /// - Parameters:
+  ///   - makeClient: Returns a client with this many connections of its own.
+  ///   - clientID: Distinguishes the cluster, if the webhook has a service account.
+  ///   - server: The API server's address.
+  ///   - nodes: The caller runs it.
   ///   - storePorts: The TCP ports at which sidecars reach the store.
   ///   - replica: The name of this webhook Pod.
+  ///   - isTrusted: Whether a sidecar with these CAs accepts the webhook's certificate.
   init?(
-    _ cluster: ClusterAccess, identity: HookIdentity,
-    claims: any ClaimProvider, limits: PermitLimits?, store: HookStore, storePorts: [Int],
-    replica: String, certificates: ServingCertificates,
+    makeClient: (_ connections: Int) -> KubernetesClient?, clientID: String?, server: String,
+    nodes: Informer<KubernetesNode>, identity: HookIdentity, claims: any ClaimProvider,
+    limits: PermitLimits?, store: HookStore, storePorts: [Int], replica: String,
+    isTrusted: @escaping @Sendable (_ trustBundle: String) -> Bool, metrics: ControllerMetrics,
     time: any TimeSource, logger: Logger
   ) {
-    // Admissions have their own connections, so that they cannot hold up the reaper.
-    guard let client = cluster.makeClient(), let wakerClient = cluster.makeClient(),
-      let listClient = cluster.makeClient(maximumConnections: 3),
-      let queueClient = cluster.makeClient(maximumConnections: QueueCache.watchCount),
-      let admissionClient = cluster.makeClient(maximumConnections: Self.podSearches + 2)
-    else {
-      logger.warning(
-        "no access to the API server: the reaper is disabled",
-        metadata: ["reason": "\(cluster.unavailableReason)"])
-      return nil
-    }
-    let metrics = ReaperMetrics()
-    issuer = cluster.clientID.map { "\($0)/\(identity.serviceName)" }
-    waker = ControllerWaker(
-      client: wakerClient, identity: identity, rules: claims.annotationRules, store: store,
-      issuer: issuer, time: time, logger: logger)
-    queue = QueueCache(
-      client: queueClient, identity: identity, limits: limits,
-      time: time, logger: logger)
+    // Admissions have their own connections, so that they cannot hold up the controller.
+    guard let client = makeClient(KeyController.connectionCount + ClusterCache.watchCount),
+      let admissionClient = makeClient(Self.podSearches + 2)
+    else { return nil }
+    issuer = clientID.map { "\($0)/\(identity.serviceName)" }
     let label = identity.lockIDLabel
     let share = FairShare(
       "searches for Pods", slots: Self.podSearches, waitingPerKey: 4096, time: time)
     claimCollector = OrphanedClaimCollector(
       // A claim that is released in error only makes its Pod wait.
-      claims, issuer: issuer ?? "\(cluster.server)/\(identity.serviceName)",
+      claims, issuer: issuer ?? "\(server)/\(identity.serviceName)",
       findPods: { namespace, ids, timeout in
         let deadline = time.now + timeout
         return try await share.run(for: namespace, deadline: deadline) {
@@ -73,29 +62,51 @@ struct ClusterServices: Sendable {
     hasUnguardedPods = { controller, deadline in
       try await share.run(for: controller.namespace, deadline: deadline) {
         try await time.withDeadline(deadline) {
-          try await !ControllerClient(admissionClient)
-            .pods(ofWorkload: controller, lacking: identity.managedLabel).isEmpty
+          try await ControllerClient(admissionClient)
+            .pods(ofWorkload: controller, lacking: identity.managedLabel).count > 0
         }
       }
     }
-    let reaper = PodReaper(
-      client: client, listClient: listClient, identity: identity, store: store,
-      storePorts: storePorts, replica: replica,
-      issuer: issuer, waker: waker, collector: claimCollector, queue: queue, limits: limits,
-      isTrusted: { bundle in
-        certificates.chain.map { CertificateSet.trustBundle(bundle, hasSigned: $0) } ?? true
-      }, metrics: metrics,
-      time: time, logger: logger)
-    policyCaches = [
-      ResourcePolicyCache("LimitRanges", client: admissionClient, time: time, logger: logger) {
+    cache = ClusterCache(
+      client: client, nodes: nodes, identity: identity, store: store, limits: limits,
+      maximumLength: claims.annotationRules.maximumLength, metrics: metrics, time: time,
+      logger: logger)
+    func recorder(interval: Duration) -> PodEventRecorder {
+      PodEventRecorder(
+        client, controller: identity.name("webhook"), instance: replica, interval: interval,
+        time: time,
+        logger: logger)
+    }
+    let events = PodEventReporter(
+      recorder: recorder(interval: .milliseconds(100)), hook: identity.serviceName,
+      resource: store.resource, storePorts: storePorts)
+    controller = KeyController(
+      cache: cache,
+      queries: QueryResolver(
+        client: client, store: store, identity: identity, rules: { claims.annotationRules },
+        issuer: store.directAccess == nil ? issuer : nil, time: time, logger: logger),
+      actions: ActionPerformer(
+        client: client, store: store, identity: identity, cache: cache, events: events,
+        isTrusted: isTrusted, metrics: metrics, time: time, logger: logger),
+      queueEvents: recorder(interval: .milliseconds(20)),
+      // Replicas of earlier versions use this name too.
+      election: LeaderElection(
+        store.lockStore, of: identity.name("reaper"), candidate: replica, time: time, logger: logger
+      ),
+      collector: claimCollector, time: time, logger: logger)
+    policies = [
+      Informer(admissionClient, .all("limitranges"), time: time, logger: logger) {
         try ResourcePolicy(limitRange: $0)
       },
-      ResourcePolicyCache("ResourceQuotas", client: admissionClient, time: time, logger: logger) {
+      Informer(admissionClient, .all("resourcequotas"), time: time, logger: logger) {
         try ResourcePolicy(quota: $0)
       },
     ]
-    let placement = ReplicaPlacementMonitor(
-      client: client, replica: replica, namespace: cluster.namespace, time: time, logger: logger)
-    services = [queue, reaper, waker, placement] + policyCaches
+    services = [cache, controller] + policies
+  }
+
+  /// The LimitRanges and ResourceQuotas of a namespace. Until they are listed, there are none.
+  func resourcePolicies(in namespace: String) -> [ResourcePolicy] {
+    policies.flatMap { $0.objects(in: namespace).values }.sorted { $0.title < $1.title }
   }
 }

@@ -1,21 +1,12 @@
 import Coordination
+import Core
 import HookStatus
 import Kubernetes
 import PodContract
 
 extension HookStore {
-  /// What the store knows about a Pod.
-  enum Role: Sendable {
-    case holder
-    /// The webhook's claim still waits for the Pod's sidecar.
-    case claimant
-    /// It is in the wait queue, or the queue is too long to tell.
-    case waiter
-    case absent
-  }
-
-  /// A wait queue of this length may be truncated.
-  private static let longQueue = 100
+  /// How long the controller waits for the store. A slow etcd needs a few seconds.
+  static let timeout = Duration.seconds(5)
 
   var resource: ResourceKind {
     if case .locks = self { .lock } else { .permit }
@@ -32,10 +23,10 @@ extension HookStore {
     return (permits as? LeaseSemaphoreStore)?.directAccess
   }
 
-  /// The holders of a key, if the watch of the Leases knows them. This sends no request.
-  func watchedHolders(_ key: NamespacedKey) -> [Holder]? {
-    guard case .semaphores(let permits, _, _) = self else { return lockLeases?.watchedHolders(key) }
-    return (permits as? LeaseSemaphoreStore)?.watchedHolders(key)
+  /// Nil unless the store is Leases.
+  var watch: (any LeaseWatch)? {
+    guard case .semaphores(let permits, _, _) = self else { return lockLeases?.watch }
+    return (permits as? LeaseSemaphoreStore)?.watch
   }
 
   var notices: any NoticeBoard {
@@ -65,16 +56,6 @@ extension HookStore {
     }
   }
 
-  /// Whether a Pod of another installation holds the key, as when clusters share Redis or etcd. False
-  /// if the store cannot tell.
-  func isHeldElsewhere(_ key: NamespacedKey, than issuer: String?, deadline: Duration) async -> Bool
-  {
-    guard directAccess == nil, let holders = try? await holders(key, deadline: deadline) else {
-      return false
-    }
-    return holders.contains { $0.podUID != nil && $0.issuer != issuer }
-  }
-
   /// Takes or renews a place in the wait queue for an entry.
   ///
   /// - Returns: Its position, how many waiters could acquire now, and the stored number of permits.
@@ -101,105 +82,52 @@ extension HookStore {
     _ = try await store.reconcile(entry.key, length: entry.length, deadline: deadline)
   }
 
-  /// About how many Pods an admission would let in now.
+  /// Reads the holders and the wait queue of a key.
   ///
-  /// - Parameter now: Unix time in seconds.
-  func vacancies(in key: NamespacedKey, now: Int, deadline: Duration) async throws(StoreError)
-    -> Int
-  {
-    // An admission takes over a claim whose Pod a later step has refused.
-    func mayBeOrphaned(_ holder: Holder) -> Bool { holder.podUID == nil && now - holder.since > 10 }
-    switch self {
-    case .locks(let store):
-      return try await store.recentHolder(key, deadline: deadline).map(mayBeOrphaned) ?? true
-        ? 1 : 0
-    case .semaphores(let store, _, _):
-      let counts = try await store.counts(key, deadline: deadline)
-      let free = (counts.length ?? .max) - (counts.inFlight - counts.stale) - counts.waiting
-      if free > 0 { return free }
-      return try await store.recentHolders(key, deadline: deadline).count(where: mayBeOrphaned)
+  /// - Parameter allowsCached: Whether the result may be a few seconds old.
+  func read(
+    _ key: NamespacedKey, allowsCached: Bool, time: any TimeSource
+  ) async throws(StoreError) -> KeyRecord {
+    let deadline = time.now + Self.timeout
+    guard case .semaphores(let store, _, _) = self else {
+      let lock =
+        if allowsCached, let lockLeases {
+          try await lockLeases.inspectRecent(key, deadline: deadline)
+        } else {
+          try await lockStore.inspect(key, deadline: deadline)
+        }
+      return KeyRecord(
+        grants: lock.owner.map { [.init(token: $0.record.token, holder: $0.record.holder)] } ?? [],
+        waiters: lock.waiters, expiresAt: lock.owner?.timeLeft.map { time.now + $0 })
     }
-  }
-
-  /// How many waiters could not acquire now.
-  func shortfall(in key: NamespacedKey, deadline: Duration) async throws(StoreError) -> Int {
-    switch self {
-    case .locks(let store): return try await store.inspect(key, deadline: deadline).waiters.count
-    case .semaphores(let store, _, _):
-      let counts = try await store.counts(key, deadline: deadline)
-      return min(counts.waiting, counts.waiting + counts.inFlight - (counts.length ?? 0))
-    }
-  }
-
-  /// Everyone whom the store lists under `key`. A long wait queue is truncated.
-  func holdersAndWaiters(_ key: NamespacedKey, deadline: Duration) async throws(StoreError)
-    -> [Holder]
-  {
-    switch self {
-    case .locks(let store):
-      let lock = try await store.inspect(key, deadline: deadline)
-      return [lock.owner?.record.holder].compactMap(\.self) + lock.waiters
-    case .semaphores(let store, _, _):
-      let waiters = try await store.waiters(key, deadline: deadline)
-      return try await store.recentHolders(key, deadline: deadline) + waiters
-    }
-  }
-
-  func role(of pod: ManagedPod, deadline: Duration) async throws(StoreError) -> Role {
-    let waiters: [Holder]
-    switch self {
-    case .locks(let store):
-      let lock = try await store.inspect(pod.key, deadline: deadline)
-      if let record = lock.owner?.record, pod.holds(record.token, record.holder) {
-        return record.holder?.podUID == nil ? .claimant : .holder
-      }
-      waiters = lock.waiters
-    case .semaphores(let store, _, _):
+    let semaphore: (permits: [Permit], waiters: [Holder], counts: SemaphoreCounts)
+    if let leases = store as? LeaseSemaphoreStore {
+      semaphore = try await leases.inspect(key, allowsCached: allowsCached, deadline: deadline)
+    } else {
       // In this order, a Pod that gets a permit in between is not missed.
-      waiters = try await store.waiters(pod.key, deadline: deadline)
-      // A stale permit stays until another Pod asks for one.
-      let permits = try await store.permits(pod.key, deadline: deadline)
-        .filter { $0.heartbeatAge <= store.staleAfter }
-      if let permit = permits.first(where: { pod.holds($0.token, $0.holder) }) {
-        return permit.holder?.podUID == nil ? .claimant : .holder
-      }
+      let waiters = try await store.waiters(key, deadline: deadline)
+      let permits = try await store.permits(key, deadline: deadline)
+      semaphore = (permits, waiters, try await store.counts(key, deadline: deadline))
     }
-    let isQueued = waiters.contains { $0.podUID == pod.reference.uid }
-    return isQueued || waiters.count >= Self.longQueue ? .waiter : .absent
+    return KeyRecord(
+      grants: semaphore.permits.map {
+        .init(token: $0.token, holder: $0.holder, isStale: $0.heartbeatAge > store.staleAfter)
+      }, waiters: semaphore.waiters, waitingCount: semaphore.counts.waiting,
+      length: semaphore.counts.length)
   }
 
-  /// Releases what the stopped `pods` hold under `key`, and never what another Pod holds.
+  /// Releases a lock or permit, unless a sidecar has bound it to its Pod since it was read.
   ///
-  /// - Parameter limit: The most permits to release.
-  /// - Returns: The Pods that still held a lock or permit.
+  /// - Returns: False if there was nothing to release.
   func release(
-    _ key: NamespacedKey, heldBy pods: [ManagedPod], limit: Int = .max, deadline: Duration
-  ) async throws(StoreError) -> [ManagedPod] {
+    _ grant: KeyRecord.Grant, of key: NamespacedKey, deadline: Duration
+  ) async throws(StoreError) -> Bool {
+    let uid = grant.holder?.podUID
     switch self {
     case .locks(let store):
-      let owner = try await store.inspect(key, deadline: deadline).owner
-      guard let record = owner?.record,
-        let pod = pods.first(where: { $0.hasAbandoned(record.token, record.holder) })
-      else { return [] }
-      // This does nothing if a sidecar has bound the lock to its Pod since it was read.
-      let isReleased = try await store.release(
-        key, token: record.token, podUID: record.holder?.podUID, deadline: deadline)
-      return isReleased ? [pod] : []
+      return try await store.release(key, token: grant.token, podUID: uid, deadline: deadline)
     case .semaphores(let store, _, _):
-      guard try await store.counts(key, deadline: deadline).inFlight > 0 else { return [] }
-      let podsByUID = Dictionary(pods.map { ($0.reference.uid, $0) }) { $1 }
-      let podsByTokenID = Dictionary(pods.map { ($0.claimID, $0) }) { $1 }
-      var released: [ManagedPod] = []
-      for permit in try await store.permits(key, deadline: deadline) where released.count < limit {
-        guard let holder = permit.holder,
-          let pod = holder.podUID.map({ podsByUID[$0] }) ?? podsByTokenID[permit.token.publicID],
-          pod.hasAbandoned(permit.token, holder)
-        else { continue }
-        let isReleased = try await store.release(
-          key, token: permit.token, podUID: holder.podUID, deadline: deadline)
-        if isReleased { released.append(pod) }
-      }
-      return released
+      return try await store.release(key, token: grant.token, podUID: uid, deadline: deadline)
     }
   }
 }

@@ -1,11 +1,9 @@
-import Coordination
 import GrantFile
 import JSON
 import Kubernetes
 import PodContract
 
-/// What the reaper, which releases the locks and permits of stopped Pods, keeps about one Pod. The
-/// webhook acquires these at admission as a *claim*, which the Pod's sidecar then takes over.
+/// What the controller keeps about one Pod with the sidecar. Its size is bounded, whatever the Pod's.
 struct ManagedPod: Sendable, Hashable {
   enum Stage: Sendable, Hashable {
     /// Not bound to a node, so nothing can run.
@@ -30,6 +28,15 @@ struct ManagedPod: Sendable, Hashable {
     case forced
   }
 
+  /// A container run that a supervisor ended because the lock or permit was lost. The times are in
+  /// RFC 3339, so text order is time order.
+  struct FencedRun: Sendable, Hashable {
+    let startedAt: String
+    let finishedAt: String
+  }
+
+  /// One loss stops all containers, so a few of them show it.
+  private static let maximumFencedRuns = 8
   /// What the API server gives a Pod that sets no toleration for an unreachable node.
   private static let defaultTolerationSeconds = 300
 
@@ -51,8 +58,7 @@ struct ManagedPod: Sendable, Hashable {
   /// How long its kubelet may take to stop it after its deletion.
   let gracePeriod: Duration
   let controller: ControllerReference?
-  /// The container runs that a supervisor ended because the lock or permit was lost.
-  let fencedRuns: [ContainerStatus.Termination]
+  let fencedRuns: [FencedRun]
   let isSidecarRunning: Bool
   /// Whether another hook's sidecar starts first, and so can keep this one out of the wait queue.
   let hasPrerequisite: Bool
@@ -66,9 +72,9 @@ struct ManagedPod: Sendable, Hashable {
   let condition: PodCondition?
   let eviction: Eviction
 
-  /// Returns `nil` if the Pod lacks the hook's key annotation or label.
+  /// Returns `nil` if the Pod lacks the hook's label, or a key that admission would accept.
   init?(_ pod: KubernetesPod, of identity: HookIdentity) throws(JSONError) {
-    guard let key = try pod.annotation(identity.keyAnnotation), !key.isEmpty,
+    guard let key = try pod.annotation(identity.keyAnnotation), NamespacedKey.isValid(key: key),
       let claimID = try pod.label(identity.lockIDLabel)
     else { return nil }
     reference = pod.reference
@@ -79,7 +85,8 @@ struct ManagedPod: Sendable, Hashable {
     hasHolderLabel = try pod.label(identity.holderLabel) == "true"
     isBeingDeleted = pod.isBeingDeleted
     isUnschedulable = pod.node == nil && pod.isUnschedulable
-    gracePeriod = .seconds(try pod.gracePeriodSeconds())
+    gracePeriod = .seconds(
+      min(try pod.gracePeriodSeconds(), SidecarSettings.gracePeriodRange.upperBound))
     controller = try pod.controller()
     let sidecar = pod.containers.first { $0.name == identity.containerName }
     // The containers run even while the Pod waits, so their state says nothing.
@@ -99,6 +106,8 @@ struct ManagedPod: Sendable, Hashable {
     let directory = SupervisorDirectory(path: identity.grantDirectory)
     fencedRuns = pod.containers.compactMap(\.latestTermination).filter {
       $0.exitCode == SupervisorDirectory.fencedExitCode && directory.isFencedMessage($0.message)
+    }.prefix(Self.maximumFencedRuns).map {
+      FencedRun(startedAt: $0.startedAt, finishedAt: $0.finishedAt)
     }
     isSidecarRunning = sidecar?.state == .running
     let arguments = try pod.arguments(ofContainer: identity.containerName) ?? []
@@ -141,19 +150,5 @@ struct ManagedPod: Sendable, Hashable {
     if controller == "ReplicaSet", try !pod.hasPersistentVolume() { return .forced }
     // A StatefulSet waits until the Pod is gone.
     return controller == "StatefulSet" || pod.isBeingDeleted ? .never : .graceful
-  }
-
-  /// Whether a lock or permit in the store belongs to this Pod.
-  func holds(_ token: Token, _ holder: Holder?) -> Bool {
-    guard let holder else { return false }
-    guard let podUID = holder.podUID else { return token.publicID == claimID }
-    return podUID == reference.uid
-  }
-
-  /// Whether the reaper may release a lock or permit, given that this Pod is reported as ended.
-  func hasAbandoned(_ token: Token, _ holder: Holder?) -> Bool {
-    // If the holder has a UID, the sidecar has run. A stage that says otherwise is outdated.
-    let isOutdated = holder?.podUID != nil && (stage == .rejected || stage == .unscheduled)
-    return holds(token, holder) && !isOutdated
   }
 }

@@ -8,7 +8,7 @@ import Synchronization
 /// Releases claims (locks or permits acquired at admission) whose Pod was never created, for
 /// example because a later admission step refused it.
 ///
-/// It does so for a Pod that such a claim would keep out, and when the reaper may have missed a
+/// It does so for a Pod that such a claim would keep out, and when the leader may have missed a
 /// deletion. Otherwise the claim expires.
 final class OrphanedClaimCollector: Sendable {
   /// Returns those of the tokens' public IDs that Pods of a namespace have. It is a consistent read.
@@ -38,7 +38,7 @@ final class OrphanedClaimCollector: Sendable {
   let issuer: String
   private let claims: any ClaimProvider
   private let findPods: FindPods
-  private let metrics: ReaperMetrics
+  private let metrics: ControllerMetrics
   private let time: any TimeSource
   private let logger: Logger
   /// The IDs of claims whose Pods were found, so that refusals cause no further API requests.
@@ -46,7 +46,7 @@ final class OrphanedClaimCollector: Sendable {
 
   init(
     _ claims: any ClaimProvider, issuer: String, findPods: @escaping FindPods,
-    metrics: ReaperMetrics, time: any TimeSource, logger: Logger
+    metrics: ControllerMetrics, time: any TimeSource, logger: Logger
   ) {
     self.claims = claims
     self.issuer = issuer

@@ -3,12 +3,39 @@ import HookStatus
 import Kubernetes
 import PodContract
 
-/// Words the reaper's Kubernetes Events about Pods.
+/// Words the controller's Kubernetes Events about Pods.
 struct PodEventReporter: Sendable {
+  /// What an Event says.
+  enum Kind: Sendable, Equatable {
+    case acquired
+    case lost
+    case waiting(behind: [Holder])
+    case deferred(behind: KeyView.UnguardedPods)
+    /// The sidecar runs, but the store does not know it.
+    case cutOff
+    /// It is cut off because it trusts none of the webhook's present CAs.
+    case obsoleteCA
+    /// The Pod has passed its lock or permit on, because its application could not run.
+    case gaveWay
+    case released
+    case evicted
+    /// - Parameter isExempt: Whether a restart would not guard the Pod either.
+    case noSidecar(isExempt: Bool)
+
+    fileprivate var severity: PodEvent.Severity {
+      switch self {
+      case .acquired, .released, .waiting, .deferred: .normal
+      default: .warning
+      }
+    }
+  }
+
   /// How often the reason for a wait is repeated. The API server keeps an Event for an hour.
   static let repeatInterval = Duration.seconds(1800)
 
   let recorder: PodEventRecorder
+  /// The name of the hook's installation.
+  let hook: String
   let resource: ResourceKind
   /// The TCP ports at which sidecars reach the store.
   let storePorts: [Int]
@@ -44,21 +71,10 @@ struct PodEventReporter: Sendable {
     return shown.joined(separator: ", ") + more
   }
 
-  /// - Parameter unguarded: The names of the Pods that it waits for.
-  func reportDeferred(_ pod: ManagedPod, behind unguarded: [String]) {
-    recorder.report(
-      PodEvent(
-        pod.reference, reason: "WaitingForUnguardedPods", action: "Wait",
-        note:
-          "Requesting a \(resource.rawValue) for \(pod.key) once the workload's Pods without the "
-          + "sidecar leave room: \(Self.list(unguarded, of: unguarded.count))."))
-  }
-
-  /// - Parameter holders: Those whom a waiting Pod waits for.
-  func report(_ kind: PodTracker.EventKind, _ pod: ManagedPod, holders: [Holder] = []) {
+  func report(_ kind: Kind, _ pod: PodReference, key: NamespacedKey) {
     let noun = resource.rawValue
     let name = Self.name(of: resource)
-    let subject = "\(noun) for \(pod.key)"
+    let subject = "\(noun) for \(key)"
     let ports = storePorts.map(String.init).joined(separator: " and ")
     let (reason, action, note) =
       switch kind {
@@ -66,8 +82,26 @@ struct PodEventReporter: Sendable {
         ("\(name)Acquired", "Start", "Acquired the \(subject); starting the application.")
       case .released: ("\(name)Released", "Release", "Released the \(subject).")
       case .lost: ("\(name)Lost", "Restart", "Lost the \(subject); stopping containers.")
-      case .waiting:
-        ("WaitingFor\(name)", "Wait", "Waiting for a \(subject) before starting the application.")
+      case .waiting(let holders):
+        (
+          "WaitingFor\(name)", "Wait",
+          "Waiting for a \(subject) before starting the application."
+            + Self.describe(holders, of: key, to: pod)
+        )
+      case .deferred(let unguarded):
+        (
+          "WaitingForUnguardedPods", "Wait",
+          "Requesting a \(subject) once the workload's Pods without the sidecar leave room: "
+            + "\(Self.list(unguarded.names, of: unguarded.count))."
+        )
+      case .noSidecar(let isExempt):
+        (
+          "NotGuarded", "Check",
+          "This Pod has the annotations of \(hook) but no sidecar, so it runs without holding its key. "
+            + (isExempt
+              ? "Static Pods, and those in kube-system or the hook's namespace, cannot be guarded."
+              : "Restart its workload.")
+        )
       case .cutOff:
         (
           "StoreUnreachable", "Wait",
@@ -91,10 +125,7 @@ struct PodEventReporter: Sendable {
           "Deleted the Pod, because its node is unreachable and the \(subject) has expired."
         )
       }
-    let isNormal = [.acquired, .released, .waiting].contains(kind)
     recorder.report(
-      PodEvent(
-        pod.reference, reason: reason, action: action, severity: isNormal ? .normal : .warning,
-        note: note + Self.describe(holders, of: pod.key, to: pod.reference)))
+      PodEvent(pod, reason: reason, action: action, severity: kind.severity, note: note))
   }
 }

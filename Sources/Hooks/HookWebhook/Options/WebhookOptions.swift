@@ -71,14 +71,14 @@ package struct WebhookOptions: ParsableArguments, Sendable {
   package var variant: String?
 
   @Flag(
-    "enable-reaper",
+    "enable-controller",
     help: """
-      Watch Pods. This releases the locks and permits of stopped Pods early, records Events, \
-      labels holders, lets failing holders give way, wakes refused controllers, and evicts Pods from \
-      dead nodes. Also watch \
-      LimitRanges and ResourceQuotas, to fit sidecars into them.
+      Run the controller, which watches Pods, Jobs and Nodes. It runs the queue of Jobs, releases the \
+      locks and permits of stopped Pods, labels holders, lets failing holders give way, wakes refused \
+      workloads, evicts Pods from dead nodes and records Events. Also watch LimitRanges and \
+      ResourceQuotas, to fit sidecars into them.
       """)
-  var isReaperEnabled = false
+  var isControllerEnabled = false
 
   @Option(
     "service-name", .dnsLabel(),

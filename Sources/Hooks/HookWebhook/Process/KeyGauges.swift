@@ -3,8 +3,15 @@ import Metrics
 import PodContract
 import Synchronization
 
-/// A gauge with the labels `namespace` and `key`, whose series come and go.
+/// The gauges with the labels `namespace` and `key`, whose series come and go.
 final class KeyGauges: Sendable {
+  /// The name of a gauge.
+  enum Name: String, Sendable {
+    case runningPods = "key_running_pods"
+    case unguardedPods = "key_unguarded_pods"
+    case controllersLackingPods = "key_controllers_lacking_pods"
+  }
+
   /// The labels of one series.
   struct Series: Hashable {
     let namespace: String
@@ -19,28 +26,43 @@ final class KeyGauges: Sendable {
     }
   }
 
-  private let name: String
-  private let gauges = Mutex<[Series: Gauge]>([:])
+  private struct Family {
+    var values: [NamespacedKey: [Series: Int]] = [:]
+    /// Keys that were cut can share a series, which has the sum of their values.
+    var gauges: [Series: (gauge: Gauge, parts: [NamespacedKey: Int])] = [:]
+  }
 
-  init(_ name: String) { self.name = name }
+  private let families = Mutex<[Name: Family]>([:])
 
-  /// Exports these values, and removes all other series.
-  func replace(with values: [Series: Int]) {
-    gauges.withLock { gauges in
-      for series in gauges.keys where values[series] == nil {
-        gauges.removeValue(forKey: series)?.destroy()
-      }
-      for (series, value) in values {
-        let gauge = gauges[series] ?? makeGauge(series)
-        gauges[series] = gauge
-        gauge.record(value)
+  /// Exports these values, and removes the other series that `key` has had.
+  func replace(_ name: Name, of key: NamespacedKey, with values: [Series: Int]) {
+    families.withLock { families in
+      Self.replace(key, with: values, in: &families[name, default: Family()], name)
+    }
+  }
+
+  private static func replace(
+    _ key: NamespacedKey, with values: [Series: Int], in family: inout Family, _ name: Name
+  ) {
+    let old = family.values[key] ?? [:]
+    guard old != values else { return }
+    family.values[key] = values.isEmpty ? nil : values
+    for series in Set(old.keys).union(values.keys) {
+      var (gauge, parts) =
+        family.gauges.removeValue(forKey: series) ?? (makeGauge(name, series), [:])
+      parts[key] = values[series]
+      if parts.isEmpty {
+        gauge.destroy()
+      } else {
+        gauge.record(parts.values.reduce(0, +))
+        family.gauges[series] = (gauge, parts)
       }
     }
   }
 
-  private func makeGauge(_ series: Series) -> Gauge {
+  private static func makeGauge(_ name: Name, _ series: Series) -> Gauge {
     var dimensions = [("namespace", series.namespace), ("key", series.key)]
     if let outcome = series.outcome { dimensions.append(("outcome", outcome)) }
-    return Gauge(label: name, dimensions: dimensions)
+    return Gauge(label: name.rawValue, dimensions: dimensions)
   }
 }

@@ -4,7 +4,9 @@ import StoreAccess
 extension MetricCatalog {
   /// The metrics of both webhooks.
   static let webhook = MetricCatalog(
-    help: helpTexts.merging(ReaperMetrics.helpTexts) { $1 }.merging(StoreFactory.metricHelp) { $1 })
+    help: helpTexts.merging(ControllerMetrics.helpTexts) { $1 }.merging(StoreFactory.metricHelp) {
+      $1
+    })
 
   private static let helpTexts = [
     "admissions_total": "Admission decisions, by outcome.",

@@ -23,9 +23,10 @@ struct StoreAPIServices: Sendable {
   /// - Parameters:
   ///   - name: The name of the webhook's Service.
   ///   - witnessSettings: Nil if this replica is no witness.
+  ///   - nodes: The witness needs it, and the caller runs it.
   init(
     _ options: WebhookOptions, identity: HookIdentity, service name: String, cluster: ClusterAccess,
-    store: HookStore, witness witnessSettings: Witness.Settings?,
+    store: HookStore, witness witnessSettings: Witness.Settings?, nodes: Informer<KubernetesNode>?,
     checking stores: [any CoordinationStore], limits: @escaping @Sendable () -> KeyLimits,
     share: FairShare, certificates: ServingCertificates,
     time: any TimeSource, logger: Logger
@@ -47,8 +48,8 @@ struct StoreAPIServices: Sendable {
     else {
       throw cluster.missingAccess(for: "lock-mode", value: "kubernetes")
     }
-    if let witnessSettings, let locks = store.lockLeases {
-      witness = try Witness(witnessSettings, store: locks, client: client, logger: logger)
+    if let witnessSettings, let nodes, let locks = store.lockLeases {
+      witness = try Witness(witnessSettings, store: locks, nodes: nodes, logger: logger)
     } else {
       witness = nil
     }

@@ -1,6 +1,8 @@
 package import Coordination
 import Core
+import CoreMetrics
 package import HookStatus
+import Kubernetes
 package import Logging
 import NIOPosix
 import OTLP
@@ -12,7 +14,7 @@ package import StoreAccess
 import TLS
 
 /// Assembles and runs the `webhook` command: the admission server, metrics, probes, the operator
-/// view (a status web page), the reaper (which releases the locks of stopped Pods) and the store
+/// view (a status web page), the controller and the store
 /// connections, and with Leases the store API for sidecars.
 package struct WebhookProcess {
   /// Opens the stores that the options select.
@@ -61,6 +63,8 @@ package struct WebhookProcess {
     storeAccess: SidecarStoreAccess, witness: WitnessOptions? = nil, limits: PermitLimits? = nil,
     services: [any Service] = []
   ) async throws {
+    // A tenant can make objects of several megabytes, and malloc must not keep that memory.
+    LargeAllocations.returnToSystem()
     let time = SystemTime()
     let share = FairShare(
       "store requests", slots: StoreFactory.maximumTenantOperations, waitingPerKey: 4096, time: time
@@ -79,43 +83,59 @@ package struct WebhookProcess {
     let (certificates, certificateService) = try options.certificates.makeCertificates(
       service: serviceName, cluster: cluster, identity: identity, telemetry: telemetry)
     let stores = claims.stores
+    let metrics = ControllerMetrics()
+    let nodes = cluster.makeClient(maximumConnections: 1).map {
+      Informer.nodes($0, time: time, logger: logger) { metrics.watchFailures.increment() }
+    }
     let api =
       storeAccess.usesStoreAPI
       ? try StoreAPIServices(
         options, identity: identity, service: serviceName, cluster: cluster, store: store,
-        witness: witness?.settings(replica: replica, port: options.storePort), checking: stores,
+        witness: witness?.settings(replica: replica, port: options.storePort), nodes: nodes,
+        checking: stores,
         limits: { limits?.current ?? KeyLimits() },
         share: share, certificates: certificates, time: time, logger: logger) : nil
     if api?.witness != nil { template.storePorts = [options.storePort] }
-    let reaper =
-      options.isReaperEnabled
-      ? ClusterServices(
-        cluster, identity: identity, claims: claims, limits: limits, store: store,
-        storePorts: api == nil ? template.storePorts : [options.storePort], replica: replica,
-        certificates: certificates, time: time, logger: logger) : nil
-    if api == nil { template.issuer = reaper?.issuer }
+    var control: ClusterServices?
+    if options.isControllerEnabled {
+      control = nodes.flatMap { nodes in
+        ClusterServices(
+          makeClient: { cluster.makeClient(maximumConnections: $0) }, clientID: cluster.clientID,
+          server: cluster.server, nodes: nodes, identity: identity, claims: claims, limits: limits,
+          store: store, storePorts: api == nil ? template.storePorts : [options.storePort],
+          replica: replica,
+          isTrusted: { bundle in
+            certificates.chain.map { CertificateSet.trustBundle(bundle, hasSigned: $0) } ?? true
+          }, metrics: metrics, time: time, logger: logger)
+      }
+      // That is no error, because guarded Pods cannot be created while the webhook is down.
+      if control == nil {
+        logger.warning(
+          "no access to the API server: the controller is disabled",
+          metadata: ["reason": "\(cluster.unavailableReason)"])
+      }
+    }
+    if api == nil { template.issuer = control?.issuer }
     let admission = PodAdmission(
       identity: identity, template: template, claims: claims,
-      claimCollector: reaper?.claimCollector, waker: reaper?.waker, images: images,
-      canLabelHolders: reaper != nil,
-      storeRoutes: api?.monitor,
-      queuedCount: { reaper?.queue.current?.waitingCount(in: $0) },
-      resourcePolicies: { namespace in
-        reaper?.policyCaches.flatMap { $0.policies(in: namespace) } ?? []
-      }, hasUnguardedPods: reaper?.hasUnguardedPods)
+      claimCollector: control?.claimCollector, controller: control?.controller, images: images,
+      canLabelHolders: control != nil, storeRoutes: api?.monitor,
+      queuedCount: { [control] in control?.cache.waitingCount(in: $0) },
+      resourcePolicies: { [control] in control?.resourcePolicies(in: $0) ?? [] },
+      hasUnguardedPods: control?.hasUnguardedPods)
 
     let storeChecks =
       api.map { [$0.monitor.healthCheck] } ?? stores.map { storeCheck($0, time).healthCheck }
     let secretPath = try makeSecretPath(configuration: serviceName, time: time)
     let pathChecks = secretPath.map { [$0.healthCheck] } ?? []
-    let cacheChecks = [reaper?.queue.healthCheck, limits?.healthCheck].compactMap(\.self)
+    let cacheChecks = [control?.cache.healthCheck, limits?.healthCheck].compactMap(\.self)
     let readiness = Readiness(
       checks: [certificates.healthCheck] + storeChecks + pathChecks + cacheChecks)
     let view =
       options.viewAccess == .off
       ? nil
-      : store.operatorView(identity: identity, replica: replica, time: time) {
-        reaper?.queue.current ?? QueueSnapshot()
+      : store.operatorView(identity: identity, replica: replica, time: time) { [control] in
+        control?.cache.queue ?? QueueSnapshot()
       }
     let admissionServer = AdmissionServer(
       socket: try ListenSocket(.tcp(host: options.host, port: options.port), option: "port"),
@@ -129,7 +149,15 @@ package struct WebhookProcess {
     var entries: [ServiceRunner.Entry] = []
     if let exporter = telemetry.exporter { entries.append(.init(exporter)) }
     for store in stores { entries.append(.init(store, name: "store")) }
-    for service in services + (reaper?.services ?? []) { entries.append(.init(service)) }
+    if let nodes, control != nil || api?.witness != nil {
+      entries.append(.init(nodes, name: "nodes"))
+    }
+    for service in services + (control?.services ?? []) { entries.append(.init(service)) }
+    if control != nil, let client = cluster.makeClient(maximumConnections: 1) {
+      let placement = ReplicaPlacementMonitor(
+        client: client, replica: replica, namespace: cluster.namespace, time: time, logger: logger)
+      entries.append(.init(placement))
+    }
     if let limits { entries.append(.init(limits, name: "limits")) }
     if let view { entries.append(.init(view, name: "view")) }
     if let api {

@@ -48,9 +48,10 @@ struct KeyScheduler: Sendable {
   static let startTimeout = Duration.seconds(120)
   /// How long an entry is passed over after the API server has refused to admit it.
   static let retryDelay = Duration.seconds(30)
+  /// The most places of one entry, which is all that a Lease can store. A larger entry still waits until
+  /// all its permits are free.
+  private static let maximumPlaces = 100
 
-  private let key: NamespacedKey
-  private let resource: ResourceKind
   private var starts: [String: Start] = [:]
   private var retryTimes: [String: Duration] = [:]
   /// Until when nothing is admitted, after a failure.
@@ -62,26 +63,24 @@ struct KeyScheduler: Sendable {
   /// The number of permits, as the store last reported it.
   private var storedLength = 0
 
-  init(_ key: NamespacedKey, resource: ResourceKind) {
-    self.key = key
-    self.resource = resource
-  }
-
   var hasPlaces: Bool { !places.isEmpty }
+  /// Whether a timeout is running, which must not be noticed late.
+  var hasStartingEntries: Bool { starts.values.contains { !$0.hasLostPlaces } }
 
   /// Returns the places to take or renew, in order, and those to leave afterwards.
   ///
   /// - Parameter permanentCount: How many of `holders` never end by themselves.
   mutating func plan(
-    _ queue: QueueSnapshot, holders: [Holder], permanentCount: Int, now: Duration
+    _ queue: KeyQueue, of resource: ResourceKind, holders: [Holder], permanentCount: Int,
+    now: Duration
   ) -> (reservations: [Reservation], obsolete: [Waiter]) {
-    let entries = queue.entries[key] ?? [:]
+    let entries = queue.entries
     trackStarts(entries, now: now)
     let heirs = passPlacesToPods(entries)
     let holderUIDs = Set(holders.compactMap(\.podUID))
     let starting = endStarts(entries, holderUIDs: holderUIDs, now: now)
     var reservations = (starting + heirs).sorted(by: queue.isAhead).map {
-      reserve($0, places: placeIDs(of: $0))
+      reservation(for: $0, places: placeIDs(of: $0))
     }
     // In etcd, a Pod cannot inherit its Job's position. It must join before the next entry does.
     let awaitsPod = resource == .lock && starting.contains { $0.kind == .job }
@@ -107,7 +106,7 @@ struct KeyScheduler: Sendable {
       let ids = Array(placeIDs(of: first).prefix(fits(first) ? first.size : 1))
       frontIDs[first.reference.namespace] = ids
       for (old, new) in zip(vacated[first.reference.namespace] ?? [], ids) { pass(old, to: new) }
-      reservations.append(reserve(first, places: ids))
+      reservations.append(reservation(for: first, places: ids))
     }
     let wanted = Set(reservations.flatMap { $0.waiters.map(\.id) })
     return (reservations, places.values.filter { !wanted.contains($0.id) }.sorted { $0.id < $1.id })
@@ -117,6 +116,9 @@ struct KeyScheduler: Sendable {
   func isWaiting(_ entry: QueueEntry) -> Bool {
     entry.isWaiting && starts[entry.reference.uid] == nil
   }
+
+  /// Call this before the request, which can take effect although it fails.
+  mutating func willJoin(_ waiter: Waiter) { places[waiter.id] = places[waiter.id] ?? waiter }
 
   mutating func didJoin(_ waiter: Waiter, at position: QueuePosition, length: Int?) {
     storedLength = length ?? 0
@@ -214,17 +216,18 @@ struct KeyScheduler: Sendable {
     if let id = entry.waiterID { return [id] }
     let uid = entry.reference.uid
     let usedCount = starts[uid]?.usedCount ?? 0
-    return (0..<entry.size).dropFirst(usedCount).map { Token("\(uid)/\($0)").publicID }
+    return (0..<entry.size).dropFirst(usedCount).prefix(Self.maximumPlaces).map {
+      Token("\(uid)/\($0)").publicID
+    }
   }
 
   private mutating func pass(_ old: String, to new: String) {
     if places[new] == nil { places[new] = Waiter(id: new, arrival: places[old]?.arrival) }
   }
 
-  private mutating func reserve(_ entry: QueueEntry, places ids: [String]) -> Reservation {
-    let waiters = ids.map { places[$0] ?? Waiter(id: $0) }
-    for waiter in waiters { places[waiter.id] = waiter }
-    return Reservation(
-      entry: entry, waiters: waiters, isWaiting: isWaiting(entry) && ids.count == entry.size)
+  private func reservation(for entry: QueueEntry, places ids: [String]) -> Reservation {
+    Reservation(
+      entry: entry, waiters: ids.map { places[$0] ?? Waiter(id: $0) },
+      isWaiting: isWaiting(entry) && ids.count == min(entry.size, Self.maximumPlaces))
   }
 }

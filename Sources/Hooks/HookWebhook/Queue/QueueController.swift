@@ -1,110 +1,59 @@
 import Coordination
 import Core
 import HookStatus
-import JSON
 import Kubernetes
 import Logging
 import PodContract
-import Synchronization
 
-/// Resumes suspended Jobs and removes the gates of Pods when their turn comes. The reaper's leader
-/// runs it. `KeyScheduler` decides, and this sends the requests.
-final class QueueController: Sendable {
-  /// What the controller does in Kubernetes.
-  struct Effects: Sendable {
-    /// Applies `QueueEntry.admissionPatch(of:)`.
-    var admit: @Sendable (QueueEntry) async throws(KubernetesError) -> Void
-    /// Returns false if the Event has to be offered again later.
-    var report: @Sendable (PodEvent) -> Bool
-    /// Whether the Pod with this UID runs until it is deleted.
-    var isPermanent: @Sendable (String) -> Bool
-  }
-
-  private struct KeyState {
-    var scheduler: KeyScheduler
-    /// The revision of the entries at the last step, unless that changed something.
-    var revision: Int?
+/// Resumes suspended Jobs and removes the gates of Pods when their turn comes. ``KeyScheduler`` decides,
+/// and this sends the requests.
+struct QueueController: Sendable {
+  /// What the leader remembers about the queue of one key.
+  struct Memory {
+    fileprivate var scheduler = KeyScheduler()
     /// When each waiting entry last had its Event, in Unix milliseconds.
-    var reported: [String: Int] = [:]
+    fileprivate var reported: [String: Int] = [:]
   }
 
-  private static let storeTimeout = Duration.seconds(5)
+  /// How often places are renewed, and expiries and timeouts are noticed.
+  private static let interval = Duration.milliseconds(500)
   /// An earlier leader has reported the entries that are this much older than the present one.
   private static let reportedAge = Duration.seconds(60)
 
-  private let store: HookStore
-  private let effects: Effects
-  private let time: any TimeSource
-  private let logger: Logger
-  /// When this replica became the leader, in Unix milliseconds.
-  private let startedAt: Int
-  private let states = Mutex<[NamespacedKey: KeyState]>([:])
-  private let busyKeys = Mutex<Set<NamespacedKey>>([])
+  let store: HookStore
+  /// Applies `QueueEntry.admissionPatch(of:)`.
+  let admit: @Sendable (QueueEntry) async throws(KubernetesError) -> Void
+  /// Returns false if the Event has to be offered again later.
+  let report: @Sendable (PodEvent) -> Bool
+  let time: any TimeSource
+  let logger: Logger
 
-  init(_ store: HookStore, effects: Effects, time: any TimeSource, logger: Logger) {
-    self.store = store
-    self.effects = effects
-    self.time = time
-    self.logger = logger
-    startedAt = time.unixMilliseconds
-  }
-
-  /// Runs until the task is cancelled. Each key takes its steps by itself, so a slow one delays no other.
-  func run(_ cache: QueueCache) async throws {
-    // With Leases, a step that changes nothing reads only from memory.
-    let interval = Duration.milliseconds(store.directAccess == nil ? 500 : 200)
-    try await withThrowingDiscardingTaskGroup { group in
-      var nextRound = time.now
-      while true {
-        let isRound = time.now >= nextRound
-        if isRound { nextRound = time.now + interval }
-        if let queue = cache.current {
-          for key in beginSteps(queue, includesUnchanged: isRound) {
-            group.addTask { if await self.step(key, queue) { cache.changes.signal() } }
-          }
-        }
-        try await cache.changes.wait(timeout: nextRound - time.now, time: time)
-        // This folds a burst of changes into one step.
-        try await time.sleep(for: .milliseconds(10))
-      }
-    }
-  }
-
-  /// Returns the keys that are due for a step, and marks them as busy.
-  private func beginSteps(_ queue: QueueSnapshot, includesUnchanged: Bool) -> [NamespacedKey] {
-    let keys = Set(queue.entries.keys).union(states.withLock { $0.keys })
-    return keys.filter { key in
-      (includesUnchanged || states.withLock { $0[key]?.revision } != queue.revisions[key])
-        && busyKeys.withLock { $0.insert(key).inserted }
-    }
-  }
-
-  /// Takes one step for a key, and returns whether another should follow at once.
-  func step(_ key: NamespacedKey, _ queue: QueueSnapshot) async -> Bool {
-    defer { busyKeys.withLock { _ = $0.remove(key) } }
-    let scheduler = KeyScheduler(key, resource: store.resource)
-    var state = states.withLock { $0[key] } ?? KeyState(scheduler: scheduler)
-    // `StoreMonitor` reports an outage, and the next step tries again.
-    let hasChanged = (try? await step(key, &state, queue)) ?? false
-    state.revision = hasChanged ? nil : queue.revisions[key]
-    let isNeeded = queue.entries[key] != nil || state.scheduler.hasPlaces
-    states.withLock { $0[key] = isNeeded ? state : nil }
-    return hasChanged
-  }
-
-  private func step(
-    _ key: NamespacedKey, _ state: inout KeyState, _ queue: QueueSnapshot
-  ) async throws(StoreError) -> Bool {
-    var deadline: Duration { time.now + Self.storeTimeout }
+  /// Takes one step for a key, and returns when the next is due without a change.
+  func step(_ memory: inout Memory, _ view: KeyView) async -> Duration? {
+    guard let queue = view.queue else { return nil }
     // Other entries need no reads, and their key may have no Lease that the watch could show.
     let isActive =
-      state.scheduler.hasPlaces
-      || queue.entries[key]?.values.contains { $0.isWaiting && $0.obstacle != .earlierQueue }
-        == true
+      memory.scheduler.hasPlaces
+      || queue.entries.values.contains { $0.isWaiting && $0.obstacle != .earlierQueue }
+    // `StoreMonitor` reports an outage, and the next step tries again.
+    if (try? await step(&memory, queue, view, isActive: isActive)) == true { return time.now }
+    let polls = isActive || memory.scheduler.hasPlaces || memory.scheduler.hasStartingEntries
+    return polls ? time.now + Self.interval : nil
+  }
+
+  /// Returns whether something has changed.
+  private func step(
+    _ state: inout Memory, _ queue: KeyQueue, _ view: KeyView, isActive: Bool
+  ) async throws(StoreError) -> Bool {
+    let key = view.key
+    var deadline: Duration { time.now + HookStore.timeout }
     let holders = isActive ? try await store.holders(key, deadline: deadline) : []
-    let permanentCount = holders.compactMap(\.podUID).count(where: effects.isPermanent)
+    let holderUIDs = Set(holders.compactMap(\.podUID))
+    let permanentCount = view.pods.count {
+      $0.isPermanent && !view.isStranded($0) && holderUIDs.contains($0.reference.uid)
+    }
     let (reservations, obsolete) = state.scheduler.plan(
-      queue, holders: holders, permanentCount: permanentCount, now: time.now)
+      queue, of: store.resource, holders: holders, permanentCount: permanentCount, now: time.now)
     var due: [QueueEntry] = []
     for reservation in reservations {
       var isDue = reservation.isWaiting
@@ -113,6 +62,7 @@ final class QueueController: Sendable {
       for var waiter in reservation.waiters {
         // Two entries whose places were interleaved would wait for each other.
         waiter.arrival = arrival ?? waiter.arrival
+        state.scheduler.willJoin(waiter)
         let (position, vacancies, length) = try await store.joinWaitQueue(
           waiter, for: reservation.entry, deadline: deadline)
         arrival = position.arrival
@@ -121,7 +71,7 @@ final class QueueController: Sendable {
         // Redis can put a new place before those of the same arrival, so the first one decides too.
         spare = max(spare, vacancies - position.ahead)
       }
-      if isDue, spare >= reservation.waiters.count { due.append(reservation.entry) }
+      if isDue, spare >= reservation.entry.size { due.append(reservation.entry) }
     }
     for waiter in obsolete {
       try await store.waitQueue.leaveWaitQueue(key, waiter, deadline: deadline)
@@ -134,7 +84,7 @@ final class QueueController: Sendable {
       hasChanged = true
     }
     if due.isEmpty, !hasChanged, !holders.isEmpty {
-      report(queue.entries[key] ?? [:], behind: holders, &state)
+      report(queue.entries, behind: holders, &state, view)
     }
     return hasChanged
   }
@@ -142,7 +92,7 @@ final class QueueController: Sendable {
   private func admit(_ entry: QueueEntry, _ scheduler: inout KeyScheduler) async -> Bool {
     var metadata: Logger.Metadata = ["key": "\(entry.key)", "name": "\(entry.holder.displayName)"]
     do throws(KubernetesError) {
-      try await effects.admit(entry)
+      try await admit(entry)
       scheduler.didAdmit(entry, now: time.now)
       logger.info("admitted from the queue", metadata: metadata)
       return true
@@ -164,10 +114,12 @@ final class QueueController: Sendable {
 
   /// Tells each waiting entry who holds its key.
   private func report(
-    _ entries: [String: QueueEntry], behind holders: [Holder], _ state: inout KeyState
+    _ entries: [String: QueueEntry], behind holders: [Holder], _ state: inout Memory,
+    _ view: KeyView
   ) {
     state.reported = state.reported.filter { entries[$0.key] != nil }
     let now = time.unixMilliseconds
+    let startedAt = now - Int((time.now - (view.leaderSince ?? time.now)).inMilliseconds)
     for (uid, entry) in entries where state.scheduler.isWaiting(entry) {
       let isInherited = entry.queuedAt < startedAt - Int(Self.reportedAge.inMilliseconds)
       if let last = state.reported[uid] ?? (isInherited ? startedAt : nil),
@@ -175,7 +127,7 @@ final class QueueController: Sendable {
       {
         continue
       }
-      guard effects.report(PodEventReporter.queued(entry, for: store.resource, behind: holders))
+      guard report(PodEventReporter.queued(entry, for: store.resource, behind: holders))
       else { return }
       state.reported[uid] = now
     }

@@ -15,8 +15,9 @@ package final class KubernetesClient: Sendable {
   static let idleTimeout = Duration.seconds(30)
   /// The default timeout for a request that is not a watch.
   private static let requestTimeout = Duration.seconds(30)
-  private static let metadataListType =
-    "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json"
+  /// The longest that one page of a list may take. The API server has the same limit.
+  private static let pageTimeout = Duration.seconds(60)
+  private static let pageSize = 100
 
   private let configuration: KubernetesConfiguration
   private let connections: KubernetesConnectionPool
@@ -52,31 +53,29 @@ package final class KubernetesClient: Sendable {
   ///
   /// The values go into a label selector as they are, so they must be valid label values.
   ///
-  /// - Throws: `.tooLarge` if the list of matching Pods exceeds 8 MiB.
+  /// - Throws: `KubernetesError` if the Pods cannot be listed within `timeout`.
   package func podLabels(
     _ name: String, among values: [String], in namespace: String, timeout: Duration
   ) async throws(KubernetesError) -> Set<String> {
-    let label = "\(name) in (\(values.joined(separator: ",")))"
-    let body = try await perform(
-      Request(
-        target: ObjectSelector.pods(namespace: namespace, label: label).target(),
-        accept: Self.metadataListType, maximumResponseBytes: 8 << 20, timeout: timeout))
-    let pods = try ObjectPage(parsing: body).items
-    return Set(pods.compactMap { try? $0.field("metadata", "labels", name)?.string })
+    var selector = ObjectSelector.pods(
+      namespace: namespace, label: "\(name) in (\(values.joined(separator: ",")))")
+    selector.isMetadataOnly = true
+    return try await within(timeout, .GET) { [selector] in
+      var found: Set<String> = []
+      _ = try await self.list(selector) { pod in
+        if let value = try? pod.field("metadata", "labels", name)?.string { found.insert(value) }
+      }
+      return found
+    }
   }
 
   /// Returns the Pod with this UID, or nil if it does not exist.
+  ///
+  /// - Throws: `KubernetesError` if the request is refused or takes more than 5 seconds.
   package func pod(_ pod: PodReference) async throws(KubernetesError) -> KubernetesPod? {
-    let request = Request(
-      target: Self.path("pods", pod.name, in: pod.namespace),
-      maximumResponseBytes: ObjectPage.limits.bytes,
-      timeout: .seconds(5))
-    guard let body = try await performIfFound(request) else { return nil }
-    guard let root = try? JSONDocument(parsing: body, limits: ObjectPage.limits).root else {
-      throw KubernetesError(.malformed, "the response is not a Pod")
-    }
-    let found = try KubernetesPod(decoding: root)
-    return found.reference == pod ? found : nil
+    let found = try await object(at: Self.path("pods", pod.name, in: pod.namespace))
+      .map(KubernetesPod.init(decoding:))
+    return found?.reference == pod ? found : nil
   }
 
   /// Deletes the Pod with this UID. Does nothing if it is gone, and fails if its name was reused.
@@ -85,10 +84,10 @@ package final class KubernetesClient: Sendable {
   package func delete(_ pod: PodReference, isForced: Bool) async throws(KubernetesError) {
     var options: JSONValue = ["preconditions": ["uid": .string(pod.uid)]]
     if isForced { options["gracePeriodSeconds"] = 0 }
-    _ = try await performIfFound(
+    try await change(
       Request(
         method: .DELETE, target: Self.path("pods", pod.name, in: pod.namespace),
-        body: options.encoded, maximumResponseBytes: 8 << 20, timeout: .seconds(5)))
+        body: options.encoded, timeout: .seconds(5)))
   }
 
   /// Sets a label of the Pod with this UID, or removes it if `value` is nil. Does nothing if the
@@ -114,10 +113,10 @@ package final class KubernetesClient: Sendable {
   ) async throws(KubernetesError) {
     // The UID is immutable, so it acts as a precondition.
     let patch: JSONValue = ["metadata": ["uid": .string(pod.uid), field: value]]
-    _ = try await performIfFound(
+    try await change(
       Request(
         method: .PATCH, target: Self.path("pods", pod.name, in: pod.namespace), body: patch.encoded,
-        contentType: "application/merge-patch+json", maximumResponseBytes: 8 << 20,
+        contentType: "application/merge-patch+json",
         timeout: .seconds(5)))
   }
 
@@ -128,11 +127,10 @@ package final class KubernetesClient: Sendable {
   package func merge(
     _ patch: JSONValue, into kind: BuiltInKind, _ object: PodReference
   ) async throws(KubernetesError) {
-    _ = try await performIfFound(
+    try await change(
       Request(
         method: .PATCH, target: kind.path(of: object.name, in: object.namespace),
-        body: patch.encoded, contentType: "application/merge-patch+json",
-        maximumResponseBytes: 8 << 20, timeout: .seconds(10)))
+        body: patch.encoded, contentType: "application/merge-patch+json", timeout: .seconds(10)))
   }
 
   /// Sets the condition `DisruptionTarget` of the Pod with this UID, which tells its controller that
@@ -152,49 +150,41 @@ package final class KubernetesClient: Sendable {
       "metadata": ["uid": .string(pod.uid)], "status": ["conditions": [condition]],
     ]
     // A strategic merge keeps the other conditions.
-    _ = try await performIfFound(
+    try await change(
       Request(
         method: .PATCH, target: Self.path("pods", pod.name, in: pod.namespace) + "/status",
         body: patch.encoded, contentType: "application/strategic-merge-patch+json",
-        maximumResponseBytes: 8 << 20, timeout: .seconds(5)))
+        timeout: .seconds(5)))
   }
 
   /// Lists objects page by page, with a consistent read
   /// (https://kubernetes.io/docs/reference/using-api/api-concepts).
   ///
-  /// - Parameter receive: Called with the JSON of each object.
+  /// - Parameter receive: Called with the JSON of each object. Only one is in memory at a time.
   /// - Returns: The list's resource version.
   /// - Throws: `KubernetesError` if a page cannot be read, or the error of `receive`.
   package func list(
     _ selector: ObjectSelector, _ receive: (JSONNode) async throws(KubernetesError) -> Void
   ) async throws(KubernetesError) -> String {
-    var size = Self.pageSize
-    var continueToken: String?
+    var parameters = [("limit", String(Self.pageSize))]
     while true {
-      let target =
-        continueToken.map { selector.target(("limit", String(size)), ("continue", $0)) }
-        ?? selector.target(("limit", String(size)))
-      let limit = size > 1 ? Self.pageBytes : WatchEvent.maximumBytes
-      var request = Request(target: target, maximumResponseBytes: limit)
-      if selector.isMetadataOnly { request.accept = Self.metadataListType }
-      let page: ObjectPage
-      do throws(KubernetesError) {
-        page = try ObjectPage(parsing: await perform(request))
-      } catch {
-        guard error.kind == .tooLarge, size > 1 else { throw error }
-        // Retry from the same position with a smaller page.
-        size = max(1, size / 8)
-        continue
+      let request = Request(
+        target: selector.target(parameters), accept: selector.mediaType(isList: true))
+      let deadline = time.now + Self.pageTimeout
+      var page = ListSplitter(limit: JSONDocument.Limits.object.bytes)
+      let body = try await within(Self.requestTimeout, .GET) { try await self.open(request) }
+      try await body.read { chunk throws(KubernetesError) in
+        guard time.now < deadline else { throw timedOut(.GET, after: Self.pageTimeout) }
+        for item in try page.append(chunk.readableBytesView) {
+          try await receive(JSONNode(response: item))
+        }
+        return page.bufferedBytes
       }
-      for item in page.items { try await receive(item) }
-      continueToken = page.continueToken
-      if continueToken == nil { return page.resourceVersion }
+      let (resourceVersion, continueToken) = try page.finish()
+      guard let continueToken else { return resourceVersion }
+      parameters = [parameters[0], ("continue", continueToken)]
     }
   }
-
-  /// A typical Pod has about 10 KB of JSON, and parsing needs as much again.
-  private static let pageSize = 100
-  private static let pageBytes = 8 << 20
 
   // MARK: ConfigMaps and Secrets
 
@@ -204,14 +194,8 @@ package final class KubernetesClient: Sendable {
   package func value(
     _ key: String, ofConfigMap name: String, in namespace: String
   ) async throws(KubernetesError) -> String? {
-    let request = Request(
-      target: Self.path("configmaps", name, in: namespace), maximumResponseBytes: 8 << 20,
-      timeout: .seconds(5))
-    guard let body = try await performIfFound(request) else { return nil }
-    guard let root = try? JSONDocument(parsing: body, limits: ObjectPage.limits).root else {
-      throw KubernetesError(.malformed, "the response is not a ConfigMap")
-    }
-    return try? root.field("data", key)?.string
+    let configMap = try await object(at: Self.path("configmaps", name, in: namespace))
+    return try? configMap?.field("data", key)?.string
   }
 
   /// Returns the Docker configuration file in an image pull Secret.
@@ -273,20 +257,43 @@ package final class KubernetesClient: Sendable {
 
   /// Sends a request and returns the body of a 2xx response.
   func perform(_ request: Request) async throws(KubernetesError) -> [UInt8] {
-    do {
-      return try await time.withDeadline(time.now + request.timeout) {
-        let response = try await self.open(request)
-        return try await Self.collect(response, upTo: request.maximumResponseBytes)
-      }
-    } catch is DeadlineExceededError {
-      throw KubernetesError(
-        .unreachable,
-        "\(configuration) did not respond to \(request.method) within \(request.timeout)")
-    } catch let error as KubernetesError {
-      throw error
-    } catch {
-      throw KubernetesError(.cancelled, "cancelled")
+    try await within(request.timeout, request.method) {
+      try await self.open(request).collect(upTo: request.maximumResponseBytes)
     }
+  }
+
+  /// Reads an object of any size within 5 seconds. Returns nil if it does not exist.
+  func object(at path: String) async throws(KubernetesError) -> JSONNode? {
+    let request = Request(
+      target: path, maximumResponseBytes: JSONDocument.Limits.object.bytes, timeout: .seconds(5))
+    return try await performIfFound(request).map(JSONNode.init(response:))
+  }
+
+  /// Changes an object, and discards the response. Does nothing if the object does not exist.
+  func change(_ request: Request) async throws(KubernetesError) {
+    do throws(KubernetesError) {
+      try await within(request.timeout, request.method) {
+        try await self.open(request).read { _ in 0 }
+      }
+    } catch {
+      guard error.kind == .notFound else { throw error }
+    }
+  }
+
+  private func within<Value: Sendable>(
+    _ timeout: Duration, _ method: HTTPMethod, _ body: @escaping @Sendable () async throws -> Value
+  ) async throws(KubernetesError) -> Value {
+    do {
+      return try await time.withDeadline(time.now + timeout, body)
+    } catch is DeadlineExceededError {
+      throw timedOut(method, after: timeout)
+    } catch {
+      throw error as? KubernetesError ?? KubernetesError(.cancelled, "cancelled")
+    }
+  }
+
+  private func timedOut(_ method: HTTPMethod, after timeout: Duration) -> KubernetesError {
+    KubernetesError(.unreachable, "\(configuration) did not respond to \(method) within \(timeout)")
   }
 
   /// Like ``perform(_:)``, but returns nil if the object does not exist.
@@ -299,8 +306,8 @@ package final class KubernetesClient: Sendable {
     }
   }
 
-  /// Sends a request and returns a 2xx response whose body has not been read.
-  func open(_ request: Request) async throws(KubernetesError) -> any HTTPTransportResponse {
+  /// Sends a request and returns the unread body of a 2xx response.
+  func open(_ request: Request) async throws(KubernetesError) -> ResponseBody {
     var headers = try connections.headers()
     if let token = request.token {
       headers.replaceOrAdd(name: "Authorization", value: "Bearer \(token)")
@@ -318,16 +325,12 @@ package final class KubernetesClient: Sendable {
     } catch {
       throw Self.failure(error)
     }
-    guard (200..<300).contains(response.status) else { throw await statusError(response) }
-    return response
-  }
-
-  /// Converts an error response, whose body is a Kubernetes `Status`, to an error.
-  private func statusError(_ response: any HTTPTransportResponse) async -> KubernetesError {
-    let body = try? await Self.collect(response, upTo: 64 << 10)
-    let document = body.flatMap { try? JSONDocument(parsing: $0) }
-    let message = try? document?.root.field("message")?.string
-    return Self.error(
+    let body = ResponseBody(response, target: request.target)
+    if (200..<300).contains(response.status) { return body }
+    // The body of an error is a Kubernetes `Status`.
+    let message = try? await JSONNode(response: body.collect(upTo: 64 << 10)).field("message")?
+      .string
+    throw Self.error(
       status: response.status,
       "\(configuration) returned \(response.status): \(message ?? "no reason")")
   }
@@ -350,33 +353,6 @@ package final class KubernetesClient: Sendable {
     case .cancelled: KubernetesError(.cancelled, "cancelled")
     case .configuration: KubernetesError(.configuration, "\(error)")
     default: KubernetesError(.unreachable, "\(error)")
-    }
-  }
-
-  private static func collect(
-    _ response: any HTTPTransportResponse, upTo limit: Int
-  ) async throws(KubernetesError) -> [UInt8] {
-    var bytes: [UInt8] = []
-    if let length = response.headers.first(name: "content-length").flatMap({ Int($0) }) {
-      bytes.reserveCapacity(min(max(length, 0), limit))
-    }
-    while let chunk = try await next(of: response) {
-      guard bytes.count + chunk.readableBytes <= limit else {
-        response.close()
-        throw KubernetesError(.tooLarge, "a response has more than \(limit) bytes")
-      }
-      bytes.append(contentsOf: chunk.readableBytesView)
-    }
-    return bytes
-  }
-
-  static func next(
-    of response: any HTTPTransportResponse
-  ) async throws(KubernetesError) -> ByteBuffer? {
-    do throws(HTTPUpstreamError) {
-      return try await response.next()
-    } catch {
-      throw failure(error)
     }
   }
 }

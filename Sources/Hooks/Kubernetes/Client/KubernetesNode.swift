@@ -58,16 +58,14 @@ package struct KubernetesNode: Sendable {
   }
 }
 
-extension Reflector<KubernetesNode> {
-  /// Creates a watch of all Nodes that calls `onFailure` after each failed list or watch request.
-  package init(
+extension Informer<KubernetesNode> {
+  /// Creates an informer of all Nodes that calls `onFailure` after each failed list or watch request.
+  package static func nodes(
     _ client: KubernetesClient, time: any TimeSource, logger: Logger,
-    onFailure: @escaping @Sendable () -> Void
-  ) {
-    self.init(
-      client: client, selector: ObjectSelector(path: "/api/v1/nodes", label: ""), resource: "Nodes",
-      time: time, logger: logger,
-      decode: { node throws(KubernetesError) in try KubernetesNode(decoding: node) },
-      onFailure: onFailure)
+    onFailure: @escaping @Sendable () -> Void = {}
+  ) -> Informer {
+    Informer(client, .all("nodes"), time: time, logger: logger, onFailure: onFailure) {
+      try KubernetesNode(decoding: $0)
+    }
   }
 }

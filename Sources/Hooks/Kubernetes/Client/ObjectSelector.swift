@@ -8,7 +8,7 @@ package struct ObjectSelector: Sendable {
   let label: String
   /// A field selector.
   var fields: String?
-  /// Whether a list leaves out everything but the objects' metadata.
+  /// Whether the API server leaves out everything but the objects' metadata.
   var isMetadataOnly = false
 
   /// Selects Pods in one namespace, or in all if `namespace` is nil.
@@ -17,13 +17,11 @@ package struct ObjectSelector: Sendable {
     return Self(path: "/api/v1\(scope)/pods", label: label)
   }
 
-  /// Selects the Pods that have neither succeeded nor failed.
-  package static func unfinishedPods(
-    namespace: String?, label: String, isMetadataOnly: Bool = false
-  ) -> Self {
+  /// Selects the metadata of the Pods that have neither succeeded nor failed.
+  package static func unfinishedPods(namespace: String? = nil, label: String) -> Self {
     var selector = pods(namespace: namespace, label: label)
     selector.fields = "status.phase!=Succeeded,status.phase!=Failed"
-    selector.isMetadataOnly = isMetadataOnly
+    selector.isMetadataOnly = true
     return selector
   }
 
@@ -36,8 +34,23 @@ package struct ObjectSelector: Sendable {
   package static let priorityClasses = Self(
     path: "/apis/scheduling.k8s.io/v1/priorityclasses", label: "")
 
+  /// Selects all objects of a resource in the core API group, such as `nodes`.
+  package static func all(_ resource: String) -> Self {
+    Self(path: "/api/v1/\(resource)", label: "")
+  }
+
+  /// The plural of the objects' kind, in lower case.
+  var resource: Substring { path.split(separator: "/").last ?? "" }
+
+  /// The `Accept` header of a list or watch request.
+  func mediaType(isList: Bool) -> String {
+    guard isMetadataOnly else { return "application/json" }
+    let kind = isList ? "PartialObjectMetadataList" : "PartialObjectMetadata"
+    return "application/json;as=\(kind);g=meta.k8s.io;v=v1,application/json"
+  }
+
   /// Returns the path and query of a list or watch request.
-  func target(_ parameters: (name: String, value: String)...) -> String {
+  func target(_ parameters: [(String, String)] = []) -> String {
     let all =
       parameters + [("labelSelector", label)] + (fields.map { [("fieldSelector", $0)] } ?? [])
     let query = all.map { "\($0)=\(PercentEncoding.encode($1))" }.joined(separator: "&")

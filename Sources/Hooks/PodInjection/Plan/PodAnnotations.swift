@@ -31,6 +31,9 @@ package struct PodAnnotations: Sendable, Hashable {
     /// The numbers of permits that an administrator has set. They replace the annotation.
     package var limits = KeyLimits()
 
+    /// The greatest number of permits that a Pod can ask for, or 1 for a lock.
+    package var maximumLength: Int { maximumLeaseLength ?? length?.upperBound ?? 1 }
+
     /// Creates rules. `expiration` is in seconds, and both lengths are numbers of permits.
     package init(
       expiration: ClosedRange<Int>, defaultExpiration: Int? = nil, length: ClosedRange<Int>? = nil,
@@ -73,9 +76,8 @@ package struct PodAnnotations: Sendable, Hashable {
     reading annotations: JSONNode, in namespace: String, of identity: HookIdentity, by rules: Rules,
     defaultPolicy: Policy = .deny
   ) throws {
-    guard let key = try annotations.field(identity.keyAnnotation)?.string, !key.isEmpty,
-      // The key becomes a process argument.
-      key.utf8.count <= NamespacedKey.maximumKeyBytes, !key.utf8.contains(0)
+    guard let key = try annotations.field(identity.keyAnnotation)?.string,
+      NamespacedKey.isValid(key: key)
     else {
       throw PodRefusal(
         .invalidKey,

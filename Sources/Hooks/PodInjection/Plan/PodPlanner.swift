@@ -17,7 +17,7 @@ package struct PodPlanner {
   private let pod: PodManifest
   private let annotations: PodAnnotations
 
-  /// - Parameter canLabelHolders: Whether the reaper runs, and so can set the `holder` label that
+  /// - Parameter canLabelHolders: Whether the controller runs, and so can set the `holder` label that
   ///   `standby: ready` needs.
   package init(
     identity: HookIdentity, template: SidecarTemplate, canLabelHolders: Bool, pod: PodManifest,
@@ -241,7 +241,7 @@ package struct PodPlanner {
       PodRefusal(.invalidStandby, "standby: ready \(text)")
     }
     guard canLabelHolders else {
-      throw refusal("needs a webhook with --enable-reaper and API access, to label the holder")
+      throw refusal("needs a webhook with --enable-controller and API access, to label the holder")
     }
     for container in plan.containers.filter(\.isSupervised).map(\.container) {
       let name = container.name

@@ -1,3 +1,4 @@
+import Kubernetes
 import LocalServers
 import Logging
 import PodContract
@@ -106,7 +107,7 @@ extension LeaseTests {
 
     @Test func aRevokedLockGetsNoPromiseAndNoNewWitness() async throws {
       try await withBoundLock { lock async throws in
-        #expect(lock.replica.locks.directRenewers.map(\.key) == [key])
+        #expect(lock.replica.locks.directRenewer(of: key)?.uid == "u1")
         try await lock.replica.locks.revokeCredentials(key, podUID: "u1", deadline: later)
         #expect(lock.promise() == .declined)
         #expect(try await !lock.isFreed(after: ttl * 0.5))
@@ -161,7 +162,8 @@ extension LeaseReplica {
     let settings = Witness.Settings(
       replica: name, node: "another-node", host: "10.0.0.1", port: 9444, directory: directory,
       maximumToleranceSeconds: 900)
-    return try Witness(settings, store: locks, client: client, logger: .silent)
+    let nodes = Informer.nodes(client, time: clock, logger: .silent)
+    return try Witness(settings, store: locks, nodes: nodes, logger: .silent)
   }
 }
 

@@ -154,13 +154,14 @@ extension LeaseTests {
         let (one, other) = try await (cluster.addReplica(), cluster.addReplica())
         _ = try await one.locks.take(key, as: holder)
         try await waitUntil("the watch shows the holder") {
-          other.locks.watchedHolders(key) == [holder]
+          other.locks.storage.watchedState(key)?.owner?.holder == holder
         }
         other.clock.advance(by: .seconds(5))
-        #expect(other.locks.watchedHolders(key) == nil)
+        #expect(other.locks.storage.watchedState(key) == nil)
+        #expect(!other.locks.watch.isCurrent)
         _ = try await one.locks.take(NamespacedKey(namespace: "team", key: "another"))
         try await waitUntil("the cache counts again") {
-          other.locks.watchedHolders(key) == [holder]
+          other.locks.storage.watchedState(key)?.owner?.holder == holder
         }
         #expect(!other.proxy.requests.contains { $0.target == cluster.path(ofLock: key) })
       }

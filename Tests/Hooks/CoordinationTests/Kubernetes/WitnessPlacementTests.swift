@@ -14,16 +14,11 @@ import Testing
   }
 
   private func placement(_ nodes: JSONValue...) throws -> WitnessPlacement {
-    var placement = WitnessPlacement()
-    // A list replaces what was known.
-    placement.apply(.upserted(KubernetesNode(name: "gone", isUnreachable: false)))
-    placement.apply(.listStarted)
-    for node in nodes {
-      let document = try JSONDocument(parsing: node.encoded)
-      placement.apply(.upserted(try KubernetesNode(decoding: document.root)))
+    let nodes = try nodes.map {
+      try KubernetesNode(decoding: JSONDocument(parsing: $0.encoded).root)
     }
-    placement.apply(.listFinished)
-    return placement
+    return WitnessPlacement(
+      nodes: Dictionary(uniqueKeysWithValues: nodes.map { ($0.name, $0) }), isListed: true)
   }
 
   @Test(arguments: [

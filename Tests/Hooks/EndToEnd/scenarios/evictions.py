@@ -62,7 +62,7 @@ def move_leader_to_holder_node(case):
         # The next replica stays pending, so that it cannot win the election.
         case.cluster.kubectl("cordon", case.holder_node)
         case.cluster.kubectl("delete", "pod", second, f"--namespace={LOCK}")
-        case.wait("the election", lambda: "elected as the reaper's leader" in case.cluster.kubectl(
+        case.wait("the election", lambda: "elected as the controller's leader" in case.cluster.kubectl(
             "logs", leader, f"--namespace={LOCK}").stdout)
     finally:
         case.cluster.kubectl("uncordon", case.standby_node, case.holder_node)

@@ -1,4 +1,4 @@
-"""The operator's commands, the operator's view and the reaper work in the installed webhooks."""
+"""The operator's commands, the operator's view and the controller work in the installed webhooks."""
 
 import json
 

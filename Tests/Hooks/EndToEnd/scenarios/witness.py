@@ -97,7 +97,7 @@ def api_server_down_for_ten_minutes(case):
 
 @scenario(alone=True, store="leases", limit=480)
 def node_dies_with_a_replica(case):
-    """The replica on the holders' node is also the reaper's leader."""
+    """The replica on the holders' node is also the controller's leader."""
     move_leader_to_holder_node(case)
     keys = start_pairs(case, 4)
     with fault(case, "kill the node", case.cluster.kill_node, case.cluster.start_node) as killed:

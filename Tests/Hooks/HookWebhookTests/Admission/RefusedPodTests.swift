@@ -43,7 +43,7 @@ import Testing
       findPods: { _, ids, _ in
         requests.update { $0 += 1 }
         return Set(try await find(ids))
-      }, metrics: ReaperMetrics(), time: time,
+      }, metrics: ControllerMetrics(), time: time,
       logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
     return hook
   }

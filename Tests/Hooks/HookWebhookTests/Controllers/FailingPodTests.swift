@@ -3,7 +3,7 @@ import Testing
 
 @testable import HookWebhook
 
-@Suite("Reaper: whether an application cannot run")
+@Suite("Controller: whether an application cannot run")
 struct FailingPodTests {
   private typealias Report = WatchedPods.Report
 

@@ -6,9 +6,8 @@ import TestSupport
 import Testing
 
 @testable import HookTestSupport
-@testable import HookWebhook
 
-@Suite("Reaper: leader election", .timeLimit(.minutes(2)))
+@Suite("Controller: leader election", .timeLimit(.minutes(2)))
 struct LeaderElectionTests {
   private let time = ManualTime()
   private let store: ScriptedStore

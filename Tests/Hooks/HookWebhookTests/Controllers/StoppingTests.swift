@@ -3,7 +3,7 @@ import Testing
 
 @testable import HookWebhook
 
-@Suite("Reaper: what proves that a Pod has stopped")
+@Suite("Controller: what proves that a Pod has stopped")
 struct StoppingTests {
   private typealias Report = WatchedPods.Report
 

@@ -110,11 +110,11 @@ import Testing
       of: pod, .invalidStandby, mentioning: advice)
   }
 
-  @Test func readyStandbyNeedsTheReaper() async throws {
+  @Test func readyStandbyNeedsTheController() async throws {
     let pod = Pods.app(annotations: Self.ready)
     var fixture = AdmissionFixture()
     fixture.hook.canLabelHolders = false
-    try await fixture.expectRefusal(of: pod, .invalidStandby, mentioning: "--enable-reaper")
+    try await fixture.expectRefusal(of: pod, .invalidStandby, mentioning: "--enable-controller")
   }
 
   // MARK: - DNS

@@ -22,10 +22,10 @@ import Testing
     #expect(cluster.namespace == "exactly-one-pod-hook")
   }
 
-  @Test func askingForTheReaperWithoutAnAPIServerIsNoError() throws {
-    let webhook = try LockWebhookCommand.read(["--enable-reaper"]).webhook
+  @Test func askingForTheControllerWithoutAnAPIServerIsNoError() throws {
+    let webhook = try LockWebhookCommand.read(["--enable-controller"]).webhook
     let cluster = try webhook.kubernetes.access(for: .exactlyOne(variant: nil), environment: [:])
-    #expect(webhook.isReaperEnabled && cluster.makeClient() == nil)
+    #expect(webhook.isControllerEnabled && cluster.makeClient() == nil)
   }
 
   @Test func unusableKubeconfigIsAnErrorOnlyAsAFlag() throws {

@@ -75,7 +75,7 @@ import Testing
     #expect(read.webhook.monitorAddress == .tcp(host: "0.0.0.0", port: 8080))
     #expect(read.webhook.probeAddress == .tcp(host: "0.0.0.0", port: 8081))
     #expect(!read.webhook.isMetricsSecure)
-    #expect(read.webhook.clientCAFile == nil && !read.webhook.isReaperEnabled)
+    #expect(read.webhook.clientCAFile == nil && !read.webhook.isControllerEnabled)
     #expect(read.webhook.claimTTL == .seconds(120))
     let template = read.template
     #expect(

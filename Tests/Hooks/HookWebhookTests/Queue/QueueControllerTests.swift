@@ -41,7 +41,7 @@ struct QueueControllerTests {
   @Test func aHigherPriorityGoesFirst() async throws {
     let fixture = try await full()
     let urgent = try JSONDocument(parsing: Array(#"{"value": 10}"#.utf8)).root
-    fixture.queue.setPriorityClass("urgent", to: urgent)
+    fixture.queue.setPriorityClass("urgent", to: try PriorityClass(urgent))
     try fixture.submitJob("early")
     try await fixture.settle()
     try fixture.submitJob("late") {
@@ -68,6 +68,44 @@ struct QueueControllerTests {
     #expect(try await fixture.acquire("after"))
     try await fixture.finish("after")
     #expect(fixture.admitted == ["job", "job0", "gated"])
+  }
+
+  @Test(arguments: [(0, ["gang"]), (1, [])] as [(Int, [String])])
+  func aHugeJobHasBoundedPlacesAndStillWaitsForAllItsPermits(holders: Int, admitted: [String])
+    async throws
+  {
+    let fixture = QueueFixture(length: 150)
+    if holders > 0 { try await fixture.acquire("holder") }
+    try fixture.submitJob("gang") {
+      Self.makeIndexed(&$0)
+      $0["spec"]?["parallelism"] = 150
+      $0["spec"]?["completions"] = 150
+    }
+    try await fixture.settle()
+    #expect(fixture.admitted == admitted)
+    #expect(try await fixture.permits.counts(QueueFixture.key, deadline: .zero).waiting == 100)
+  }
+
+  /// The annotation, the most that admission allows, and the permits that the Job takes together.
+  @Test(arguments: [
+    ("200", 200, 200), ("201", 200, 1), ("200", 1, 1), ("0", 200, 1), ("x", 200, 1),
+  ])
+  func aLengthThatAdmissionRefusesCountsAsOne(length: String, maximum: Int, size: Int) throws {
+    let identity = HookIdentity.atLeastSemaphore(variant: nil)
+    let annotations: JSONValue = [
+      identity.guardAnnotation: "true", identity.keyAnnotation: "k",
+      identity.lengthAnnotation: .string(length),
+    ]
+    let job: JSONValue = [
+      "metadata": ["name": "job"],
+      "spec": [
+        "completionMode": "Indexed", "parallelism": 200, "completions": 200,
+        "template": ["metadata": ["annotations": annotations]],
+      ],
+    ]
+    let entry = try QueueEntry(
+      JSONDocument(parsing: job.encoded).root, kind: .job, of: identity, maximumLength: maximum)
+    #expect(entry?.size == size)
   }
 
   @Test func anIndexedJobTakesItsPermitsTogether() async throws {
@@ -123,7 +161,7 @@ struct QueueControllerTests {
   @Test func namespacesTakeTurnsAndPriorityAppliesWithinEach() async throws {
     let fixture = try await shared()
     let urgent = try JSONDocument(parsing: Array(#"{"value": 10}"#.utf8)).root
-    fixture.queue.setPriorityClass("urgent", to: urgent)
+    fixture.queue.setPriorityClass("urgent", to: try PriorityClass(urgent))
     for name in ["team1", "team2", "team3"] { try fixture.submitJob(name) }
     for name in ["lab", "urgent"] {
       try fixture.submitJob(name) {
@@ -231,7 +269,7 @@ struct QueueControllerTests {
   @Test func aReplacementInAnIndexedJobGoesBeforeAHigherPriority() async throws {
     let fixture = QueueFixture(length: 2)
     let urgent = try JSONDocument(parsing: Array(#"{"value": 10}"#.utf8)).root
-    fixture.queue.setPriorityClass("urgent", to: urgent)
+    fixture.queue.setPriorityClass("urgent", to: try PriorityClass(urgent))
     func submit(_ name: String) throws {
       try fixture.submitJob(name) {
         Self.makeIndexed(&$0)

@@ -34,13 +34,18 @@ final class QueueFixture {
   private var tokens: [String: Token] = [:]
   private var version = 0
   private lazy var controller = makeController()
+  private var memory = QueueController.Memory()
+  private lazy var leaderSince = time.now
 
   init(length: Int) {
     self.length = length
     permits = MemorySemaphoreStore(staleAfter: .seconds(100_000), time: time)
   }
 
-  func changeLeader() { controller = makeController() }
+  func changeLeader() {
+    memory = QueueController.Memory()
+    leaderSince = time.now
+  }
 
   func submitJob(_ name: String, edit: (inout JSONValue) -> Void = { _ in }) throws {
     var job = object(name)
@@ -113,8 +118,18 @@ final class QueueFixture {
   func settle(seconds: Int = 0) async throws {
     for second in 0...seconds {
       if second > 0 { time.advance(by: .seconds(1)) }
-      for _ in 1...2 { while await controller.step(Self.key, queue) { try applyPatches() } }
+      for _ in 1...2 { while try await step() { try applyPatches() } }
     }
+  }
+
+  /// Returns whether another step is due at once.
+  private func step() async throws -> Bool {
+    var view = KeyView(key: Self.key, resource: .permit, now: time.now, leaderSince: leaderSince)
+    view.queue = queue[Self.key]
+    view.pods = try permanent.current.map { name in
+      try WatchedPods.managed(WatchedPods.pod { $0["metadata"]?["uid"] = .string(name) })
+    }
+    return await controller.step(&memory, view) == time.now
   }
 
   private func applyPatches() throws {
@@ -162,7 +177,8 @@ final class QueueFixture {
   }
 
   private func makeController() -> QueueController {
-    let effects = QueueController.Effects(
+    QueueController(
+      store: .semaphores(permits, locks: MemoryLockStore(time: time), history: PermitHistory()),
       admit: { [refused, patched] entry throws(KubernetesError) in
         if refused.current.contains(entry.reference.name) {
           throw KubernetesError(.forbidden, "no")
@@ -172,9 +188,6 @@ final class QueueFixture {
       report: { [events] event in
         events.update { $0.append(event) }
         return true
-      }, isPermanent: { [permanent] in permanent.current.contains($0) })
-    return QueueController(
-      .semaphores(permits, locks: MemoryLockStore(time: time), history: PermitHistory()),
-      effects: effects, time: time, logger: Logger(label: "test"))
+      }, time: time, logger: Logger(label: "test"))
   }
 }

@@ -17,9 +17,10 @@ struct PodWatchTests {
     try await StubAPIServer.with(responses) { client, api in
       let changes = Observed<[String]>([])
       let time = time
-      let watch = PodWatch(
-        client, .pods(label: "managed=true"), time: time,
-        logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
+      let watch = Reflector(
+        client: client, selector: .pods(label: "managed=true"), time: time,
+        logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() },
+        decode: KubernetesPod.init(decoding:))
       try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask {
           try await watch.run { change in
@@ -36,7 +37,7 @@ struct PodWatchTests {
     }
   }
 
-  private static func text(_ change: PodWatch.Change) -> String {
+  private static func text(_ change: Reflector<KubernetesPod>.Change) -> String {
     switch change {
     case .listStarted: "listing"
     case .listFinished: "listed"

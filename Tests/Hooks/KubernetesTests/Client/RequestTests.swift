@@ -61,7 +61,8 @@ struct RequestTests {
       #expect(found == ["1f"])
       #expect(
         api.requests[0].line
-          == "GET /api/v1/namespaces/shop/pods?labelSelector=x%2Flock-id%20in%20%281f%2C2e%29")
+          == "GET /api/v1/namespaces/shop/pods?limit=100&labelSelector=x%2Flock-id%20in%20%281f%2C2e%29"
+      )
     }
   }
 }

@@ -15,7 +15,7 @@ final class Invariants: @unchecked Sendable {
   private(set) var starts = 0
   private let scenario: Scenario
   private let world: World
-  /// The names of the running Pods that the reaper can never have seen without a lock, because their
+  /// The names of the running Pods that the controller can never have seen without a lock, because their
   /// applications started before their nodes were first unreachable.
   private var blameless: Set<String> = []
   private var suspectedNodes: Set<String> = []
@@ -56,9 +56,9 @@ final class Invariants: @unchecked Sendable {
   /// Call this when no earlier suspicion can still have an effect.
   func forgetSuspicions() { suspectedNodes = [] }
 
-  /// A Pod that gets the lock just after the reaper has read the store may be evicted. Others may not.
+  /// A Pod that gets the lock just after the controller has read the store may be evicted. Others may not.
   func didEvict(_ name: String) {
-    world.timeline.record(name, "is evicted by the reaper")
+    world.timeline.record(name, "is evicted by the controller")
     if protectsWaiters {
       return world.fail("\(name) is evicted, although only its kubelet is down")
     }

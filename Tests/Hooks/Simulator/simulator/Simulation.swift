@@ -92,7 +92,7 @@ final class Simulation: @unchecked Sendable {
 
   // MARK: Phases
 
-  /// Deletes a holder. If its sidecar dies, the reaper must release in its place.
+  /// Deletes a holder. If its sidecar dies, the controller must release in its place.
   private func handOver() async throws {
     try await sleep(.seconds(3))
     guard let holder = invariants.running.randomElement() else { return }

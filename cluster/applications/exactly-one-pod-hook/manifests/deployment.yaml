@@ -67,7 +67,7 @@ spec:
           args:
             - webhook
           env:
-            - name: "ENABLE_REAPER"
+            - name: "ENABLE_CONTROLLER"
               value: "true"
             - name: "ENABLE_SECRET_PATH"
               value: "true"

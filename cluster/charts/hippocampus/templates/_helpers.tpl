@@ -124,7 +124,7 @@ kustomize.toolkit.fluxcd.io/prune: disabled
 {{- $_ := set $env "CERTIFICATE_MODE" (eq .Values.certificates "self-managed" | ternary "self-managed" "files") }}
 {{- $_ = set $env "ENABLE_SECRET_PATH" "true" }}
 {{- $_ = set $env "LOCK_MODE" (eq $store.type "redis" | ternary "redlock" $store.type) }}
-{{- $defaults := dict "ENABLE_REAPER" "true" }}
+{{- $defaults := dict "ENABLE_CONTROLLER" "true" }}
 {{- if ne $store.type "kubernetes" }}
   {{- $_ = set $env (print (upper $store.type) "_ADDRESSES") (join "," $store.addresses) }}
   {{- if $store.credentialsSecret }}

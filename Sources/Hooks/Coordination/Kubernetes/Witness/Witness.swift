@@ -71,7 +71,7 @@ package final class Witness: Service {
 
   private let settings: Settings
   private let storage: LeaseStorage<LockState>
-  private let client: KubernetesClient
+  private let nodes: Informer<KubernetesNode>
   private let time: any TimeSource
   private let logger: Logger
   private let id: String
@@ -83,7 +83,6 @@ package final class Witness: Service {
   private let releaser = BackgroundReleaser(concurrency: concurrentWrites)
   /// The locks for which the releaser has a job.
   private let beingFreed = Mutex<Set<NamespacedKey>>([])
-  private let placement = Mutex(WitnessPlacement())
   private let lastHeartbeat = Mutex<Duration?>(nil)
   private let delayedLocks = Gauge(label: "locks_with_delayed_failover")
 
@@ -92,17 +91,17 @@ package final class Witness: Service {
   /// - Parameters:
   ///   - settings: Where this replica runs.
   ///   - store: Must run while the witness does.
-  ///   - client: Must be allowed to list and watch Nodes.
+  ///   - nodes: Must run while the witness does.
   ///   - logger: Receives each lock that is freed, and the result of the hand-back.
   /// - Throws: If the key cannot be saved.
   package init(
-    _ settings: Settings, store: LeaseLockStore, client: KubernetesClient, logger: Logger
+    _ settings: Settings, store: LeaseLockStore, nodes: Informer<KubernetesNode>, logger: Logger
   ) throws(FatalError) {
     let key = try WitnessKey(directory: settings.directory)
     id = key.id
     self.key = Mutex(key)
     self.settings = settings
-    self.client = client
+    self.nodes = nodes
     self.logger = logger
     storage = store.storage
     time = store.time
@@ -113,7 +112,7 @@ package final class Witness: Service {
     await cancelWhenGracefulShutdown { [self] in
       await releaser.run(clients: [
         // They end only on cancellation.
-        { try? await self.watchNodes() }, { try? await self.sendHeartbeats() },
+        { try? await self.sendHeartbeats() },
         { try? await self.freeLocksWhenDue() },
       ])
     }
@@ -177,13 +176,11 @@ package final class Witness: Service {
   }
 
   private func isFarEnough(from owner: LockState.Owner?) -> Bool {
-    placement.withLock { $0.allows(witnessOn: settings.node, holderOn: owner?.holder.node) }
+    placement.allows(witnessOn: settings.node, holderOn: owner?.holder.node)
   }
 
-  private func watchNodes() async throws {
-    try await Reflector<KubernetesNode>(client, time: time, logger: logger) {}.run { change in
-      placement.withLock { $0.apply(change) }
-    }
+  private var placement: WitnessPlacement {
+    WitnessPlacement(nodes: nodes.objects(), isListed: nodes.isSynced)
   }
 
   // MARK: Heartbeats
@@ -252,7 +249,7 @@ package final class Witness: Service {
   }
 
   private func isOutOfService(_ owner: LockState.Owner) -> Bool {
-    placement.withLock { $0.isOutOfService(owner.holder.node) }
+    placement.isOutOfService(owner.holder.node)
   }
 
   /// Frees a lock if it is still due in the version of the Lease that the write replaces. A later

@@ -3,23 +3,10 @@ import Kubernetes
 /// Decides from the cluster's Nodes whether a ``Witness`` is far enough from a holder. If the two
 /// failed together, the failover would take the whole outage tolerance.
 struct WitnessPlacement: Sendable {
-  private var nodes: [String: KubernetesNode] = [:]
-  /// During a list, the names that it has not confirmed yet.
-  private var unlisted: Set<String> = []
-  private var isListed = false
-
-  mutating func apply(_ change: Reflector<KubernetesNode>.Change) {
-    switch change {
-    case .listStarted: unlisted = Set(nodes.keys)
-    case .listFinished:
-      for name in exchange(&unlisted, with: []) { nodes[name] = nil }
-      isListed = true
-    case .upserted(let node):
-      unlisted.remove(node.name)
-      nodes[node.name] = node
-    case .deleted(let node): nodes[node.name] = nil
-    }
-  }
+  /// By name.
+  var nodes: [String: KubernetesNode] = [:]
+  /// Whether ``nodes`` has all Nodes.
+  var isListed = false
 
   /// A witness must be on another node if another node could run its holder, and in another zone if
   /// another zone could. Otherwise no Pod would take over anyway.

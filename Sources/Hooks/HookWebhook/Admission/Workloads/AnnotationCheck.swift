@@ -7,7 +7,7 @@ import PodContract
 struct AnnotationCheck {
   let identity: HookIdentity
   let kind: WorkloadKind
-  /// Whether new Pods wait for the workload's unguarded ones, which needs the reaper.
+  /// Whether new Pods wait for the workload's unguarded ones, which needs the controller.
   let canDefer: Bool
 
   /// The maximum number of unknown annotations to report.

@@ -16,12 +16,8 @@ package struct ControllerClient: Sendable {
   /// - Throws: `KubernetesError` if the request is refused or takes more than 5 seconds.
   package func get(_ reference: ControllerReference) async throws(KubernetesError) -> PodController?
   {
-    guard let path = reference.path,
-      let body = try await client.performIfFound(
-        .init(target: path, maximumResponseBytes: 8 << 20, timeout: .seconds(5)))
-    else { return nil }
-    guard let root = try? JSONDocument(parsing: body, limits: ObjectPage.limits).root else {
-      throw KubernetesError(.malformed, "the response is not a \(reference.kind)")
+    guard let path = reference.path, let root = try await client.object(at: path) else {
+      return nil
     }
     return try PodController(kind: reference.kind, decoding: root)
   }
@@ -37,25 +33,34 @@ package struct ControllerClient: Sendable {
     }
   }
 
-  /// Returns the unfinished Pods of a controller's workload that lack a label. That includes
+  /// Counts the unfinished Pods of a controller's workload that lack a label. That includes
   /// terminating Pods, and those of other revisions.
   ///
-  /// - Returns: Nothing if ``get(_:)`` would return nil, or for a Job without a CronJob.
+  /// - Returns: The number, and the first three in the order of their names, with terminating Pods
+  ///   last. There are none if ``get(_:)`` would return nil, or for a Job without a CronJob.
   /// - Throws: `KubernetesError` if the controller or the Pods cannot be read.
   package func pods(
     ofWorkload reference: ControllerReference, lacking label: String
-  ) async throws(KubernetesError) -> [KubernetesPod] {
+  ) async throws(KubernetesError) -> (count: Int, first: [PodReference]) {
     guard reference.kind != "Job" || reference.mayBeScheduledJob,
       let labels = try await get(reference)?.workloadLabels
-    else { return [] }
+    else { return (0, []) }
     let selector = (labels + ["!\(label)"]).joined(separator: ",")
-    var pods: [KubernetesPod] = []
+    var count = 0
+    var staying: [PodReference] = []
+    var leaving: [PodReference] = []
     _ = try await client.list(.unfinishedPods(namespace: reference.namespace, label: selector)) {
       node throws(KubernetesError) in
       let pod = try KubernetesPod(decoding: node)
-      if (try? pod.controller())?.workload == reference.workload { pods.append(pod) }
+      guard (try? pod.controller())?.workload == reference.workload else { return }
+      count += 1
+      if pod.isBeingDeleted {
+        leaving = Array((leaving + [pod.reference]).prefix(3))
+      } else {
+        staying = Array((staying + [pod.reference]).prefix(3))
+      }
     }
-    return pods
+    return (count, Array((staying + leaving).prefix(3)))
   }
 
   /// Changes an annotation, so that the controller tries at once to create its Pods, whatever its
@@ -68,10 +73,9 @@ package struct ControllerClient: Sendable {
     guard let path = reference.path else { return }
     let time = RFC3339Timestamp.text(unixMilliseconds: unixMilliseconds)
     let patch: JSONValue = ["metadata": ["annotations": [Self.wakeAnnotation: .string(time)]]]
-    _ = try await client.performIfFound(
+    try await client.change(
       .init(
         method: .PATCH, target: path, body: patch.encoded,
-        contentType: "application/merge-patch+json", maximumResponseBytes: 8 << 20,
-        timeout: .seconds(5)))
+        contentType: "application/merge-patch+json", timeout: .seconds(5)))
   }
 }

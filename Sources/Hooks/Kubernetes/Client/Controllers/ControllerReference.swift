@@ -1,13 +1,16 @@
+import Core
+
 /// Names the object that controls a Pod, such as a ReplicaSet.
 package struct ControllerReference: Sendable, Hashable {
   package let kind: String
   package let namespace: String
   package let name: String
 
+  /// Cuts the kind and the name to the longest valid ones. The API server checks neither in an owner.
   package init(kind: String, namespace: String, name: String) {
-    self.kind = kind
+    self.kind = kind.truncated(toBytes: 63)
     self.namespace = namespace
-    self.name = name
+    self.name = name.truncated(toBytes: 253)
   }
 
   /// Parses an owner in the form `Kind/name`.

@@ -98,9 +98,8 @@ package struct LeaseClient: Sendable {
   /// Returns a watch of the Leases that have the label.
   package func reflector(time: any TimeSource, logger: Logger) -> Reflector<KubernetesLease> {
     Reflector(
-      client: client, selector: selector, resource: "Leases", time: time, logger: logger,
-      decode: { node throws(KubernetesError) in try KubernetesLease(decoding: node) },
-      onFailure: {})
+      client: client, selector: selector, time: time, logger: logger,
+      decode: KubernetesLease.init(decoding:))
   }
 
   private func path(of name: String) -> String { "\(path)/\(PercentEncoding.encode(name))" }

@@ -1,61 +1,13 @@
-package import Core
-import HTTPClient
-package import JSON
-package import Logging
+import Core
+import JSON
+import Logging
 import NIOCore
-
-/// Watches Pods.
-package typealias PodWatch = Reflector<KubernetesPod>
-
-extension Reflector<KubernetesPod> {
-  /// Creates a watch that calls `onFailure` after each failed list or watch request.
-  package init(
-    _ client: KubernetesClient, _ selector: ObjectSelector, time: any TimeSource, logger: Logger,
-    onFailure: @escaping @Sendable () -> Void = {}
-  ) {
-    self.init(
-      client: client, selector: selector, resource: "Pods", time: time, logger: logger,
-      decode: { node throws(KubernetesError) in try KubernetesPod(decoding: node) },
-      onFailure: onFailure)
-  }
-}
-
-extension Reflector {
-  /// Creates a watch of all objects of a kind in the core API group.
-  ///
-  /// - Parameter kind: The plural of the kind, such as `LimitRanges`.
-  package init(
-    _ client: KubernetesClient, all kind: String, time: any TimeSource, logger: Logger,
-    decode: @escaping @Sendable (JSONNode) throws -> Object
-  ) {
-    let selector = ObjectSelector(path: "/api/v1/\(kind.lowercased())", label: "")
-    self.init(client, selector, kind: kind, time: time, logger: logger, decode: decode)
-  }
-
-  /// Creates a watch of the objects that match a selector.
-  ///
-  /// - Parameter kind: The plural of their kind, for messages.
-  package init(
-    _ client: KubernetesClient, _ selector: ObjectSelector, kind: String, time: any TimeSource,
-    logger: Logger, decode: @escaping @Sendable (JSONNode) throws -> Object
-  ) {
-    self.init(
-      client: client, selector: selector, resource: kind, time: time, logger: logger,
-      decode: { node throws(KubernetesError) in
-        do {
-          return try decode(node)
-        } catch {
-          throw KubernetesError(.malformed, "one of the \(kind) cannot be read: \(error)")
-        }
-      }, onFailure: {})
-  }
-}
 
 /// Lists and then watches the objects that match a selector, like client-go's reflector.
 ///
 /// A watch that ends resumes from the last resource version. If the server rejects that version,
 /// the objects are listed again. A watch that ends within a second without an event counts as a
-/// failure, and failures are retried with backoff. No objects are cached here.
+/// failure, and failures are retried with backoff. ``Informer`` adds a cache.
 package struct Reflector<Object: Sendable>: Sendable {
   /// An update to the set of matching objects.
   package enum Change: Sendable {
@@ -70,12 +22,11 @@ package struct Reflector<Object: Sendable>: Sendable {
 
   let client: KubernetesClient
   let selector: ObjectSelector
-  /// The plural of the objects' kind, for the log.
-  let resource: String
   let time: any TimeSource
   let logger: Logger
+  /// Called after each failed list or watch request.
+  var onFailure: @Sendable () -> Void = {}
   let decode: @Sendable (JSONNode) throws(KubernetesError) -> Object
-  let onFailure: @Sendable () -> Void
 
   /// The server-side timeout of a watch request, which bounds how long a dead connection goes
   /// unnoticed.
@@ -118,7 +69,8 @@ package struct Reflector<Object: Sendable>: Sendable {
         // An expired version is normal, so relist at once, unless it came from a fresh list.
         if error.kind == .expired, let listedAt, start - listedAt > Self.freshListAge { continue }
         onFailure()
-        logger.warning("\(resource) could not be watched", metadata: ["reason": "\(error)"])
+        logger.warning(
+          "\(selector.resource) could not be watched", metadata: ["reason": "\(error)"])
       }
       let now = time.now
       if let lastFailure, now - lastFailure > Self.backoffResetInterval { backoff.reset() }
@@ -144,12 +96,14 @@ package struct Reflector<Object: Sendable>: Sendable {
   private func watch(
     _ version: inout String?, _ receive: (Change?) async -> Void
   ) async throws(KubernetesError) {
-    let target = selector.target(
+    let target = selector.target([
       ("watch", "1"), ("allowWatchBookmarks", "true"), ("resourceVersion", version ?? ""),
-      ("timeoutSeconds", String(Int.random(in: Self.watchSeconds))))
-    let response = try await client.open(.init(target: target))
-    var lines = LineSplitter(limit: WatchEvent.maximumBytes)
-    while let chunk = try await KubernetesClient.next(of: response) {
+      ("timeoutSeconds", String(Int.random(in: Self.watchSeconds))),
+    ])
+    let body = try await client.open(
+      .init(target: target, accept: selector.mediaType(isList: false)))
+    var lines = LineSplitter(limit: JSONDocument.Limits.object.bytes)
+    while let chunk = try await body.next() {
       lines.append(chunk.readableBytesView)
       while let line = try lines.next() {
         let (event, next) = try WatchEvent.parse(line)

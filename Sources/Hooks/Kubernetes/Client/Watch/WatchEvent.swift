@@ -10,10 +10,6 @@ enum WatchEvent {
   /// Only the resource version has advanced.
   case bookmark
 
-  /// The size limit of an event. etcd stores objects of up to 1.5 MiB, but escapes can make
-  /// their JSON six times as large.
-  static let maximumBytes = ObjectPage.limits.bytes
-
   /// Parses one line of a watch response.
   ///
   /// - Returns: The event, and the resource version from which to resume after it.
@@ -26,7 +22,7 @@ enum WatchEvent {
     let version: String
     let status: (code: Int?, message: String?)
     do throws(JSONError) {
-      let root = try JSONDocument(parsing: line, limits: ObjectPage.limits).root
+      let root = try JSONDocument(parsing: line, limits: .object).root
       type = try root.field("type")?.string ?? ""
       guard let node = try root.field("object") else { throw JSONError(.unexpectedEnd, at: 0) }
       object = node

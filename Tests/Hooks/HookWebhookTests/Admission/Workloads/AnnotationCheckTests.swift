@@ -87,8 +87,8 @@ struct AnnotationCheckTests {
       old["status"] = status
       let found = try warnings(Self.workload(Self.guarded), old: old)
       #expect(found.count == (before == renamed ? 1 : 0))
-      let withoutReaper = try warnings(Self.workload(Self.guarded), old: old, canDefer: false)
-      #expect(withoutReaper.count == (before != Self.guarded ? 1 : 0))
+      let withoutController = try warnings(Self.workload(Self.guarded), old: old, canDefer: false)
+      #expect(withoutController.count == (before != Self.guarded ? 1 : 0))
     }
   }
 

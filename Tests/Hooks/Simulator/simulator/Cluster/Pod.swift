@@ -23,7 +23,7 @@ final class Pod: @unchecked Sendable {
   private(set) var boots = 0
   /// Whether the kubelet is stopping it, so that no container starts again.
   private(set) var isTerminating = false
-  /// The label with which the reaper says that the application cannot run, as the kubelet last saw
+  /// The label with which the controller says that the application cannot run, as the kubelet last saw
   /// it.
   private(set) var conditionLabel = ""
   /// Whether the application's container cannot start, as with a missing image.

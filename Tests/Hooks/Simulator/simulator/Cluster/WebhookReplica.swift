@@ -18,7 +18,7 @@ struct WebhookReplica: Sendable {
   /// Whether its Service sends it requests.
   var isReady: Bool { admission.storeRoutes.map { (try? $0.route()) != nil } ?? true }
 
-  /// Starts the stores, the reaper and, with Leases, the startup checks.
+  /// Starts the stores, the controller and, with Leases, the startup checks.
   ///
   /// - Parameter volume: A directory that outlasts the process.
   init(
@@ -30,38 +30,30 @@ struct WebhookReplica: Sendable {
     let (claims, store) = Self.makeClaims(process, scenario, stores)
     let share = FairShare("store requests", slots: 64, waitingPerKey: 4096, time: process)
     let client = api.makeClient(for: process)
-    let metrics = ReaperMetrics()
-    let waker = ControllerWaker(
-      client: client, identity: identity, rules: claims.annotationRules, store: store,
-      issuer: identity.serviceName, time: process, logger: logger)
-    let queue = QueueCache(
-      client: api.makeClient(for: process), identity: identity, limits: nil, time: process,
-      logger: logger)
-    let collector = OrphanedClaimCollector(
-      claims, issuer: identity.serviceName,
-      findPods: {
-        try await client.podLabels(identity.lockIDLabel, among: $1, in: $0, timeout: $2)
-      }, metrics: metrics, time: process, logger: logger)
-    let reaper = PodReaper(
-      client: client, listClient: client, identity: identity, store: store, storePorts: [],
-      replica: process.name,
-      issuer: identity.serviceName, waker: waker, collector: collector, queue: queue, limits: nil,
-      isTrusted: { _ in true }, metrics: metrics,
-      time: process, logger: logger)
+    let nodes = Informer.nodes(client, time: process, logger: logger)
+    guard
+      let control = ClusterServices(
+        makeClient: { _ in api.makeClient(for: process) }, clientID: "cluster", server: "api",
+        nodes: nodes, identity: identity, claims: claims, limits: nil, store: store, storePorts: [],
+        replica: process.name, isTrusted: { _ in true }, metrics: ControllerMetrics(),
+        time: process,
+        logger: logger)
+    else { preconditionFailure("the simulator always has an API server") }
     var template = SidecarTemplate(image: "sidecar", probePort: identity.probePort)
     template.usesNativeSidecar = scenario.usesNativeSidecar
-    if store.directAccess == nil { template.issuer = collector.issuer }
+    if store.directAccess == nil { template.issuer = control.issuer }
     var admission = PodAdmission(
       identity: identity, template: template, claims: FairClaimProvider(base: claims, share: share),
-      claimCollector: collector, waker: waker, queuedCount: { queue.current?.waitingCount(in: $0) },
+      claimCollector: control.claimCollector, controller: control.controller,
+      queuedCount: { control.cache.waitingCount(in: $0) },
       time: process)
-    var services: [any Service] = claims.stores + [queue, reaper, waker]
+    var services: [any Service] = claims.stores + [nodes, control.cache, control.controller]
     if let leases = store.directAccess {
       let settings = Webhooks.tokenSettings(scenario)
       let tokens = SidecarTokens(
         settings, client: client, leases: leases, time: process, logger: logger)
       let witness = store.lockLeases.map {
-        Self.makeWitness(process, store: $0, client: client, volume: volume)
+        Self.makeWitness(process, store: $0, nodes: nodes, volume: volume)
       }
       if let witness { services.append(witness) }
       let endpoint: StoreEndpoint =
@@ -86,13 +78,14 @@ struct WebhookReplica: Sendable {
   }
 
   private static func makeWitness(
-    _ process: SimulatedProcess, store: LeaseLockStore, client: KubernetesClient, volume: String
+    _ process: SimulatedProcess, store: LeaseLockStore, nodes: Informer<KubernetesNode>,
+    volume: String
   ) -> Witness {
     let settings = Witness.Settings(
       replica: process.name, node: process.machine.name, host: process.name, port: 9444,
       directory: volume, maximumToleranceSeconds: LockTerms.toleranceRange.upperBound)
     do {
-      return try Witness(settings, store: store, client: client, logger: process.logger)
+      return try Witness(settings, store: store, nodes: nodes, logger: process.logger)
     } catch {
       preconditionFailure("\(error)")
     }

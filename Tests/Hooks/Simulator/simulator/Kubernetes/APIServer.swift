@@ -37,7 +37,7 @@ final class APIServer: HTTPService, @unchecked Sendable {
   var reusedNames: [String: String] = [:]
   /// Tells the kubelets that a Pod was changed or deleted, by its name.
   var onPodChange: (String) -> Void = { _ in }
-  /// Called with a Pod's name just before the reaper's request deletes it.
+  /// Called with a Pod's name just before the controller's request deletes it.
   var onEviction: (String) -> Void = { _ in }
   /// Called with a Job's name just after the webhook has resumed it.
   var onResume: (String) -> Void = { _ in }

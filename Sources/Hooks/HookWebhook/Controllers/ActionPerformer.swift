@@ -1,0 +1,128 @@
+import Coordination
+import Core
+import CoreMetrics
+import HookStatus
+import Kubernetes
+import Logging
+import PodContract
+import PodInjection
+
+/// Performs the actions of rules, in the store and at the API server. Each action can be repeated.
+struct ActionPerformer: Sendable {
+  let client: KubernetesClient
+  let store: HookStore
+  let identity: HookIdentity
+  let cache: ClusterCache
+  let events: PodEventReporter
+  /// Whether a sidecar with these CAs accepts the webhook's certificate.
+  let isTrusted: @Sendable (_ trustBundle: String) -> Bool
+  let metrics: ControllerMetrics
+  let time: any TimeSource
+  let logger: Logger
+
+  private var deadline: Duration { time.now + HookStore.timeout }
+
+  /// Performs actions in order, and returns those that have succeeded. It logs a failure, and gives up
+  /// the further requests if a server does not respond or a prerequisite has failed.
+  @discardableResult
+  func perform(_ actions: [KeyAction], for key: NamespacedKey) async -> [KeyAction] {
+    var performed: [KeyAction] = []
+    var hasGivenUp = false
+    for action in actions where !hasGivenUp || !action.takesTime {
+      do {
+        try await perform(action, key)
+        performed.append(action)
+      } catch {
+        if Task.isCancelled { break }
+        report(error, of: action, key)
+        hasGivenUp =
+          action.isPrerequisite
+          || (error as? KubernetesError).map { $0.kind == .unreachable } ?? true
+      }
+    }
+    return performed
+  }
+
+  /// Resumes a Job, or removes the gate of a Pod.
+  func admit(_ entry: QueueEntry) async throws(KubernetesError) {
+    try await client.merge(entry.admissionPatch(of: identity), into: entry.kind, entry.reference)
+  }
+
+  private func perform(_ action: KeyAction, _ key: NamespacedKey) async throws {
+    switch action {
+    case .release(let grant, let pod, let cause): try await release(grant, of: pod, cause, key)
+    case .post(let notice): try await store.notices.post(notice, deadline: deadline)
+    case .revokeCredentials(let pod):
+      try await store.lockLeases?.revokeCredentials(key, podUID: pod.uid, deadline: deadline)
+    case .setHolderLabel(let pod, let isHolder):
+      try await client.setLabel(identity.holderLabel, to: isHolder ? "true" : nil, of: pod)
+      if isHolder { logger.info("labeled the holder", metadata: Self.metadata(key, pod)) }
+    case .setCondition(let pod, let condition):
+      try await client.setLabel(identity.conditionLabel, to: condition?.rawValue, of: pod)
+    case .evict(let pod, let isForced): try await evict(pod, isForced: isForced, key)
+    case .orphan(let pod): try await client.orphan(pod)
+    case .wake(let controller):
+      try await ControllerClient(client).wake(controller, at: time.unixMilliseconds)
+      metrics.wakes.increment()
+    case .forget(let controller, let seenAt):
+      cache.updateSuspects(of: key) { $0.remove(controller, for: key, seenUntil: seenAt) }
+    case .report(let pod, .cutOff): events.report(await causeOfCutOff(pod), pod, key: key)
+    case .report(let pod, let kind): events.report(kind, pod, key: key)
+    case .export(let name, let values): metrics.keys.replace(name, of: key, with: values)
+    }
+  }
+
+  private func release(
+    _ grant: KeyRecord.Grant, of pod: PodReference, _ cause: KeyAction.ReleaseCause,
+    _ key: NamespacedKey
+  ) async throws {
+    guard try await store.release(grant, of: key, deadline: deadline) else { return }
+    guard case .ended(let stage) = cause else {
+      metrics.released(.unbound)
+      return events.report(.gaveWay, pod, key: key)
+    }
+    metrics.released(.init(stage))
+    logger.notice("released the lock or permit of a stopped Pod", metadata: Self.metadata(key, pod))
+    events.report(.released, pod, key: key)
+  }
+
+  private func evict(_ pod: PodReference, isForced: Bool, _ key: NamespacedKey) async throws {
+    // The admission policy requires this label.
+    try await perform(.setCondition(pod, .unreachable), key)
+    try await client.markAsDisrupted(
+      pod, reason: "NodeUnreachable",
+      message: "\(identity.serviceName): the node is unreachable and the lock has expired")
+    try await client.delete(pod, isForced: isForced)
+    metrics.evicted.increment()
+    logger.notice("evicted a Pod from an unreachable node", metadata: Self.metadata(key, pod))
+    events.report(.evicted, pod, key: key)
+  }
+
+  private func causeOfCutOff(_ pod: PodReference) async -> PodEventReporter.Kind {
+    let bundle = try? await client.pod(pod)?
+      .variable(StoreRoute.trustBundleVariable, ofContainer: identity.containerName)
+    return bundle.map(isTrusted) == false ? .obsoleteCA : .cutOff
+  }
+
+  private func report(_ error: any Error, of action: KeyAction, _ key: NamespacedKey) {
+    let (message, name): (Logger.Message, String) =
+      switch action {
+      case .release(_, let pod, _):
+        ("could not release the lock or permit of a stopped Pod", pod.name)
+      case .revokeCredentials(let pod): ("could not revoke the tokens of a deleted Pod", pod.name)
+      case .setHolderLabel(let pod, _): ("could not update the holder label", pod.name)
+      case .setCondition(let pod, _): ("could not update the condition label", pod.name)
+      case .evict(let pod, _), .orphan(let pod):
+        ("could not evict a Pod from an unreachable node", pod.name)
+      case .wake(let controller): ("a controller could not be woken", controller.name)
+      case .post, .forget, .report, .export: ("could not post a notice", "")
+      }
+    if case .setHolderLabel = action { metrics.labelFailures.increment() }
+    if case .setCondition = action { metrics.labelFailures.increment() }
+    logger.warning(message, metadata: ["key": "\(key)", "name": "\(name)", "reason": "\(error)"])
+  }
+
+  private static func metadata(_ key: NamespacedKey, _ pod: PodReference) -> Logger.Metadata {
+    ["key": "\(key)", "pod": "\(pod.name)"]
+  }
+}

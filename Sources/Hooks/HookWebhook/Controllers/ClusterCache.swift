@@ -1,0 +1,207 @@
+import Coordination
+import Core
+import CoreMetrics
+import HookStatus
+import JSON
+import Kubernetes
+import Logging
+import PodContract
+import PodInjection
+import ServiceKit
+import ServiceLifecycle
+import Synchronization
+
+/// The informers that admission and the controller share, and the work queue that their changes fill.
+///
+/// Each replica runs them, because admission needs the queue of Jobs.
+final class ClusterCache: Service {
+  /// The watches of ``run()`` and ``lead()``, which each need a connection.
+  static let watchCount = 4
+
+  /// The keys that have changed, as far as this replica looks after them.
+  let changedKeys: WorkQueue<NamespacedKey>
+  /// Counts the lists of the Pods, before each of which deletions may have been missed.
+  let podsListed = Observed(0)
+  private let pods: Informer<ClusterState.WatchedPod>
+  private let jobs: Informer<QueueEntry>
+  private let priorityClasses: Informer<PriorityClass>
+  private let nodes: Informer<KubernetesNode>
+  private let makeUnmanagedPods: @Sendable () -> Informer<PodWithoutSidecar>
+  private let store: HookStore
+  private let limits: PermitLimits?
+  private let metrics: ControllerMetrics
+  private let time: any TimeSource
+  private let state = Mutex(ClusterState())
+
+  /// - Parameters:
+  ///   - nodes: The caller runs it.
+  ///   - maximumLength: The most permits that admission allows a key, or 1 for a lock.
+  init(
+    client: KubernetesClient, nodes: Informer<KubernetesNode>, identity: HookIdentity,
+    store: HookStore, limits: PermitLimits?, maximumLength: Int, metrics: ControllerMetrics,
+    time: any TimeSource, logger: Logger
+  ) {
+    func informer<Object>(
+      _ selector: ObjectSelector, _ decode: @escaping @Sendable (JSONNode) throws -> Object?
+    ) -> Informer<Object> {
+      Informer(
+        client, selector, time: time, logger: logger,
+        onFailure: { metrics.watchFailures.increment() }, decode: decode)
+    }
+    pods = informer(.pods(label: "\(identity.managedLabel)=true")) { object in
+      let pod = try KubernetesPod(object)
+      guard let managed = try ManagedPod(pod, of: identity) else { return nil }
+      guard try pod.label(identity.queueLabel) != nil else { return (managed, nil) }
+      return (
+        managed, try QueueEntry(object, kind: .pod, of: identity, maximumLength: maximumLength)
+      )
+    }
+    jobs = informer(.jobs(label: identity.queueLabel)) {
+      try QueueEntry($0, kind: .job, of: identity, maximumLength: maximumLength)
+    }
+    priorityClasses = informer(.priorityClasses) { try PriorityClass($0) }
+    // No selector finds an annotation, so this watch has the metadata of all other Pods.
+    makeUnmanagedPods = {
+      Informer(
+        client, .unfinishedPods(label: "!\(identity.managedLabel)"), time: time, logger: logger
+      ) {
+        try PodWithoutSidecar(KubernetesPod($0), of: identity)
+      }
+    }
+    changedKeys = WorkQueue(time: time, namespace: \.namespace)
+    self.nodes = nodes
+    self.store = store
+    self.limits = limits
+    self.metrics = metrics
+    self.time = time
+    subscribe()
+  }
+
+  // MARK: Reading
+
+  /// All entries of the queue. Do not keep the result, or each change copies them.
+  var queue: QueueSnapshot? { isQueueKnown ? update { $0.queue } : nil }
+
+  /// How many entries of a namespace wait. Nil until the queue has been listed, which never happens if
+  /// the webhook lacks the rights.
+  func waitingCount(in namespace: String) -> Int? {
+    isQueueKnown ? state.withLock { $0.queue.waitingCount(in: namespace) } : nil
+  }
+
+  /// Keeps a new replica from admitting Jobs past the queue. Without the rights to list, it is ready
+  /// after a few seconds all the same, and Pods wait on their nodes.
+  var healthCheck: HealthCheck {
+    let end = time.now + .seconds(5)
+    return HealthCheck("queue") { [self] in
+      isQueueKnown || time.now >= end ? .healthy : .unhealthy("the queue is being listed")
+    }
+  }
+
+  /// When this replica became the leader, if it is that.
+  var leaderSince: Duration? { state.withLock { $0.leaderSince } }
+
+  /// Returns the present view of a key. Only one view shows a deleted Pod.
+  func takeView(of key: NamespacedKey) -> KeyView {
+    let nodeCount = nodes.isSynced && !nodes.isListing ? nodes.objects().count : nil
+    var view = update {
+      $0.takeView(of: key, resource: store.resource, nodeCount: nodeCount, now: time.now)
+    }
+    view.hasAllPods = !pods.isListing
+    if !isQueueKnown { view.queue = nil }
+    view.isStoreWatched = store.watch?.isCurrent == true
+    view.directRenewer = store.lockLeases?.directRenewer(of: key)
+    return view
+  }
+
+  private var isQueueKnown: Bool {
+    pods.isSynced && jobs.isSynced && priorityClasses.isSynced && limits?.isKnown != false
+  }
+
+  // MARK: Changing
+
+  /// Changes the suspects of a key, and has it reconciled.
+  func updateSuspects(of key: NamespacedKey, _ change: (inout SuspectList) -> Void) {
+    let isConcerned = state.withLock { state in
+      let hadSuspects = state.suspects.byKey[key] != nil
+      change(&state.suspects)
+      return hadSuspects || state.suspects.byKey[key] != nil
+    }
+    if isConcerned { changedKeys.add(key) }
+  }
+
+  /// The controllers that this replica has refused because nothing was free.
+  var refusedControllers: [ControllerReference] { state.withLock { $0.suspects.refused } }
+
+  func run() async throws {
+    try? await cancelWhenGracefulShutdown { [self] in
+      try await withThrowingDiscardingTaskGroup { group in
+        for informer in [pods, jobs, priorityClasses] as [any Service] {
+          group.addTask { try await informer.run() }
+        }
+        try await followLimitsAndStore()
+      }
+    }
+  }
+
+  /// Makes the views those of the leader, until the task is cancelled.
+  func lead() async throws {
+    defer {
+      update { $0.setLeader(since: nil) }
+      metrics.pods.record(0)
+    }
+    // After an outage, the watches may still be backing off.
+    async let _ = nodes.relist()
+    try await pods.relist()
+    update { state in
+      state.setLeader(since: time.now)
+      for key in store.watch?.watchedKeys ?? [] { state.mark(key) }
+      metrics.pods.record(state.pods.count)
+    }
+    let unmanagedPods = makeUnmanagedPods()
+    unmanagedPods.subscribe { [self] change in update { $0.apply(change) } }
+    try await unmanagedPods.run()
+  }
+
+  /// Neither a new limit nor a watch that falls silent is an event.
+  private func followLimitsAndStore() async throws {
+    var last = (isStoreWatched: false, isQueueKnown: false)
+    while true {
+      try await time.sleep(for: .seconds(1))
+      let next = (isStoreWatched: store.watch?.isCurrent == true, isQueueKnown: isQueueKnown)
+      let concernsAll =
+        last.isStoreWatched && !next.isStoreWatched || next.isQueueKnown != last.isQueueKnown
+      update { if concernsAll { $0.markAllKeys() } }
+      last = next
+    }
+  }
+
+  private func subscribe() {
+    pods.subscribe { [unowned self] change in
+      update { state in
+        state.apply(change, isWatched: !pods.isListing, now: time.now)
+        if state.leaderSince != nil { metrics.pods.record(state.pods.count) }
+      }
+      if case .listed = change { podsListed.update { $0 += 1 } }
+    }
+    jobs.subscribe { [unowned self] change in
+      update { $0.apply(change, isWatched: !jobs.isListing) }
+    }
+    priorityClasses.subscribe { [unowned self] change in update { $0.apply(change) } }
+    nodes.subscribe { [weak self] change in
+      guard let self else { return }
+      update { $0.apply(change, isWatched: !nodes.isListing) }
+    }
+    store.watch?.subscribe { [weak self] key in self?.update { $0.mark(key) } }
+  }
+
+  private func update<Result: Sendable>(_ change: (inout ClusterState) -> Result) -> Result {
+    // A Pod can come and go within a second of the limit that admitted it.
+    let limits = limits?.current ?? KeyLimits()
+    let (result, keys) = state.withLock { state in
+      state.setLimits(limits)
+      return (change(&state), state.takeChangedKeys())
+    }
+    for key in keys { changedKeys.add(key) }
+    return result
+  }
+}

@@ -1,0 +1,48 @@
+import Metrics
+
+/// The metrics of ``KeyController``.
+struct ControllerMetrics: Sendable {
+  /// Why a lock or permit was released before it expired. The raw value is the `cause` label.
+  enum Cause: String, CaseIterable, Sendable {
+    /// The kubelet terminated the Pod.
+    case stopped
+    /// The Pod was deleted before it was scheduled, or cannot be scheduled.
+    case unbound
+    /// The kubelet rejected the Pod.
+    case refused
+    /// The Pod was never created.
+    case unclaimed
+
+    init(_ stage: ManagedPod.Stage) {
+      switch stage {
+      case .stopped: self = .stopped
+      case .rejected: self = .refused
+      case .unscheduled, .starting, .started: self = .unbound
+      }
+    }
+  }
+
+  let leading = Gauge(label: "reaper_leading")
+  let pods = Gauge(label: "reaper_pods")
+  let watchFailures = Counter(label: "reaper_watch_failures_total")
+  let labelFailures = Counter(label: "reaper_label_failures_total")
+  let evicted = Counter(label: "reaper_evicted_total")
+  let wakes = Counter(label: "controller_wakes_total")
+  let keys = KeyGauges()
+  private let released = Dictionary(
+    uniqueKeysWithValues: Cause.allCases.map {
+      ($0, Counter(label: "reaper_released_total", dimensions: [("cause", $0.rawValue)]))
+    })
+
+  func released(_ cause: Cause) { released[cause]?.increment() }
+
+  static let helpTexts = [
+    "reaper_leading": "1 while this replica is the controller's leader.",
+    "reaper_pods": "Pods with the sidecar that this replica tracks.",
+    "reaper_watch_failures_total": "Failed requests to list or watch Pods, Jobs and Nodes.",
+    "reaper_label_failures_total": "Failed requests to change a Pod's holder or condition label.",
+    "reaper_evicted_total": "Pods deleted from unreachable nodes after their locks had expired.",
+    "reaper_released_total":
+      "Locks and permits that the controller released before expiry, by cause.",
+  ]
+}

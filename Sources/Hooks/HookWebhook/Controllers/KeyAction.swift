@@ -1,0 +1,47 @@
+import Coordination
+import Kubernetes
+import PodContract
+
+/// Something that a ``KeyRule`` wants done. ``ActionPerformer`` does it.
+enum KeyAction: Sendable, Equatable {
+  /// Frees a lock or permit, unless it has been bound to another UID since it was read.
+  case release(KeyRecord.Grant, of: PodReference, ReleaseCause)
+  case post(Notice)
+  /// Keeps a holder from renewing its lock at the API server, where it would not see its notice.
+  case revokeCredentials(PodReference)
+  case setHolderLabel(PodReference, isHolder: Bool)
+  case setCondition(PodReference, PodCondition?)
+  /// Deletes a Pod of an unreachable node.
+  case evict(PodReference, isForced: Bool)
+  /// Removes a terminating Pod from its ReplicaSet.
+  case orphan(PodReference)
+  /// Makes a controller try at once to create its Pods.
+  case wake(ControllerReference)
+  /// Stops following a controller, unless there has been news of it since `seenAt`.
+  case forget(ControllerReference, seenAt: Duration)
+  /// Publishes a Kubernetes Event.
+  case report(PodReference, PodEventReporter.Kind)
+  /// Replaces the key's series of a gauge.
+  case export(KeyGauges.Name, [KeyGauges.Series: Int])
+
+  /// Why a lock or permit is released before it expires.
+  enum ReleaseCause: Sendable, Equatable {
+    /// Its Pod has ended in this stage.
+    case ended(ManagedPod.Stage)
+    /// Its Pod has found no node, and others wait.
+    case unschedulable
+  }
+
+  /// Whether the actions after this one must wait until it has succeeded.
+  var isPrerequisite: Bool {
+    if case .setHolderLabel(_, isHolder: false) = self { true } else { false }
+  }
+
+  /// Whether it sends a request, during which the store can change.
+  var takesTime: Bool {
+    switch self {
+    case .forget, .report, .export: false
+    default: true
+    }
+  }
+}

@@ -1,0 +1,145 @@
+import Core
+import HookStatus
+import PodContract
+import Synchronization
+
+/// Applies the rules to one key, in the order of ``applyLeaderRules(_:_:)``.
+///
+/// ## What happens to a Pod on a dead node
+///
+/// 1. The node becomes *not ready*. ``NoticeRule`` tells a holder there, through the store, that it is
+///    stranded. A sidecar that still lives gives way if its application has stopped and a Pod waits.
+/// 2. No rule frees the lock or permit, because the application may still run: ``ReleaseRule`` acts only
+///    on a kubelet's word. A dead sidecar stops renewing, so the store or the witness ends its grant.
+/// 3. A waiting Pod acquires. ``HolderLabelRule`` removes the old Pod's holder label, and then sets the
+///    new one's.
+/// 4. With a lock, once the node is *unreachable* and the store knows the Pod neither as a holder nor as
+///    a waiter, ``EvictionRule`` labels the Pod, marks it as disrupted and deletes it. It does not if
+///    most nodes are unreachable, in a leader's first 15 seconds, or if nothing would replace the Pod.
+///    Kubernetes deletes the other Pods when their tolerations end.
+/// 5. If a deleted Pod is still in the store five seconds after its grace period, ``NoticeRule`` tells it
+///    to stop, and ends its direct renewals.
+/// 6. A Pod that stays terminating keeps a `Recreate` rollout waiting. Once the store does not know it,
+///    ``EvictionRule`` removes it from its ReplicaSet.
+/// 7. If the replacement was refused meanwhile, ``WakeRule`` wakes its controller when the key is free.
+final class KeyReconciler: Sendable {
+  /// The memory of the rules that only the leader applies. The next leader starts without it.
+  private struct LeaderRules {
+    var since: Duration?
+    var release = ReleaseRule()
+    var unschedulable = UnschedulableRule()
+    var holderLabel = HolderLabelRule()
+    var queue = QueueController.Memory()
+    var notices = NoticeRule()
+    var eviction = EvictionRule()
+    var adoption = AdoptionRule()
+    var condition = ConditionRule()
+    var events = EventRule()
+    var runningPods = RunningPodsRule()
+    var noSidecar = NoSidecarRule()
+  }
+
+  private struct Memory {
+    var leader = LeaderRules()
+    var wake = WakeRule()
+    var lackingPods = LackingPodsRule()
+  }
+
+  /// One reconciliation.
+  private struct Pass {
+    var view: KeyView
+    /// Collects the due times of all rules.
+    var next = Decision()
+  }
+
+  /// The rules look at each Pod and entry. A large key pauses this long for each, so that a stream of
+  /// changes cannot keep a core busy.
+  private static let pausePerObject = Duration.microseconds(50)
+  private static let shortestPause = Duration.milliseconds(5)
+
+  private let cache: ClusterCache
+  private let queries: QueryResolver
+  private let actions: ActionPerformer
+  private let queue: QueueController
+  private let time: any TimeSource
+  private let memories = Mutex<[NamespacedKey: Memory]>([:])
+
+  init(
+    cache: ClusterCache, queries: QueryResolver, actions: ActionPerformer, queue: QueueController,
+    time: any TimeSource
+  ) {
+    self.cache = cache
+    self.queries = queries
+    self.actions = actions
+    self.queue = queue
+    self.time = time
+  }
+
+  /// Returns when the key is due again without a change. Two calls for one key must not overlap.
+  func reconcile(_ key: NamespacedKey) async -> Duration? {
+    var pass = Pass(view: cache.takeView(of: key))
+    pass.view.issuer = queries.issuer
+    var memory = memories.withLock { $0.removeValue(forKey: key) } ?? Memory()
+    if memory.leader.since != pass.view.leaderSince {
+      memory.leader = LeaderRules(since: pass.view.leaderSince)
+      await actions.perform([.export(.runningPods, [:]), .export(.unguardedPods, [:])], for: key)
+    }
+    if pass.view.leaderSince != nil { await applyLeaderRules(&memory.leader, &pass) }
+    // Each replica looks after the controllers that it has refused.
+    await apply(&memory.wake, &pass)
+    await apply(&memory.lackingPods, &pass)
+
+    let view = pass.view
+    let size = view.pods.count + view.podsWithoutSidecar.count + (view.queue?.entries.count ?? 0)
+    if size > 0 || pass.next.dueAt != nil { memories.withLock { [memory] in $0[key] = memory } }
+    let pause = Self.pausePerObject * (size + view.suspects.count)
+    if pause >= Self.shortestPause { try? await time.sleep(for: pause) }
+    return pass.next.dueAt
+  }
+
+  /// What frees the key comes first, then what starts the next Pod, and what only reports comes last.
+  private func applyLeaderRules(_ rules: inout LeaderRules, _ pass: inout Pass) async {
+    await apply(&rules.release, &pass)
+    await apply(&rules.unschedulable, &pass)
+    await apply(&rules.holderLabel, &pass)
+    pass.next.decideAgain(at: await queue.step(&rules.queue, pass.view))
+    await apply(&rules.notices, &pass)
+    await apply(&rules.eviction, &pass)
+    await apply(&rules.adoption, &pass)
+    await apply(&rules.condition, &pass)
+    await apply(&rules.events, &pass)
+    pass.view.isServedUnguarded = rules.adoption.isServedUnguarded
+    await apply(&rules.runningPods, &pass)
+    await apply(&rules.noSidecar, &pass)
+  }
+
+  private func apply(_ rule: inout some KeyRule, _ pass: inout Pass) async {
+    let decision = await decide(&rule, &pass.view)
+    pass.next.decideAgain(at: decision.dueAt)
+    guard cache.leaderSince == pass.view.leaderSince else {
+      return pass.next.decideAgain(at: time.now)
+    }
+    for action in await actions.perform(decision.actions, for: pass.view.key) {
+      rule.didPerform(action, now: time.now)
+    }
+    // The next rule must not act on a read from before these requests. A failed read still counts.
+    if decision.actions.contains(where: \.takesTime) {
+      pass.view.answers.records = pass.view.answers.records.filter { $1 == nil }
+    }
+  }
+
+  private func decide(_ rule: inout some KeyRule, _ view: inout KeyView) async -> Decision {
+    view.now = time.now
+    view.unixSeconds = time.unixSeconds
+    while true {
+      var attempt = rule
+      do {
+        let decision = try attempt.decide(view)
+        rule = attempt
+        return decision
+      } catch {
+        await queries.answer(error, in: &view)
+      }
+    }
+  }
+}

@@ -1,0 +1,117 @@
+import Coordination
+import HookStatus
+import Kubernetes
+import PodContract
+import PodInjection
+
+/// Everything that a ``KeyRule`` can know about one key.
+///
+/// The stored properties come from the informers. What needs a request is read by a method, which
+/// throws a ``Query`` until it has been answered, and returns nil if the request has failed.
+struct KeyView: Sendable {
+  /// A request whose answer a rule needs.
+  enum Query: Error, Equatable {
+    /// - Parameter allowsCached: Whether the answer may be a few seconds old.
+    case record(allowsCached: Bool)
+    case isGone(PodReference)
+    case unguardedPods(ControllerReference)
+    case controller(ControllerReference)
+  }
+
+  /// The Pods of a workload that have no sidecar.
+  struct UnguardedPods: Sendable, Equatable {
+    var count = 0
+    /// Those of the first few.
+    var names: [String] = []
+    /// Whether one of those runs the application.
+    var isServing = false
+  }
+
+  /// Whether a ReplicaSet, Job or other controller still has to create guarded Pods.
+  enum ControllerState: Sendable, Equatable {
+    /// It does not exist, or its kind is not built in.
+    case unknown
+    case complete
+    /// - Parameter policy: Nil if the annotations are invalid.
+    case lacksPods(NamespacedKey, policy: PodAnnotations.Policy?)
+  }
+
+  /// The answers so far. A value of nil is a request that has failed.
+  struct Answers: Sendable {
+    /// By `allowsCached`.
+    var records: [Bool: KeyRecord?] = [:]
+    var isGone: [PodReference: Bool?] = [:]
+    var unguardedPods: [ControllerReference: UnguardedPods?] = [:]
+    var controllers: [ControllerReference: ControllerState?] = [:]
+  }
+
+  let key: NamespacedKey
+  let resource: ResourceKind
+  var now: Duration
+  var unixSeconds = 0
+  /// Nil unless this replica is the leader. Other replicas only look after ``suspects``.
+  var leaderSince: Duration?
+
+  var pods: [ManagedPod] = []
+  /// The last states of the Pods that have left the watch since the previous view. A Pod also leaves
+  /// it if it only loses its label.
+  var deletedPods: [ManagedPod] = []
+  /// When one of the Pods last changed.
+  var podsChangedAt: Duration?
+  /// False during a list, when ``pods`` may lack one.
+  var hasAllPods = true
+  /// The Pods that have the key's annotations but no sidecar.
+  var podsWithoutSidecar: [PodWithoutSidecar] = []
+  /// The nodes whose kubelets do not report, or cannot run containers.
+  var unreadyNodes: Set<String> = []
+  /// The unreachable nodes. None if they are the majority, because the control plane is then more
+  /// likely to be cut off than they are to be dead.
+  var deadNodes: Set<String> = []
+  /// The suspended Jobs and gated Pods. Nil until they have been listed.
+  var queue: KeyQueue?
+  var suspects: [ControllerReference: Suspect] = [:]
+
+  /// Whether each change in the store leads to a new view. Otherwise rules must poll.
+  var isStoreWatched = false
+  /// Marks this installation's Pods, if other clusters can share the store.
+  var issuer: String?
+  /// The holder, if it can renew its lock in a Lease without the webhook.
+  var directRenewer: PodReference?
+  /// Whether ``AdoptionRule`` has found the application running in an unguarded Pod.
+  var isServedUnguarded = false
+
+  var answers = Answers()
+
+  func isStranded(_ pod: ManagedPod) -> Bool { pod.node.map(unreadyNodes.contains) ?? false }
+  func isOnDeadNode(_ pod: ManagedPod) -> Bool { pod.node.map(deadNodes.contains) ?? false }
+
+  /// The key in the store. With Leases and `allowsCached`, this usually costs no request.
+  func record(allowsCached: Bool) throws(Query) -> KeyRecord? {
+    if let current = answers.records[false] { return current }
+    return try require(answers.records[allowsCached], .record(allowsCached: allowsCached))
+  }
+
+  /// Whether the API server confirms that a Pod does not exist.
+  func isGone(_ pod: PodReference) throws(Query) -> Bool? {
+    try require(answers.isGone[pod], .isGone(pod))
+  }
+
+  func unguardedPods(of controller: ControllerReference) throws(Query) -> UnguardedPods? {
+    try require(answers.unguardedPods[controller], .unguardedPods(controller))
+  }
+
+  func state(of controller: ControllerReference) throws(Query) -> ControllerState? {
+    try require(answers.controllers[controller], .controller(controller))
+  }
+
+  /// Whether a Pod of another cluster holds the key. False if the store cannot tell.
+  func isHeldElsewhere() throws(Query) -> Bool {
+    guard let issuer, let record = try record(allowsCached: true) else { return false }
+    return record.holders.contains { $0.podUID != nil && $0.issuer != issuer }
+  }
+
+  private func require<Answer>(_ answer: Answer??, _ query: Query) throws(Query) -> Answer? {
+    guard let answer else { throw query }
+    return answer
+  }
+}

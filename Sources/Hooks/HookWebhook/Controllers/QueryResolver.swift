@@ -1,0 +1,89 @@
+import Core
+import HookStatus
+import JSON
+import Kubernetes
+import Logging
+import PodContract
+import PodInjection
+
+/// Answers the queries of a ``KeyView`` from the store and the API server.
+struct QueryResolver: Sendable {
+  /// A list of Pods must not hold up the key's other rules for long.
+  private static let listTimeout = Duration.seconds(10)
+
+  let client: KubernetesClient
+  let store: HookStore
+  let identity: HookIdentity
+  let rules: @Sendable () -> PodAnnotations.Rules
+  /// Marks this installation's Pods, if other clusters can share the store.
+  let issuer: String?
+  let time: any TimeSource
+  let logger: Logger
+
+  /// Adds the answer to the view, or that the request has failed.
+  func answer(_ query: KeyView.Query, in view: inout KeyView) async {
+    let key = view.key
+    switch query {
+    case .record(let allowsCached):
+      // `StoreMonitor` reports an outage.
+      let record = try? await store.read(key, allowsCached: allowsCached, time: time)
+      // After a failure, no other rule waits for the store again.
+      view.answers.records.updateValue(record, forKey: allowsCached && record != nil)
+    case .isGone(let pod):
+      let isGone = await attempt("a Pod", of: key) { try await client.pod(pod) == nil }
+      view.answers.isGone.updateValue(isGone, forKey: pod)
+    case .unguardedPods(let controller):
+      let pods = await attempt("unguarded Pods", of: key) {
+        try await time.withDeadline(time.now + Self.listTimeout) {
+          try await unguardedPods(of: controller)
+        }
+      }
+      view.answers.unguardedPods.updateValue(pods, forKey: controller)
+    case .controller(let controller):
+      let state = await attempt("a controller", of: key) {
+        try await ControllerClient(client).get(controller).map(self.state) ?? .unknown
+      }
+      view.answers.controllers.updateValue(state, forKey: controller)
+    }
+  }
+
+  /// Returns what the missing Pods of a controller ask for.
+  func state(of controller: PodController) -> KeyView.ControllerState {
+    guard controller.lacksPods, let node = controller.podAnnotations,
+      (try? node.field(identity.guardAnnotation))?.string == "true"
+    else { return .complete }
+    let namespace = controller.reference.namespace
+    guard let valid = try? PodAnnotations(reading: node, in: namespace, of: identity, by: rules())
+    else {
+      let key = (try? node.field(identity.keyAnnotation))?.string
+      return .lacksPods(NamespacedKey(untrusted: key, in: namespace), policy: nil)
+    }
+    return .lacksPods(valid.key, policy: valid.policy)
+  }
+
+  private func unguardedPods(of controller: ControllerReference) async throws
+    -> KeyView.UnguardedPods
+  {
+    let (count, first) = try await ControllerClient(client)
+      .pods(ofWorkload: controller, lacking: identity.managedLabel)
+    var pods = KeyView.UnguardedPods(count: count, names: first.map(\.name))
+    for reference in first where !pods.isServing {
+      guard let pod = try? await client.pod(reference), !pod.isBeingDeleted else { continue }
+      pods.isServing = pod.containers.contains { !$0.isInit && $0.state == .running }
+    }
+    return pods
+  }
+
+  private func attempt<Answer>(
+    _ subject: String, of key: NamespacedKey, _ read: () async throws -> Answer
+  ) async -> Answer? {
+    do {
+      return try await read()
+    } catch {
+      if Task.isCancelled { return nil }
+      logger.warning(
+        "\(subject) could not be read", metadata: ["key": "\(key)", "reason": "\(error)"])
+      return nil
+    }
+  }
+}

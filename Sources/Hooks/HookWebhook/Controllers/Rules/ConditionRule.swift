@@ -1,0 +1,30 @@
+import PodContract
+
+/// Labels the Pods whose applications cannot run, so that their sidecars can give way.
+struct ConditionRule: KeyRule {
+  /// A label must be wrong for this long, so that a Pod that is just ending gets none. It is also the
+  /// time between two attempts.
+  private static let delay = Duration.seconds(1)
+
+  private var dueAt: Duration?
+
+  mutating func decide(_ view: KeyView) -> Decision {
+    var decision = Decision()
+    // On a dead node, the status is outdated, and `EvictionRule` needs the label.
+    let mislabeled = view.pods.filter {
+      ($0.stage == .starting || $0.stage == .started) && !$0.isBeingDeleted
+        && $0.condition != .deferred && $0.condition != Self.condition(of: $0)
+        && !view.isOnDeadNode($0)
+    }
+    dueAt = mislabeled.isEmpty ? nil : dueAt ?? view.now + Self.delay
+    guard let due = dueAt, decision.hasReached(due, now: view.now) else { return decision }
+    decision.actions = mislabeled.map { .setCondition($0.reference, Self.condition(of: $0)) }
+    dueAt = view.now + Self.delay
+    decision.decideAgain(at: dueAt)
+    return decision
+  }
+
+  private static func condition(of pod: ManagedPod) -> PodCondition? {
+    pod.isFailing ? .failing : nil
+  }
+}

@@ -1,0 +1,109 @@
+import Kubernetes
+import PodContract
+
+/// Publishes Kubernetes Events when a Pod gets or loses its lock or permit, and says why it waits.
+struct EventRule: KeyRule {
+  private struct History {
+    var stage: ManagedPod.Stage
+    var isSidecarRunning: Bool
+    /// When this replica first saw the Pod in its current stage, or last looked for it in the store.
+    var since: Duration
+    /// The reason why it waits, as last reported.
+    var reported: (reason: Reason, at: Duration)?
+    /// How often in a row the store did not know the Pod.
+    var absences = 0
+    /// Whether the application has failed by itself since the Pod last got its lock or permit.
+    var hasCrashed = false
+    /// When the containers exited after the most recent loss, as the kubelet reported it.
+    var fencedAt = ""
+
+    /// When to look for a waiting Pod in the store.
+    var dueAt: Duration {
+      since + (reported != nil && absences == 0 ? recheckInterval : waitingThreshold)
+    }
+  }
+
+  private enum Reason { case waiting, cutOff, gaveWay }
+
+  /// A Pod that takes longer than this to start is assumed to be waiting for another Pod.
+  private static let waitingThreshold = Duration.seconds(5)
+  /// How often a Pod whose wait has been explained is looked for in the store.
+  private static let recheckInterval = Duration.seconds(60)
+
+  /// By UID.
+  private var histories: [String: History] = [:]
+
+  mutating func decide(_ view: KeyView) throws(KeyView.Query) -> Decision {
+    var decision = Decision()
+    let known = exchange(&histories, with: [:])
+    for pod in view.pods {
+      let last = known[pod.reference.uid]
+      var history =
+        last ?? History(stage: pod.stage, isSidecarRunning: pod.isSidecarRunning, since: view.now)
+      var events = Self.update(&history, to: pod, now: view.now)
+      // A previous leader has reported anything that happened before the Pod was first seen.
+      if last == nil { events = [] }
+      if pod.stage == .starting, pod.isSidecarRunning, !pod.isBeingDeleted,
+        pod.condition != .deferred
+      {
+        if view.now >= history.dueAt { events += try Self.explainWait(of: pod, &history, view) }
+        decision.decideAgain(at: history.dueAt)
+      }
+      decision.actions += events.map { .report(pod.reference, $0) }
+      histories[pod.reference.uid] = history
+    }
+    return decision
+  }
+
+  private static func update(
+    _ history: inout History, to pod: ManagedPod, now: Duration
+  ) -> [PodEventReporter.Kind] {
+    let oldStage = history.stage
+    if pod.stage != oldStage || pod.isSidecarRunning != history.isSidecarRunning
+      || pod.condition == .deferred
+    {
+      history = History(
+        stage: pod.stage, isSidecarRunning: pod.isSidecarRunning, since: now,
+        hasCrashed: history.hasCrashed, fencedAt: history.fencedAt)
+    }
+    if pod.stage == .started {
+      history.hasCrashed =
+        pod.fencedRuns.isEmpty && (pod.isFailing || history.hasCrashed && oldStage == .started)
+    }
+    // One loss stops several containers, which the kubelet may report one by one. Only a run that
+    // started after the previous loss shows a new one.
+    let runs = pod.fencedRuns.filter {
+      $0.startedAt >= history.fencedAt && $0.finishedAt > history.fencedAt
+    }
+    history.fencedAt = runs.map(\.finishedAt).max() ?? history.fencedAt
+    let hasAcquired = pod.stage == .started && oldStage != .started
+    return (runs.isEmpty ? [] : [.lost]) + (hasAcquired ? [.acquired] : [])
+  }
+
+  private static func explainWait(
+    of pod: ManagedPod, _ history: inout History, _ view: KeyView
+  ) throws(KeyView.Query) -> [PodEventReporter.Kind] {
+    history.since = view.now
+    guard let record = try view.record(allowsCached: true) else { return [] }
+    let reason: Reason
+    switch record.role(of: pod) {
+    case .holder: return []
+    case .absent where history.hasCrashed: reason = .gaveWay
+    case .absent where !pod.hasPrerequisite, .claimant where !pod.hasPrerequisite:
+      // A sidecar on a busy node can be slow to start.
+      history.absences += 1
+      guard history.absences > 1 else { return [] }
+      history.reported = (.cutOff, view.now)
+      return [.cutOff]
+    case .waiter, .absent, .claimant: reason = .waiting
+    }
+    history.absences = 0
+    if let last = history.reported, last.reason == reason,
+      view.now - last.at < PodEventReporter.repeatInterval
+    {
+      return []
+    }
+    history.reported = (reason, view.now)
+    return [reason == .gaveWay ? .gaveWay : .waiting(behind: record.holders)]
+  }
+}

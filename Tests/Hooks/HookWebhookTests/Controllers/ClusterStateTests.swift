@@ -1,0 +1,102 @@
+import Coordination
+import HookStatus
+import JSON
+import Kubernetes
+import PodContract
+import Testing
+
+@testable import HookWebhook
+
+@Suite struct ClusterStateTests {
+  private static let key = RuleRunner<WakeRule>.key
+  private var state = ClusterState()
+
+  private mutating func add(_ pod: ManagedPod) {
+    state.apply(.updated((pod, nil), old: nil), isWatched: true, now: .zero)
+  }
+
+  private mutating func setNode(_ name: String, isUnreachable: Bool, was: Bool? = nil) {
+    let old = was.map { KubernetesNode(name: name, isUnreachable: $0) }
+    state.apply(
+      .updated(KubernetesNode(name: name, isUnreachable: isUnreachable), old: old), isWatched: true)
+  }
+
+  private mutating func view(nodeCount: Int? = nil) -> KeyView {
+    state.takeView(of: Self.key, resource: .lock, nodeCount: nodeCount, now: .zero)
+  }
+
+  @Test mutating func onlyTheLeaderLooksAfterPods() throws {
+    add(try .running())
+    #expect(state.takeChangedKeys() == [])
+    #expect(view().pods == [])
+    state.setLeader(since: .zero)
+    #expect(state.takeChangedKeys() == [Self.key])
+    #expect(view().pods.count == 1)
+    state.setLeader(since: nil)
+    #expect(state.takeChangedKeys() == [Self.key])
+  }
+
+  @Test mutating func changesThatNoRuleReadsCostNothing() throws {
+    state.setLeader(since: .zero)
+    add(try .running())
+    _ = state.takeChangedKeys()
+    add(try .running { $0["metadata"]?["labels"]?["team"] = "a" })
+    setNode("node-1", isUnreachable: false, was: false)
+    setNode("node-2", isUnreachable: true, was: false)
+    #expect(state.takeChangedKeys() == [])
+    setNode("node-1", isUnreachable: true, was: false)
+    #expect(state.takeChangedKeys() == [Self.key])
+  }
+
+  @Test mutating func exactlyOneViewShowsADeletedPodAndItsControllerIsFollowed() throws {
+    state.setLeader(since: .zero)
+    let pod = try ManagedPod.running()
+    add(pod)
+    state.apply(.deleted((pod, nil)), isWatched: true, now: .zero)
+    #expect(view().deletedPods == [pod])
+    #expect(view().deletedPods == [])
+    #expect(view().suspects.keys.map(\.name) == ["web-1"])
+  }
+
+  @Test(arguments: [(4, 2), (3, 0), (nil, 0)] as [(Int?, Int)])
+  mutating func noNodeIsDeadIfMostAreUnreachable(nodeCount: Int?, deadCount: Int) {
+    state.setLeader(since: .zero)
+    setNode("node-1", isUnreachable: true)
+    setNode("node-2", isUnreachable: true)
+    #expect(view(nodeCount: nodeCount).deadNodes.count == deadCount)
+    #expect(view(nodeCount: nodeCount).unreadyNodes.count == 2)
+  }
+
+  @Test func whatIsKeptOfAPodDoesNotGrowWithIt() throws {
+    let long = JSONValue.string(String(repeating: "x", count: 20_000))
+    let identity = WatchedPods.identity
+    var object: JSONValue = [:]
+    let pod = try ManagedPod.running { pod in
+      var status = WatchedPods.Report.running.status("app")
+      status["lastState"] = [
+        "terminated": ["exitCode": 42, "message": .string(WatchedPods.fencedMessage)]
+      ]
+      pod["status"]?["containerStatuses"] = .array(Array(repeating: status, count: 200))
+      pod["metadata"]?["ownerReferences"] = [
+        ["kind": long, "name": long, "uid": long, "controller": true]
+      ]
+      pod["metadata"]?["annotations"]?[identity.guardAnnotation] = "true"
+      pod["spec"]?["schedulingGates"] = .array(
+        (0..<200).map { ["name": .string("a\($0).\(identity.queueLabel)")] })
+      pod["spec"]?["terminationGracePeriodSeconds"] = .number(String(Int.max))
+      object = pod
+    }
+    let entry = try QueueEntry(JSONDocument(parsing: object.encoded).root, kind: .pod, of: identity)
+    #expect(String(reflecting: pod).utf8.count < 3000)
+    #expect(String(reflecting: try #require(entry)).utf8.count < 3000)
+    #expect(pod.gracePeriod == .seconds(31_536_000))
+  }
+
+  @Test(arguments: ["", "a\u{0}b", String(repeating: "k", count: 4097)])
+  func aKeyThatAdmissionRefusesIsIgnored(key: String) throws {
+    let pod = try WatchedPods.pod {
+      $0["metadata"]?["annotations"]?[WatchedPods.identity.keyAnnotation] = .string(key)
+    }
+    #expect(try ManagedPod(pod, of: WatchedPods.identity) == nil)
+  }
+}

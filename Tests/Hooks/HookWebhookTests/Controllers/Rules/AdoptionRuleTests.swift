@@ -1,0 +1,86 @@
+import Coordination
+import JSON
+import Kubernetes
+import PodContract
+import Testing
+
+@testable import HookWebhook
+
+@Suite struct AdoptionRuleTests {
+  private func pod(
+    _ name: String, isDeferred: Bool = true, length: Int = 1, owner: String = "web-1",
+    restartPolicy: String = "Always"
+  ) throws -> ManagedPod {
+    let settings = SidecarSettings(
+      key: RuleRunner<AdoptionRule>.key, token: Token("t"),
+      terms: .permit(PermitTerms(length: length)))
+    return try .running(
+      name, owner: "ReplicaSet/\(owner)", holds: !isDeferred,
+      condition: isDeferred ? .deferred : nil
+    ) { pod in
+      pod["spec"]?["restartPolicy"] = .string(restartPolicy)
+      let arguments = JSONValue.array(settings.containerArguments.map(JSONValue.string))
+      pod["spec"]?["initContainers"] = [
+        ["name": .string(WatchedPods.identity.containerName), "args": arguments]
+      ]
+    }
+  }
+
+  /// The key's length, the number of unguarded Pods if that is known, and what happens to two Pods.
+  static let cases: [(Int, Int?, [String])] = [
+    (1, 1, ["a deferred", "b deferred"]), (1, 0, ["a is normal", "b is normal"]),
+    (3, 2, ["a is normal", "b deferred"]), (3, nil, []),
+  ]
+
+  @Test(arguments: cases)
+  func eachUnguardedPodCountsAsAHolder(length: Int, unguarded: Int?, expected: [String]) throws {
+    var runner = RuleRunner(
+      AdoptionRule(), try [pod("b", length: length), pod("a", length: length)])
+    runner.unguardedPods = unguarded.map { .init(count: $0) }
+    #expect(runner.decide() == expected)
+    #expect(runner.dueAt == .seconds(1))
+  }
+
+  @Test func aLateWatchGivesTheRoomToNoOtherPod() throws {
+    var runner = RuleRunner(AdoptionRule(), [try pod("b", length: 3)])
+    runner.unguardedPods = .init(count: 2)
+    #expect(runner.decide() == ["b is normal"])
+    runner.view.pods = try [pod("a", length: 3), pod("b", length: 3)]
+    #expect(runner.decide(at: 1) == ["b is normal", "a deferred"])
+    runner.view.pods = try [pod("a", length: 3), pod("b", isDeferred: false, length: 3)]
+    #expect(runner.decide(at: 2) == ["a deferred"])
+  }
+
+  @Test(arguments: [("Always", "a deferred"), ("Never", "a is normal")])
+  func onlyAPermanentHolderOfAnotherWorkloadTakesUpRoom(restartPolicy: String, expected: String)
+    throws
+  {
+    let other = try pod(
+      "other", isDeferred: false, length: 2, owner: "api-1", restartPolicy: restartPolicy)
+    var runner = RuleRunner(AdoptionRule(), [try pod("a", length: 2), other])
+    runner.unguardedPods = .init(count: 1)
+    #expect(runner.decide() == [expected])
+  }
+
+  @Test(arguments: [true, false])
+  func aKeyIsServedOnlyWhileAnUnguardedApplicationRuns(isServing: Bool) throws {
+    var runner = RuleRunner(AdoptionRule(), [try pod("a")])
+    runner.unguardedPods = .init(count: 1, isServing: isServing)
+    runner.decide()
+    #expect(runner.rule.isServedUnguarded == isServing)
+  }
+
+  @Test func aStuckRolloutIsListedEveryFifteenSeconds() throws {
+    var runner = RuleRunner(AdoptionRule(), [try pod("a")])
+    runner.unguardedPods = .init(count: 1)
+    _ = runner.run(until: 600)
+    #expect(runner.run(until: 660).count == 4)
+  }
+
+  @Test func manyWorkloadsOfOneKeyTakeTurns() throws {
+    var runner = RuleRunner(
+      AdoptionRule(), try (0..<20).map { try pod("p\($0)", owner: "w\($0)-1") })
+    #expect(runner.decide().count == 4)
+    #expect(Set(runner.run(until: 0.5)).count == 16)
+  }
+}

@@ -1,0 +1,125 @@
+import JSON
+import Kubernetes
+import PodContract
+import Testing
+
+@testable import HookWebhook
+
+@Suite struct EvictionRuleTests {
+  private func pod(
+    controller: String? = "ReplicaSet", isBeingDeleted: Bool = false,
+    edit: (inout JSONValue) -> Void = { _ in }
+  ) throws -> ManagedPod {
+    try .running(
+      owner: controller.map { "\($0)/web-1" }, isBeingDeleted: isBeingDeleted, edit: edit)
+  }
+
+  private func runner(_ pod: ManagedPod, resource: ResourceKind = .lock) -> RuleRunner<EvictionRule>
+  {
+    var runner = RuleRunner(EvictionRule(), [pod], resource: resource)
+    runner.view.unreadyNodes = ["node-1"]
+    runner.view.deadNodes = ["node-1"]
+    return runner
+  }
+
+  /// The store, whether the node is dead or only not ready, and whether the Pod is evicted.
+  static let cases: [(KeyRecord?, Bool, Bool)] = [
+    (KeyRecord(held: []), true, true), (KeyRecord(held: ["b"]), true, true),
+    (KeyRecord(held: ["a"]), true, false), (KeyRecord(held: [], claimed: ["a"]), true, false),
+    (KeyRecord(held: ["b"], waiting: ["a"]), true, false), (nil, true, false),
+    (KeyRecord(held: []), false, false),
+  ]
+
+  @Test(arguments: cases)
+  func aSettledLeaderEvictsOnlyWhatTheStoreDoesNotKnow(
+    record: KeyRecord?, isDead: Bool, isEvicted: Bool
+  ) throws {
+    var runner = runner(try pod())
+    runner.record = record
+    if !isDead { runner.view.deadNodes = [] }
+    #expect(runner.run(until: 17) == (isEvicted ? ["16: force out a"] : []))
+    #expect(!runner.queries.contains(.record(allowsCached: true)))
+  }
+
+  @Test func neitherADeferredPodNorOneWithAPermitIsEvicted() throws {
+    var deferred = runner(try .running(holds: false, condition: .deferred))
+    #expect(deferred.run(until: 60) == [])
+    var permit = runner(try pod(), resource: .permit)
+    #expect(permit.run(until: 60) == [])
+  }
+
+  @Test func aHolderWhoseStatusSaysThatItNeverRanIsSpared() throws {
+    let rejected = try ManagedPod(
+      WatchedPods.pod("a", phase: "Failed", reason: "OutOfcpu", sidecar: nil, application: nil) {
+        $0["metadata"]?["ownerReferences"] = [["kind": "ReplicaSet", "controller": true]]
+      })
+    var runner = runner(rejected)
+    runner.record = KeyRecord(held: ["a"])
+    #expect(runner.run(until: 59) == [])
+    runner.record = KeyRecord(held: [])
+    #expect(runner.run(until: 60) == ["60: force out a"])
+  }
+
+  @Test func aTerminatingPodLeavesItsReplicaSetOnlyOnceItsLockHasExpired() throws {
+    var runner = runner(
+      try pod(isBeingDeleted: true) {
+        $0["spec"]?["volumes"] = [["persistentVolumeClaim": ["claimName": "data"]]]
+      })
+    runner.record = KeyRecord(held: ["a"])
+    #expect(runner.run(until: 59) == [])
+    runner.record = KeyRecord(held: [])
+    #expect(runner.run(until: 60) == ["60: orphan a"])
+    runner.view.pods = [try pod(controller: nil, isBeingDeleted: true)]
+    #expect(runner.run(until: 90) == ["61: wake web-1"])
+  }
+
+  @Test func leavesPodsThatNothingWouldReplace() throws {
+    #expect(try pod(controller: "Job").eviction == .graceful)
+    #expect(try pod(controller: nil).eviction == .never)
+    #expect(try pod(controller: "StatefulSet").eviction == .never)
+    #expect(try pod(controller: "Job", isBeingDeleted: true).eviction == .never)
+    let forced = try pod(controller: "StatefulSet", isBeingDeleted: true) {
+      $0["metadata"]?["annotations"]?[WatchedPods.identity.forceDeleteAnnotation] = "true"
+    }
+    #expect(forced.eviction == .forced)
+  }
+
+  @Test func forceDeletesThePodsOfAReplicaSetUnlessTheyHavePersistentVolumes() throws {
+    #expect(try pod().eviction == .forced)
+    #expect(try pod(isBeingDeleted: true).eviction == .forced)
+    let cases: [(JSONValue, ManagedPod.Eviction)] = [
+      (["emptyDir": [:]], .forced), (["persistentVolumeClaim": ["claimName": "data"]], .graceful),
+      (["ephemeral": ["volumeClaimTemplate": [:]]], .graceful),
+      (["name": "a", "iscsi": [:]], .graceful), (["name": "a", "csi": [:]], .forced),
+    ]
+    for (volume, expected) in cases {
+      #expect(try pod { $0["spec"]?["volumes"] = [volume] }.eviction == expected)
+    }
+  }
+
+  @Test func leavesPodsThatTolerateAnUnreachableNodeForLongerThanTheDefault() throws {
+    let taint = JSONValue.string(KubernetesNode.unreachableTaint)
+    let cases: [(JSONValue, ManagedPod.Eviction)] = [
+      (["operator": "Exists"], .never), (["key": taint, "effect": "NoExecute"], .never),
+      (["key": taint, "effect": "NoExecute", "tolerationSeconds": 300], .graceful),
+      (["key": taint, "effect": "NoExecute", "tolerationSeconds": 301], .never),
+      (["operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 3600], .never),
+      (["key": taint, "value": "other"], .graceful),
+      (["key": taint, "effect": "NoSchedule"], .graceful), (["key": "other"], .graceful),
+    ]
+    for (toleration, expected) in cases {
+      let pod = try pod(controller: "Job") { $0["spec"]?["tolerations"] = [toleration] }
+      #expect(pod.eviction == expected)
+    }
+  }
+
+  @Test func forceDeletesAPodOnceKubernetesHasEndedItsLongToleration() throws {
+    for (isBeingDeleted, expected) in [(false, ManagedPod.Eviction.never), (true, .forced)] {
+      let pod = try pod(controller: "StatefulSet", isBeingDeleted: isBeingDeleted) {
+        $0["metadata"]?["annotations"]?[WatchedPods.identity.forceDeleteAnnotation] = "true"
+        $0["spec"]?["tolerations"] = [["operator": "Exists", "tolerationSeconds": 3600]]
+      }
+      #expect(pod.eviction == expected)
+    }
+  }
+}

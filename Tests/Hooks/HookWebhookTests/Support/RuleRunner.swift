@@ -1,0 +1,146 @@
+import Coordination
+import JSON
+import Kubernetes
+import PodContract
+
+@testable import HookWebhook
+
+/// Applies one rule to a key whose Pods, store and API server the test describes.
+struct RuleRunner<Rule: KeyRule> {
+  static var key: NamespacedKey { NamespacedKey(namespace: "demo", key: "k") }
+
+  var rule: Rule
+  var view: KeyView
+  /// Nil while the store is unavailable.
+  var record: KeyRecord? = KeyRecord(held: [])
+  /// Nil while the API server is unavailable, here and below.
+  var isGone: Bool? = true
+  var unguardedPods: KeyView.UnguardedPods? = .init()
+  var controller: KeyView.ControllerState? = .complete
+  /// The descriptions of the actions that fail.
+  var failing: Set<String> = []
+  private(set) var queries: [KeyView.Query] = []
+  private(set) var dueAt: Duration?
+
+  init(_ rule: Rule, _ pods: [ManagedPod] = [], resource: ResourceKind = .lock) {
+    self.rule = rule
+    view = KeyView(key: Self.key, resource: resource, now: .zero, leaderSince: .zero, pods: pods)
+  }
+
+  /// Decides once, and returns the descriptions of the actions.
+  @discardableResult
+  mutating func decide(at seconds: Double? = nil) -> [String] {
+    if let seconds { view.now = .seconds(seconds) }
+    defer {
+      view.deletedPods = []
+      view.answers = .init()
+    }
+    while true {
+      var attempt = rule
+      do {
+        let decision = try attempt.decide(view)
+        rule = attempt
+        dueAt = decision.dueAt
+        for action in decision.actions where !failing.contains(action.summary) {
+          rule.didPerform(action, now: view.now)
+        }
+        return decision.actions.map(\.summary)
+      } catch {
+        answer(error)
+      }
+    }
+  }
+
+  /// Decides now, and then only when the rule asks to. Returns `SECOND: ACTION` for each action.
+  mutating func run(until seconds: Double) -> [String] {
+    var log: [String] = []
+    while true {
+      let second = view.now.components.seconds
+      log += decide().map { "\(second): \($0)" }
+      guard let dueAt, dueAt <= .seconds(seconds) else { break }
+      view.now = max(dueAt, view.now + .milliseconds(10))
+    }
+    view.now = .seconds(seconds)
+    return log
+  }
+
+  private mutating func answer(_ query: KeyView.Query) {
+    queries.append(query)
+    switch query {
+    case .record(let allowsCached): view.answers.records.updateValue(record, forKey: allowsCached)
+    case .isGone(let pod): view.answers.isGone.updateValue(isGone, forKey: pod)
+    case .unguardedPods(let owner):
+      view.answers.unguardedPods.updateValue(unguardedPods, forKey: owner)
+    case .controller(let owner): view.answers.controllers.updateValue(controller, forKey: owner)
+    }
+  }
+}
+
+extension KeyRecord {
+  /// Creates a record from the names of Pods. A claim's token is the name of its Pod.
+  init(
+    held: [String], claimed: [String] = [], waiting: [String] = [], length: Int = 1,
+    issuer: String? = nil, expiresAt: Duration? = nil
+  ) {
+    func holder(_ name: String, isBound: Bool = true) -> Holder {
+      var holder = Holder(pod: name, podUID: isBound ? "uid-\(name)" : nil, since: 0)
+      holder.issuer = issuer
+      return holder
+    }
+    self.init(
+      grants: held.map { Grant(token: Token("token-\($0)"), holder: holder($0)) }
+        + claimed.map { Grant(token: Token($0), holder: holder($0, isBound: false)) },
+      waiters: waiting.map { holder($0) }, length: length, expiresAt: expiresAt)
+  }
+}
+
+extension ManagedPod {
+  init(_ pod: KubernetesPod) throws { self = try WatchedPods.managed(pod) }
+
+  /// A Pod on `node-1` whose containers run. Its claim's token is its name.
+  static func running(
+    _ name: String = "a", owner: String? = "ReplicaSet/web-1", holds: Bool = true,
+    isStandbyReady: Bool = false, isBeingDeleted: Bool = false, condition: PodCondition? = nil,
+    edit: (inout JSONValue) -> Void = { _ in }
+  ) throws -> ManagedPod {
+    try ManagedPod(
+      WatchedPods.pod(
+        name, claim: Token(name), standby: isStandbyReady ? "ready" : "unready",
+        isReady: holds || isStandbyReady, isLabeled: holds && isStandbyReady,
+        isBeingDeleted: isBeingDeleted
+      ) { pod in
+        if let owner = owner.map({ ControllerReference($0, in: "demo") }) {
+          pod["metadata"]?["ownerReferences"] = [
+            ["kind": .string(owner.kind), "name": .string(owner.name), "controller": true]
+          ]
+        }
+        pod["metadata"]?["labels"]?[WatchedPods.identity.conditionLabel] = condition.map {
+          .string($0.rawValue)
+        }
+        edit(&pod)
+      })
+  }
+}
+
+extension KeyAction {
+  /// A few words that tests compare.
+  var summary: String {
+    switch self {
+    case .release(_, let pod, _): "release \(pod.name)"
+    case .post(let notice): "post \(notice.kind)"
+    case .revokeCredentials(let pod): "revoke \(pod.name)"
+    case .setHolderLabel(let pod, let isHolder): (isHolder ? "+" : "-") + pod.name
+    case .setCondition(let pod, let condition): "\(pod.name) is \(condition?.rawValue ?? "normal")"
+    case .evict(let pod, let isForced): (isForced ? "force out " : "evict ") + pod.name
+    case .orphan(let pod): "orphan \(pod.name)"
+    case .wake(let controller): "wake \(controller.name)"
+    case .forget(let controller, _): "forget \(controller.name)"
+    case .report(let pod, let kind): "\(pod.name) \("\(kind)".prefix { $0 != "(" })"
+    case .export(_, let values):
+      values.isEmpty
+        ? "no series"
+        : values.map { [$0.key, $0.outcome, "\($1)"].compactMap(\.self).joined(separator: " ") }
+          .sorted().joined(separator: ", ")
+    }
+  }
+}
