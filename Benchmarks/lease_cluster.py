@@ -1,4 +1,4 @@
-"""A local control plane with the chart's objects and exactly-one-pod-hook, for the benchmarks of Leases."""
+"""A local control plane with the chart's objects and one hook, for the benchmarks of Leases."""
 
 import collections
 import json
@@ -30,19 +30,19 @@ def is_listening(port):
 class Cluster:
     """A control plane with the chart's objects, and two webhook processes in place of its Deployment."""
 
-    def __init__(self, stack, binaries, controllers=()):
+    def __init__(self, stack, binaries, controllers=(), hook=HOOK):
         subprocess.run([ROOT / "scripts/setup/tools", "kube-apiserver", "kube-controller-manager", "etcd-3.5", "kubectl"],
                        check=True, stdout=sys.stderr)
         self.api = stack.enter_context(ControlPlane(controllers, arguments=["--enable-priority-and-fairness=true"]))
-        items = chart.objects("localhost/hippocampus", ["semaphore.enabled=false"])
+        items = chart.objects("localhost/hippocampus", ["semaphore.enabled=false" if hook == HOOK else "exactlyOne.enabled=false"])
         objects = {item["kind"]: item for item in items
                    if item["kind"] in ("Deployment", "MutatingWebhookConfiguration")}
         self.apply(*(item for item in items if item["kind"] not in objects))
         folder = self.api.folder / "webhook"
         folder.mkdir()
-        self.certificate = self_signed_certificate(folder, "127.0.0.1", SERVER_NAME)
+        self.certificate = self_signed_certificate(folder, "127.0.0.1", f"{hook}.{hook}.svc")
         (folder / "ca.crt").write_text(self.certificate)
-        write_kubeconfig(folder / "kubeconfig", HOOK, self.token(HOOK, HOOK), {
+        write_kubeconfig(folder / "kubeconfig", hook, self.token(hook, hook), {
             "server": f"https://127.0.0.1:{self.api.port}",
             "certificate-authority-data": ca_bundle(self.api.certificate)})
         variables = objects["Deployment"]["spec"]["template"]["spec"]["containers"][0]["env"]
@@ -56,7 +56,7 @@ class Cluster:
         self.store_ports = [free_port(), free_port()]
         # Nothing routes the Service here, so the last webhook gets all admissions.
         self.admission_port = free_port()
-        self._stack, self._program = stack, pathlib.Path(binaries) / HOOK
+        self._stack, self._hook, self._program = stack, hook, pathlib.Path(binaries) / hook
         self._folder, self._environment = folder, environment
         self._start_webhook(1)
         self._start_webhook(2)
@@ -65,8 +65,8 @@ class Cluster:
             webhook["clientConfig"] = {"url": f"https://127.0.0.1:{self.admission_port}/mutate",
                                        "caBundle": ca_bundle(self.certificate)}
         self.apply(configuration)
-        eventually(lambda: "initContainers" in self.create_pod("a", "?dryRun=All", key="a", expiration="60")["spec"],
-                   "the API server calls the webhook")
+        eventually(lambda: "initContainers" in self.create_pod(
+            "a", "?dryRun=All", key="a", expiration="60", length="1")["spec"], "the API server calls the webhook")
 
     def _start_webhook(self, number):
         state, probes = pathlib.Path(tempfile.mkdtemp(dir=self._folder)), free_port()
@@ -111,10 +111,10 @@ class Cluster:
             "apiVersion": "v1", "kind": "Pod", "name": pod["metadata"]["name"], "uid": pod["metadata"]["uid"]})
 
     def create_pod(self, name, query="", node=None, **annotations):
-        annotations["exactly-one-pod"] = "true"
+        annotations[self._hook.removesuffix("-hook")] = "true"
         return self.api.create(f"/api/v1/namespaces/default/pods{query}", {
             "metadata": {"name": name, "annotations": {
-                f"{HOOK}.kaidotio.github.io/{key}": value for key, value in annotations.items()}},
+                f"{self._hook}.kaidotio.github.io/{key}": value for key, value in annotations.items()}},
             "spec": {"containers": [{"name": "app", "image": "example.test/app:1", "command": ["/app"]}],
                      **({"nodeName": node} if node else {})}})
 
