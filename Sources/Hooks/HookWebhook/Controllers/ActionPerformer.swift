@@ -5,7 +5,6 @@ import HookStatus
 import Kubernetes
 import Logging
 import PodContract
-import PodInjection
 
 /// Performs the actions of rules, in the store and at the API server. Each action can be repeated.
 struct ActionPerformer: Sendable {
@@ -14,30 +13,31 @@ struct ActionPerformer: Sendable {
   let identity: HookIdentity
   let cache: ClusterCache
   let events: PodEventReporter
-  /// Whether a sidecar with these CAs accepts the webhook's certificate.
-  let isTrusted: @Sendable (_ trustBundle: String) -> Bool
   let metrics: ControllerMetrics
   let time: any TimeSource
   let logger: Logger
 
   private var deadline: Duration { time.now + HookStore.timeout }
 
-  /// Performs actions in order, and returns those that have succeeded. It logs a failure, and gives up
-  /// the further requests if a server does not respond or a prerequisite has failed.
+  /// Performs actions in order, and returns those that have succeeded. It logs a failure. It stops when
+  /// the leader changes or a prerequisite fails, and leaves out a server that does not respond.
   @discardableResult
-  func perform(_ actions: [KeyAction], for key: NamespacedKey) async -> [KeyAction] {
+  func perform(_ actions: [KeyAction], for view: inout KeyView) async -> [KeyAction] {
     var performed: [KeyAction] = []
-    var hasGivenUp = false
-    for action in actions where !hasGivenUp || !action.takesTime {
+    var isStoreDown = false
+    for action in actions {
+      guard cache.leaderSince == view.leaderSince else { break }
+      if action.server == .store, isStoreDown { continue }
+      if action.server == .apiServer, view.answers.isAPIServerDown { continue }
       do {
-        try await perform(action, key)
+        try await perform(action, view.key)
         performed.append(action)
       } catch {
         if Task.isCancelled { break }
-        report(error, of: action, key)
-        hasGivenUp =
-          action.isPrerequisite
-          || (error as? KubernetesError).map { $0.kind == .unreachable } ?? true
+        report(error, of: action, view.key)
+        if error is StoreError { isStoreDown = true }
+        if (error as? KubernetesError)?.kind == .unreachable { view.answers.isAPIServerDown = true }
+        if action.isPrerequisite { break }
       }
     }
     return performed
@@ -48,7 +48,8 @@ struct ActionPerformer: Sendable {
     try await client.merge(entry.admissionPatch(of: identity), into: entry.kind, entry.reference)
   }
 
-  private func perform(_ action: KeyAction, _ key: NamespacedKey) async throws {
+  /// Performs one action.
+  func perform(_ action: KeyAction, _ key: NamespacedKey) async throws {
     switch action {
     case .release(let grant, let pod, let cause): try await release(grant, of: pod, cause, key)
     case .post(let notice): try await store.notices.post(notice, deadline: deadline)
@@ -66,7 +67,6 @@ struct ActionPerformer: Sendable {
       metrics.wakes.increment()
     case .forget(let controller, let seenAt):
       cache.updateSuspects(of: key) { $0.remove(controller, for: key, seenUntil: seenAt) }
-    case .report(let pod, .cutOff): events.report(await causeOfCutOff(pod), pod, key: key)
     case .report(let pod, let kind): events.report(kind, pod, key: key)
     case .export(let name, let values): metrics.keys.replace(name, of: key, with: values)
     }
@@ -96,12 +96,6 @@ struct ActionPerformer: Sendable {
     metrics.evicted.increment()
     logger.notice("evicted a Pod from an unreachable node", metadata: Self.metadata(key, pod))
     events.report(.evicted, pod, key: key)
-  }
-
-  private func causeOfCutOff(_ pod: PodReference) async -> PodEventReporter.Kind {
-    let bundle = try? await client.pod(pod)?
-      .variable(StoreRoute.trustBundleVariable, ofContainer: identity.containerName)
-    return bundle.map(isTrusted) == false ? .obsoleteCA : .cutOff
   }
 
   private func report(_ error: any Error, of action: KeyAction, _ key: NamespacedKey) {

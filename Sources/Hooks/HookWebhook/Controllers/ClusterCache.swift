@@ -20,8 +20,9 @@ final class ClusterCache: Service {
 
   /// The keys that have changed, as far as this replica looks after them.
   let changedKeys: WorkQueue<NamespacedKey>
-  /// Counts the lists of the Pods, before each of which deletions may have been missed.
-  let podsListed = Observed(0)
+  /// Counts the gaps in which this replica may have missed deletions and refusals: before it became the
+  /// leader, and before each further list of the Pods while it is.
+  let gaps = Observed(0)
   private let pods: Informer<ClusterState.WatchedPod>
   private let jobs: Informer<QueueEntry>
   private let priorityClasses: Informer<PriorityClass>
@@ -157,6 +158,7 @@ final class ClusterCache: Service {
       for key in store.watch?.watchedKeys ?? [] { state.mark(key) }
       metrics.pods.record(state.pods.count)
     }
+    gaps.update { $0 += 1 }
     let unmanagedPods = makeUnmanagedPods()
     unmanagedPods.subscribe { [self] change in update { $0.apply(change) } }
     try await unmanagedPods.run()
@@ -181,7 +183,7 @@ final class ClusterCache: Service {
         state.apply(change, isWatched: !pods.isListing, now: time.now)
         if state.leaderSince != nil { metrics.pods.record(state.pods.count) }
       }
-      if case .listed = change { podsListed.update { $0 += 1 } }
+      if case .listed = change, leaderSince != nil { gaps.update { $0 += 1 } }
     }
     jobs.subscribe { [unowned self] change in
       update { $0.apply(change, isWatched: !jobs.isListing) }

@@ -84,10 +84,11 @@ struct ClusterServices: Sendable {
       cache: cache,
       queries: QueryResolver(
         client: client, store: store, identity: identity, rules: { claims.annotationRules },
-        issuer: store.directAccess == nil ? issuer : nil, time: time, logger: logger),
+        issuer: store.directAccess == nil ? issuer : nil, isTrusted: isTrusted, time: time,
+        logger: logger),
       actions: ActionPerformer(
         client: client, store: store, identity: identity, cache: cache, events: events,
-        isTrusted: isTrusted, metrics: metrics, time: time, logger: logger),
+        metrics: metrics, time: time, logger: logger),
       queueEvents: recorder(interval: .milliseconds(20)),
       // Replicas of earlier versions use this name too.
       election: LeaderElection(

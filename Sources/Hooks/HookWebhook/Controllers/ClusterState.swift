@@ -87,7 +87,7 @@ struct ClusterState: Sendable {
       guard pod != old else { return }
       mark(pods.set(pod, uid: uid, key: pod.key))
       mark(pod.key)
-      podsChangedAt[pod.key] = now
+      if isWatched { podsChangedAt[pod.key] = now }
       if let old, old.stage != .stopped,
         pod.stage == .stopped || pod.isBeingDeleted && !old.isBeingDeleted
       {

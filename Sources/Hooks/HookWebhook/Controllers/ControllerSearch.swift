@@ -23,16 +23,16 @@ struct ControllerSearch: Sendable {
     return Backoff(.seconds(1) ... .seconds(isLasting ? 300 : 10)).delay(forRetry: retry)
   }
 
-  /// Searches at the start and after each list of the Pods, until the task is cancelled.
+  /// Searches at the start and after each of the cache's gaps, until the task is cancelled.
   func run() async throws {
-    var searchedAt = 0
+    var searchedAt = -1
     while true {
-      let listCount = try? await time.withDeadline(time.now + Self.reportInterval) { [searchedAt] in
-        try await cache.podsListed.first { $0 > searchedAt ? $0 : nil }
+      let gapCount = try? await time.withDeadline(time.now + Self.reportInterval) { [searchedAt] in
+        try await cache.gaps.first { $0 > searchedAt ? $0 : nil }
       }
       try Task.checkCancellation()
-      if let listCount {
-        searchedAt = listCount
+      if let gapCount {
+        searchedAt = gapCount
         try await searchUntilDone()
         try await time.sleep(for: Self.minimumInterval)
       } else if cache.leaderSince != nil {

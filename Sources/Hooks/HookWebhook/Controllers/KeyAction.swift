@@ -24,6 +24,8 @@ enum KeyAction: Sendable, Equatable {
   /// Replaces the key's series of a gauge.
   case export(KeyGauges.Name, [KeyGauges.Series: Int])
 
+  enum Server { case store, apiServer }
+
   /// Why a lock or permit is released before it expires.
   enum ReleaseCause: Sendable, Equatable {
     /// Its Pod has ended in this stage.
@@ -37,11 +39,12 @@ enum KeyAction: Sendable, Equatable {
     if case .setHolderLabel(_, isHolder: false) = self { true } else { false }
   }
 
-  /// Whether it sends a request, during which the store can change.
-  var takesTime: Bool {
+  /// Where its requests go, if it sends any.
+  var server: Server? {
     switch self {
-    case .forget, .report, .export: false
-    default: true
+    case .release, .post, .revokeCredentials: .store
+    case .setHolderLabel, .setCondition, .evict, .orphan, .wake: .apiServer
+    case .forget, .report, .export: nil
     }
   }
 }

@@ -58,7 +58,7 @@ struct KeyController: Service {
     // Another replica then refuses and remembers them.
     try? await time.withDeadline(time.now + .seconds(2)) {
       await concurrentForEach(cache.refusedControllers) {
-        await actions.perform([.wake($0)], for: NamespacedKey(namespace: $0.namespace, key: ""))
+        try? await actions.perform(.wake($0), NamespacedKey(namespace: $0.namespace, key: ""))
       }
     }
   }
@@ -66,12 +66,12 @@ struct KeyController: Service {
   private func lead() async throws {
     actions.metrics.leading.record(1)
     defer { actions.metrics.leading.record(0) }
-    var sweptAt = cache.podsListed.current
+    var sweptAt = cache.gaps.current
     try await withThrowingDiscardingTaskGroup { group in
       group.addTask { try await cache.lead() }
       // Releases the claims of Pods that were deleted while no leader watched.
       while true {
-        sweptAt = try await cache.podsListed.first { [sweptAt] in $0 > sweptAt ? $0 : nil }
+        sweptAt = try await cache.gaps.first { [sweptAt] in $0 > sweptAt ? $0 : nil }
         try await collector.sweep(actions.store)
       }
     }

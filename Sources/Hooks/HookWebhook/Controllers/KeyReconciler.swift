@@ -11,16 +11,18 @@ import Synchronization
 ///    stranded. A sidecar that still lives gives way if its application has stopped and a Pod waits.
 /// 2. No rule frees the lock or permit, because the application may still run: ``ReleaseRule`` acts only
 ///    on a kubelet's word. A dead sidecar stops renewing, so the store or the witness ends its grant.
-/// 3. A waiting Pod acquires. ``HolderLabelRule`` removes the old Pod's holder label, and then sets the
-///    new one's.
-/// 4. With a lock, once the node is *unreachable* and the store knows the Pod neither as a holder nor as
-///    a waiter, ``EvictionRule`` labels the Pod, marks it as disrupted and deletes it. It does not if
-///    most nodes are unreachable, in a leader's first 15 seconds, or if nothing would replace the Pod.
-///    Kubernetes deletes the other Pods when their tolerations end.
-/// 5. If a deleted Pod is still in the store five seconds after its grace period, ``NoticeRule`` tells it
-///    to stop, and ends its direct renewals.
-/// 6. A Pod that stays terminating keeps a `Recreate` rollout waiting. Once the store does not know it,
-///    ``EvictionRule`` removes it from its ReplicaSet.
+/// 3. A waiting Pod acquires. With `standby: ready`, ``HolderLabelRule`` removes the old Pod's holder
+///    label, and then sets the new one's.
+/// 4. With a lock, once the node is *unreachable* and the store shows that the Pod neither holds nor
+///    waits, ``EvictionRule`` deletes the Pod. It forces that for a ReplicaSet's Pod without attached
+///    volumes, and with the annotation `force-delete`. It evicts nothing while most nodes are unreachable
+///    or in a leader's first 15 seconds. It leaves bare and deferred Pods, those that tolerate the node for
+///    over five minutes, and a StatefulSet's unless it may force them.
+/// 5. Kubernetes deletes the other Pods when their tolerations end. If one is still in the store five
+///    seconds after its grace period or its forced deletion, ``NoticeRule`` tells it to stop, and ends its
+///    direct renewals.
+/// 6. A Pod that stays terminating keeps a `Recreate` rollout waiting. So once the store does not know a
+///    ReplicaSet's Pod that step 4 will not force out, ``EvictionRule`` removes it from its ReplicaSet.
 /// 7. If the replacement was refused meanwhile, ``WakeRule`` wakes its controller when the key is free.
 final class KeyReconciler: Sendable {
   /// The memory of the rules that only the leader applies. The next leader starts without it.
@@ -56,6 +58,8 @@ final class KeyReconciler: Sendable {
   /// changes cannot keep a core busy.
   private static let pausePerObject = Duration.microseconds(50)
   private static let shortestPause = Duration.milliseconds(5)
+  /// How long the rules share one read of the store.
+  private static let recordLifetime = Duration.milliseconds(100)
 
   private let cache: ClusterCache
   private let queries: QueryResolver
@@ -82,7 +86,8 @@ final class KeyReconciler: Sendable {
     var memory = memories.withLock { $0.removeValue(forKey: key) } ?? Memory()
     if memory.leader.since != pass.view.leaderSince {
       memory.leader = LeaderRules(since: pass.view.leaderSince)
-      await actions.perform([.export(.runningPods, [:]), .export(.unguardedPods, [:])], for: key)
+      await actions.perform(
+        [.export(.runningPods, [:]), .export(.unguardedPods, [:])], for: &pass.view)
     }
     if pass.view.leaderSince != nil { await applyLeaderRules(&memory.leader, &pass) }
     // Each replica looks after the controllers that it has refused.
@@ -94,7 +99,7 @@ final class KeyReconciler: Sendable {
     if size > 0 || pass.next.dueAt != nil { memories.withLock { [memory] in $0[key] = memory } }
     let pause = Self.pausePerObject * (size + view.suspects.count)
     if pause >= Self.shortestPause { try? await time.sleep(for: pause) }
-    return pass.next.dueAt
+    return cache.leaderSince == view.leaderSince ? pass.next.dueAt : time.now
   }
 
   /// What frees the key comes first, then what starts the next Pod, and what only reports comes last.
@@ -102,7 +107,9 @@ final class KeyReconciler: Sendable {
     await apply(&rules.release, &pass)
     await apply(&rules.unschedulable, &pass)
     await apply(&rules.holderLabel, &pass)
-    pass.next.decideAgain(at: await queue.step(&rules.queue, pass.view))
+    if cache.leaderSince == pass.view.leaderSince {
+      pass.next.decideAgain(at: await queue.step(&rules.queue, pass.view))
+    }
     await apply(&rules.notices, &pass)
     await apply(&rules.eviction, &pass)
     await apply(&rules.adoption, &pass)
@@ -116,19 +123,17 @@ final class KeyReconciler: Sendable {
   private func apply(_ rule: inout some KeyRule, _ pass: inout Pass) async {
     let decision = await decide(&rule, &pass.view)
     pass.next.decideAgain(at: decision.dueAt)
-    guard cache.leaderSince == pass.view.leaderSince else {
-      return pass.next.decideAgain(at: time.now)
-    }
-    for action in await actions.perform(decision.actions, for: pass.view.key) {
+    for action in await actions.perform(decision.actions, for: &pass.view) {
       rule.didPerform(action, now: time.now)
-    }
-    // The next rule must not act on a read from before these requests. A failed read still counts.
-    if decision.actions.contains(where: \.takesTime) {
-      pass.view.answers.records = pass.view.answers.records.filter { $1 == nil }
     }
   }
 
   private func decide(_ rule: inout some KeyRule, _ view: inout KeyView) async -> Decision {
+    // A rule must not act on an old read. A failed one still counts, so that an outage costs one timeout.
+    if let readAt = view.answers.readAt, time.now - readAt > Self.recordLifetime {
+      view.answers.records = view.answers.records.filter { $1 == nil }
+      view.answers.readAt = nil
+    }
     view.now = time.now
     view.unixSeconds = time.unixSeconds
     while true {

@@ -32,6 +32,7 @@ struct KeyRecord: Sendable {
   private static let orphanAge = 10
 
   let grants: [Grant]
+  let holders: [Holder]
   let waiters: [Holder]
   /// When a lock expires unless it is renewed. No watch reports that.
   let expiresAt: Duration?
@@ -48,6 +49,7 @@ struct KeyRecord: Sendable {
     expiresAt: Duration? = nil
   ) {
     self.grants = grants
+    holders = grants.compactMap(\.holder)
     self.waiters = waiters
     self.waitingCount = waitingCount ?? waiters.count
     self.length = length
@@ -58,8 +60,6 @@ struct KeyRecord: Sendable {
       if grant.isClaim { claimsByID[grant.token.publicID] = grant }
     }
   }
-
-  var holders: [Holder] { grants.compactMap(\.holder) }
 
   /// How many waiters could not acquire now.
   var shortfall: Int { min(waitingCount, waitingCount + grants.count - (length ?? 0)) }

@@ -14,6 +14,7 @@ struct KeyView: Sendable {
     /// - Parameter allowsCached: Whether the answer may be a few seconds old.
     case record(allowsCached: Bool)
     case isGone(PodReference)
+    case hasObsoleteCA(PodReference)
     case unguardedPods(ControllerReference)
     case controller(ControllerReference)
   }
@@ -40,9 +41,15 @@ struct KeyView: Sendable {
   struct Answers: Sendable {
     /// By `allowsCached`.
     var records: [Bool: KeyRecord?] = [:]
+    /// When the oldest of those was requested.
+    var readAt: Duration?
     var isGone: [PodReference: Bool?] = [:]
+    var hasObsoleteCA: [PodReference: Bool?] = [:]
     var unguardedPods: [ControllerReference: UnguardedPods?] = [:]
     var controllers: [ControllerReference: ControllerState?] = [:]
+    /// Whether a request to the API server has timed out. No further one is sent for this view, so that
+    /// an outage does not hold up what needs only the store.
+    var isAPIServerDown = false
   }
 
   let key: NamespacedKey
@@ -94,6 +101,11 @@ struct KeyView: Sendable {
   /// Whether the API server confirms that a Pod does not exist.
   func isGone(_ pod: PodReference) throws(Query) -> Bool? {
     try require(answers.isGone[pod], .isGone(pod))
+  }
+
+  /// Whether a Pod's sidecar trusts none of the webhook's present CAs.
+  func hasObsoleteCA(_ pod: PodReference) throws(Query) -> Bool? {
+    try require(answers.hasObsoleteCA[pod], .hasObsoleteCA(pod))
   }
 
   func unguardedPods(of controller: ControllerReference) throws(Query) -> UnguardedPods? {

@@ -17,30 +17,39 @@ struct QueryResolver: Sendable {
   let rules: @Sendable () -> PodAnnotations.Rules
   /// Marks this installation's Pods, if other clusters can share the store.
   let issuer: String?
+  /// Whether a sidecar with these CAs accepts the webhook's certificate.
+  let isTrusted: @Sendable (_ trustBundle: String) -> Bool
   let time: any TimeSource
   let logger: Logger
 
   /// Adds the answer to the view, or that the request has failed.
   func answer(_ query: KeyView.Query, in view: inout KeyView) async {
-    let key = view.key
     switch query {
     case .record(let allowsCached):
       // `StoreMonitor` reports an outage.
-      let record = try? await store.read(key, allowsCached: allowsCached, time: time)
+      view.answers.readAt = view.answers.readAt ?? time.now
+      let record = try? await store.read(view.key, allowsCached: allowsCached, time: time)
       // After a failure, no other rule waits for the store again.
       view.answers.records.updateValue(record, forKey: allowsCached && record != nil)
     case .isGone(let pod):
-      let isGone = await attempt("a Pod", of: key) { try await client.pod(pod) == nil }
+      let isGone = await attempt("a Pod", &view) { try await client.pod(pod) == nil }
       view.answers.isGone.updateValue(isGone, forKey: pod)
+    case .hasObsoleteCA(let pod):
+      let isObsolete = await attempt("a Pod", &view) {
+        try await client.pod(pod)?
+          .variable(StoreRoute.trustBundleVariable, ofContainer: identity.containerName)
+          .map(isTrusted) == false
+      }
+      view.answers.hasObsoleteCA.updateValue(isObsolete, forKey: pod)
     case .unguardedPods(let controller):
-      let pods = await attempt("unguarded Pods", of: key) {
+      let pods = await attempt("unguarded Pods", &view) {
         try await time.withDeadline(time.now + Self.listTimeout) {
           try await unguardedPods(of: controller)
         }
       }
       view.answers.unguardedPods.updateValue(pods, forKey: controller)
     case .controller(let controller):
-      let state = await attempt("a controller", of: key) {
+      let state = await attempt("a controller", &view) {
         try await ControllerClient(client).get(controller).map(self.state) ?? .unknown
       }
       view.answers.controllers.updateValue(state, forKey: controller)
@@ -75,14 +84,17 @@ struct QueryResolver: Sendable {
   }
 
   private func attempt<Answer>(
-    _ subject: String, of key: NamespacedKey, _ read: () async throws -> Answer
+    _ subject: String, _ view: inout KeyView, _ read: () async throws -> Answer
   ) async -> Answer? {
+    if view.answers.isAPIServerDown { return nil }
     do {
       return try await read()
     } catch {
       if Task.isCancelled { return nil }
+      view.answers.isAPIServerDown =
+        error is DeadlineExceededError || (error as? KubernetesError)?.kind == .unreachable
       logger.warning(
-        "\(subject) could not be read", metadata: ["key": "\(key)", "reason": "\(error)"])
+        "\(subject) could not be read", metadata: ["key": "\(view.key)", "reason": "\(error)"])
       return nil
     }
   }

@@ -15,6 +15,7 @@ struct RuleRunner<Rule: KeyRule> {
   var record: KeyRecord? = KeyRecord(held: [])
   /// Nil while the API server is unavailable, here and below.
   var isGone: Bool? = true
+  var hasObsoleteCA: Bool? = false
   var unguardedPods: KeyView.UnguardedPods? = .init()
   var controller: KeyView.ControllerState? = .complete
   /// The descriptions of the actions that fail.
@@ -69,6 +70,7 @@ struct RuleRunner<Rule: KeyRule> {
     switch query {
     case .record(let allowsCached): view.answers.records.updateValue(record, forKey: allowsCached)
     case .isGone(let pod): view.answers.isGone.updateValue(isGone, forKey: pod)
+    case .hasObsoleteCA(let pod): view.answers.hasObsoleteCA.updateValue(hasObsoleteCA, forKey: pod)
     case .unguardedPods(let owner):
       view.answers.unguardedPods.updateValue(unguardedPods, forKey: owner)
     case .controller(let owner): view.answers.controllers.updateValue(controller, forKey: owner)

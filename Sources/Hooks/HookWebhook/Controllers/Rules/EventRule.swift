@@ -12,6 +12,8 @@ struct EventRule: KeyRule {
     var reported: (reason: Reason, at: Duration)?
     /// How often in a row the store did not know the Pod.
     var absences = 0
+    /// Why it is cut off, once that has been looked up.
+    var hasObsoleteCA: Bool?
     /// Whether the application has failed by itself since the Pod last got its lock or permit.
     var hasCrashed = false
     /// When the containers exited after the most recent loss, as the kubelet reported it.
@@ -29,6 +31,8 @@ struct EventRule: KeyRule {
   private static let waitingThreshold = Duration.seconds(5)
   /// How often a Pod whose wait has been explained is looked for in the store.
   private static let recheckInterval = Duration.seconds(60)
+  /// Each is a request to the API server, for which the key's other rules wait.
+  private static let lookupsPerDecision = 8
 
   /// By UID.
   private var histories: [String: History] = [:]
@@ -36,6 +40,13 @@ struct EventRule: KeyRule {
   mutating func decide(_ view: KeyView) throws(KeyView.Query) -> Decision {
     var decision = Decision()
     let known = exchange(&histories, with: [:])
+    for pod in view.deletedPods {
+      guard var history = known[pod.reference.uid] else { continue }
+      decision.actions += Self.update(&history, to: pod, now: view.now).map {
+        .report(pod.reference, $0)
+      }
+    }
+    var lookups = 0
     for pod in view.pods {
       let last = known[pod.reference.uid]
       var history =
@@ -46,7 +57,9 @@ struct EventRule: KeyRule {
       if pod.stage == .starting, pod.isSidecarRunning, !pod.isBeingDeleted,
         pod.condition != .deferred
       {
-        if view.now >= history.dueAt { events += try Self.explainWait(of: pod, &history, view) }
+        if view.now >= history.dueAt {
+          events += try Self.explainWait(of: pod, &history, &lookups, view)
+        }
         decision.decideAgain(at: history.dueAt)
       }
       decision.actions += events.map { .report(pod.reference, $0) }
@@ -81,7 +94,7 @@ struct EventRule: KeyRule {
   }
 
   private static func explainWait(
-    of pod: ManagedPod, _ history: inout History, _ view: KeyView
+    of pod: ManagedPod, _ history: inout History, _ lookups: inout Int, _ view: KeyView
   ) throws(KeyView.Query) -> [PodEventReporter.Kind] {
     history.since = view.now
     guard let record = try view.record(allowsCached: true) else { return [] }
@@ -94,10 +107,15 @@ struct EventRule: KeyRule {
       history.absences += 1
       guard history.absences > 1 else { return [] }
       history.reported = (.cutOff, view.now)
-      return [.cutOff]
+      if history.hasObsoleteCA == nil, lookups < Self.lookupsPerDecision {
+        lookups += 1
+        history.hasObsoleteCA = try view.hasObsoleteCA(pod.reference)
+      }
+      return [history.hasObsoleteCA == true ? .obsoleteCA : .cutOff]
     case .waiter, .absent, .claimant: reason = .waiting
     }
     history.absences = 0
+    history.hasObsoleteCA = nil
     if let last = history.reported, last.reason == reason,
       view.now - last.at < PodEventReporter.repeatInterval
     {

@@ -11,12 +11,15 @@ struct EvictionRule: KeyRule {
   /// have expired, and sidecars and kubelets need time to report back.
   static let settlingTime = Duration.seconds(15)
   private static let interval = Duration.seconds(2)
+  private static let retryInterval = Duration.seconds(5)
   /// A Deployment does not watch for an orphan, so it is woken once its cache has the change.
   private static let wakeDelay = Duration.seconds(1)
 
   private var dueAt = Duration.zero
-  /// The ReplicaSets of the Pods that are being orphaned, by UID.
-  private var owners: [String: ControllerReference] = [:]
+  /// When each Pod was last evicted or orphaned, by UID.
+  private var triedAt: [String: Duration] = [:]
+  /// The controller of the last such Pod.
+  private var lastOwner: ControllerReference?
   private var wakes: [ControllerReference: Duration] = [:]
 
   mutating func decide(_ view: KeyView) throws(KeyView.Query) -> Decision {
@@ -29,27 +32,31 @@ struct EvictionRule: KeyRule {
     guard !candidates.isEmpty, decision.hasReached(dueAt, now: view.now) else { return decision }
     dueAt = view.now + Self.interval
     decision.decideAgain(at: dueAt)
-    guard let record = try view.record(allowsCached: false) else { return decision }
-    let isSettled = view.leaderSince.map { view.now - $0 >= Self.settlingTime } ?? false
-    owners = [:]
-    for pod in candidates where record.role(of: pod) == .absent {
-      if isEvictable(pod, view) {
-        if isSettled {
-          decision.actions.append(.evict(pod.reference, isForced: pod.eviction == .forced))
-        }
-      } else {
-        owners[pod.reference.uid] = pod.controller
-        decision.actions.append(.orphan(pod.reference))
-        decision.decideAgain(at: view.now + Self.wakeDelay)
-      }
+    // The read would be old after a wake.
+    guard decision.actions.isEmpty, let record = try view.record(allowsCached: false) else {
+      return decision
     }
+    let isSettled = view.leaderSince.map { view.now - $0 >= Self.settlingTime } ?? false
+    triedAt = triedAt.filter { view.now - $1 < Self.retryInterval }
+    let due = candidates.first {
+      triedAt[$0.reference.uid] == nil && record.role(of: $0) == .absent
+        && (isSettled || !isEvictable($0, view))
+    }
+    guard let pod = due else { return decision }
+    // Each Pod gets a read of its own.
+    triedAt[pod.reference.uid] = view.now
+    dueAt = view.now
+    decision.decideAgain(at: dueAt)
+    lastOwner = pod.controller
+    decision.actions = [
+      isEvictable(pod, view)
+        ? .evict(pod.reference, isForced: pod.eviction == .forced) : .orphan(pod.reference)
+    ]
     return decision
   }
 
   mutating func didPerform(_ action: KeyAction, now: Duration) {
-    if case .orphan(let pod) = action, let owner = owners[pod.uid] {
-      wakes[owner] = now + Self.wakeDelay
-    }
+    if case .orphan = action, let lastOwner { wakes[lastOwner] = now + Self.wakeDelay }
   }
 
   /// A permit does not stop its application when it expires. An eviction that fails halfway would erase

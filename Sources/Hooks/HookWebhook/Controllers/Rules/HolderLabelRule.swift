@@ -21,6 +21,8 @@ struct HolderLabelRule: KeyRule {
   private var labeled: Set<String> = []
   /// The changes that have just succeeded, by UID.
   private var recent: [String: (isHolder: Bool, at: Duration)] = [:]
+  /// When the last changes were requested, and how many of them have not succeeded.
+  private var attempt = (at: Duration.zero, failures: 0)
 
   mutating func decide(_ view: KeyView) throws(KeyView.Query) -> Decision {
     var decision = Decision()
@@ -30,6 +32,9 @@ struct HolderLabelRule: KeyRule {
     labeled.formIntersection(pods.map(\.reference.uid))
     recent = recent.filter { view.now - $1.at < Self.retryInterval }
     if pods.isEmpty { return decision }
+    if attempt.failures > 0, !decision.hasReached(attempt.at + Self.retryInterval, now: view.now) {
+      return decision
+    }
     // A Pod whose label must be removed first may be missing.
     guard view.hasAllPods, let record = try view.record(allowsCached: true) else {
       decision.decideAgain(at: view.now + Self.retryInterval)
@@ -53,9 +58,10 @@ struct HolderLabelRule: KeyRule {
       }
     }
     decision.actions += additions
+    attempt = (view.now, decision.actions.count)
     if view.isStoreWatched {
       decision.decideAgain(at: record.expiresAt)
-    } else if decision.actions.isEmpty {
+    } else {
       decision.decideAgain(at: view.now + Self.pollInterval(for: pods, view))
     }
     return decision
@@ -63,6 +69,7 @@ struct HolderLabelRule: KeyRule {
 
   mutating func didPerform(_ action: KeyAction, now: Duration) {
     guard case .setHolderLabel(let pod, let isHolder) = action else { return }
+    attempt.failures -= 1
     recent[pod.uid] = (isHolder, now)
     if !isHolder { labeled.remove(pod.uid) }
   }

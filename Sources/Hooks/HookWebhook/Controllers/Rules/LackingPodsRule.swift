@@ -28,8 +28,10 @@ struct LackingPodsRule: KeyRule {
     let due = progress.filter { $1.dueAt <= view.now }.sorted { $0.value.dueAt < $1.value.dueAt }
     for controller in due.prefix(Self.controllersPerDecision).map(\.key) {
       progress[controller]?.dueAt = view.now + Self.interval
-      // After a failure, the controller counts as before.
-      guard let suspect = view.suspects[controller], let state = try view.state(of: controller)
+      // After a failure, or while its status may be outdated, the controller counts as before.
+      guard let suspect = view.suspects[controller],
+        suspect.wait?.notBefore ?? view.now <= view.now,
+        let state = try view.state(of: controller)
       else { continue }
       progress[controller]?.key = nil
       if case .lacksPods(let key, let policy) = state,

@@ -88,6 +88,7 @@ struct NoticeRule: KeyRule {
     let record = try view.record(allowsCached: true)
     for holder in record.map({ $0.holders + $0.waiters }) ?? [] where holder.issuer == issuer {
       guard let uid = holder.podUID, !known.contains(uid), missing[uid] == nil,
+        (1...253).contains(holder.pod.utf8.count), uid.utf8.count <= 64,
         missing.count < Self.maximumUnseenPods
       else { continue }
       let reference = PodReference(namespace: view.key.namespace, name: holder.pod, uid: uid)
@@ -125,10 +126,13 @@ struct NoticeRule: KeyRule {
     var actions: [KeyAction] = []
     let holdersAndWaiters = Set((record.holders + record.waiters).compactMap(\.podUID))
     for (uid, pod) in missing where pod.overdueAt <= view.now {
-      let isInStore = holdersAndWaiters.contains(uid) && record.role(ofUID: uid) != .absent
+      // A Pod that has had a node may be in the part of a long wait queue that is not shown.
+      let isRecent = pod.node != nil && view.now - pod.overdueAt < Self.missingLifetime
+      let isInStore =
+        record.role(ofUID: uid) != .absent && (isRecent || holdersAndWaiters.contains(uid))
       guard isInStore || view.directRenewer?.uid == uid else {
         let isStranded = pod.node.map(view.unreadyNodes.contains) == true
-        if !isStranded || view.now - pod.overdueAt >= Self.missingLifetime { missing[uid] = nil }
+        if !isStranded || !isRecent { missing[uid] = nil }
         continue
       }
       switch try view.isGone(pod.reference) {

@@ -16,10 +16,10 @@ package final class WorkQueue<Key: Hashable & Sendable>: Sendable {
   /// The most keys that run at once, and the most of one namespace.
   package static var workers: Int { 64 }
   static var workersPerNamespace: Int { 8 }
-  /// A key that asks to run again this late or later is polling. A namespace gets one poll per
-  /// ``pollSpacing``, so its polls become slower instead of more.
-  static var pollThreshold: Duration { .milliseconds(300) }
+  /// A namespace gets one poll in this time, so its polls become slower instead of more.
   static var pollSpacing: Duration { .milliseconds(10) }
+  /// Polls after a shorter delay are spaced separately, so that they do not wait for the others.
+  private static var promptDelay: Duration { .milliseconds(300) }
   /// How many polls can be due together without being spaced, and the longest that one is put off.
   private static var pollBurst: Int { 100 }
   private static var maximumPollDelay: Duration { .seconds(60) }
@@ -28,12 +28,17 @@ package final class WorkQueue<Key: Hashable & Sendable>: Sendable {
   /// A sleep that is cancelled keeps its timer until it would have ended.
   private static var maximumSleep: Duration { .seconds(1) }
 
-  private struct Timer: Comparable {
-    enum Kind { case prompt, poll, spacedPoll }
+  private struct Lane: Hashable {
+    let namespace: String
+    let isPrompt: Bool
+  }
 
-    let at: Duration
+  private struct Timer: Comparable {
+    var at: Duration
     let key: Key
-    let kind: Kind
+    let lane: Lane
+    /// Whether it has been put off until its turn.
+    var isSpaced = false
 
     static func < (left: Self, right: Self) -> Bool { left.at < right.at }
   }
@@ -47,7 +52,7 @@ package final class WorkQueue<Key: Hashable & Sendable>: Sendable {
     /// Also has timers that ``timersByKey`` has replaced.
     var timers = Heap<Timer>()
     var timersByKey: [Key: Timer] = [:]
-    var lastPolls: [String: Duration] = [:]
+    var lastPolls: [Lane: Duration] = [:]
   }
 
   private let time: any TimeSource
@@ -124,13 +129,11 @@ package final class WorkQueue<Key: Hashable & Sendable>: Sendable {
       state.runningByNamespace[namespace] = count > 0 ? count : nil
       if state.added.remove(key) != nil { return add(key, to: &state) }
       guard let dueAt else { return state.timersByKey[key] = nil }
-      let kind: Timer.Kind = dueAt - now < Self.pollThreshold ? .prompt : .poll
-      if let old = state.timersByKey[key],
-        old.at <= dueAt || old.kind == .spacedPoll && kind == .poll
-      {
+      let lane = Lane(namespace: namespace, isPrompt: dueAt - now < Self.promptDelay)
+      if let old = state.timersByKey[key], old.at <= dueAt || old.isSpaced && old.lane == lane {
         return
       }
-      set(Timer(at: max(dueAt, now + Self.minimumDelay), key: key, kind: kind), in: &state)
+      set(Timer(at: max(dueAt, now + Self.minimumDelay), key: key, lane: lane), in: &state)
     }
     wakeup.signal()
   }
@@ -144,14 +147,14 @@ package final class WorkQueue<Key: Hashable & Sendable>: Sendable {
   }
 
   private func fireTimers(_ state: inout State, now: Duration) {
-    while let timer = state.timers.min, timer.at <= now {
+    while var timer = state.timers.min, timer.at <= now {
       state.timers.removeMin()
       guard state.timersByKey[timer.key] == timer else { continue }
       state.timersByKey[timer.key] = nil
-      let turn =
-        timer.kind == .poll ? takePollTurn(in: namespace(timer.key), &state, now: now) : now
-      if turn > now {
-        set(Timer(at: turn, key: timer.key, kind: .spacedPoll), in: &state)
+      if !timer.isSpaced { timer.at = takeTurn(in: timer.lane, &state, now: now) }
+      if timer.at > now {
+        timer.isSpaced = true
+        set(timer, in: &state)
       } else {
         add(timer.key, to: &state)
       }
@@ -159,10 +162,10 @@ package final class WorkQueue<Key: Hashable & Sendable>: Sendable {
     if state.lastPolls.count > 1024 { state.lastPolls = state.lastPolls.filter { $1 > now } }
   }
 
-  private func takePollTurn(in namespace: String, _ state: inout State, now: Duration) -> Duration {
+  private func takeTurn(in lane: Lane, _ state: inout State, now: Duration) -> Duration {
     let earliest = now - Self.pollSpacing * Self.pollBurst
-    let next = max(state.lastPolls[namespace] ?? earliest, earliest) + Self.pollSpacing
-    state.lastPolls[namespace] = min(next, now + Self.maximumPollDelay)
+    let next = max(state.lastPolls[lane] ?? earliest, earliest) + Self.pollSpacing
+    state.lastPolls[lane] = min(next, now + Self.maximumPollDelay)
     return min(next, now + Self.maximumPollDelay)
   }
 }

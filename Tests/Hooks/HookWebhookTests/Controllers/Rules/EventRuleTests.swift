@@ -44,6 +44,24 @@ import Testing
     #expect(runner.run(until: 19) == expected)
   }
 
+  @Test func theCauseOfACutOffIsLookedUpOnceAndForAFewPodsAtATime() throws {
+    var runner = RuleRunner(EventRule(), try (0..<20).map { try .running("p\($0)", holds: false) })
+    runner.hasObsoleteCA = true
+    #expect(runner.run(until: 10).count { $0.hasSuffix("obsoleteCA") } == 8)
+    _ = runner.run(until: 60)
+    #expect(runner.queries.count { $0 != .record(allowsCached: true) } == 20)
+  }
+
+  @Test func aLossIsReportedEvenIfThePodIsDeletedAtOnce() throws {
+    var runner = RuleRunner(EventRule(), [try ManagedPod(WatchedPods.pod())])
+    runner.decide()
+    runner.view.pods = []
+    runner.view.deletedPods = [
+      try ManagedPod(WatchedPods.pod(others: [restarted("a", ran: 10...20)]))
+    ]
+    #expect(runner.decide() == ["app-0 lost"])
+  }
+
   @Test func aWaitingPodIsCheckedEveryMinuteAndReportedEveryHalfHour() throws {
     var runner = RuleRunner(EventRule(), [try .running(holds: false)])
     runner.record = KeyRecord(held: ["b"], waiting: ["a"])

@@ -41,6 +41,15 @@ import Testing
     #expect(!runner.queries.contains(.record(allowsCached: true)))
   }
 
+  @Test func eachEvictionFollowsAReadOfItsOwnAndOneThatFailsHoldsUpNoOther() throws {
+    var runner = runner(try pod())
+    runner.view.pods.append(try .running("b"))
+    runner.failing = ["force out a"]
+    #expect(runner.decide(at: 20) == ["force out a"])
+    #expect(runner.decide() == ["force out b"])
+    #expect(runner.queries.count == 2)
+  }
+
   @Test func neitherADeferredPodNorOneWithAPermitIsEvicted() throws {
     var deferred = runner(try .running(holds: false, condition: .deferred))
     #expect(deferred.run(until: 60) == [])

@@ -49,7 +49,14 @@ import Testing
     runner.record = KeyRecord(held: ["a"])
     #expect(runner.decide() == ["+a"])
     runner.record = KeyRecord(held: ["b"])
-    #expect(runner.decide() == ["-a", "+b"])
+    #expect(runner.decide(at: 1) == ["-a", "+b"])
+  }
+
+  @Test func aChangeThatFailsIsRetriedOnceASecond() throws {
+    var runner = try runner(standbys: ["a"])
+    runner.failing = ["+a"]
+    runner.record = KeyRecord(held: ["a"])
+    #expect([0, 0.5, 1].map { runner.decide(at: $0) } == [["+a"], [], ["+a"]])
   }
 
   @Test func aChangeIsRepeatedOnlyIfTheWatchHasNotShownItForASecond() throws {

@@ -97,6 +97,13 @@ import Testing
     #expect(runner.decide() == Array(repeating: "post overdue", count: count))
   }
 
+  @Test func aDeletedPodMayBeInTheHiddenPartOfALongWaitQueue() throws {
+    var runner = RuleRunner(NoticeRule())
+    runner.view.deletedPods = [try .running()]
+    runner.record = KeyRecord(held: [], waiting: (0..<100).map(String.init))
+    #expect(runner.run(until: 1000).last == "360: post overdue")
+  }
+
   @Test func inventedHoldersCostABoundedNumberOfRequests() throws {
     var runner = RuleRunner(NoticeRule(), [try .running("new", holds: false)], resource: .permit)
     runner.view.issuer = "own"

@@ -109,6 +109,14 @@ import Testing
     #expect(runner.run(until: 20).last == "20: k invalid_expiration 1")
   }
 
+  @Test func aControllerIsNotForgottenBeforeItsStatusCanShowALostPod() {
+    var runner = makeRunner(LackingPodsRule(), .granted, .complete)
+    runner.decide()
+    runner.view.suspects[controller("a")]?.wait = .init(
+      since: .seconds(19), renewedAt: .seconds(19), notBefore: .seconds(22), wantsKey: false)
+    #expect(runner.decide(at: 20) == ["no series"])
+  }
+
   @Test func aControllerThatCannotBeReadIsForgottenAfterAMinute() {
     var runner = makeRunner(LackingPodsRule(), .taken, .unknown)
     #expect(runner.run(until: 60).filter { $0.contains("forget") } == ["60: forget a"])
