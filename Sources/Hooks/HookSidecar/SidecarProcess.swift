@@ -15,13 +15,12 @@ import StoreAccess
 struct SidecarProcess {
   let configuration: SidecarConfiguration
   let stores: StoreFactory
-  /// One thread is enough for occasional renewals and one probe per second.
-  let eventLoopGroup = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+  let eventLoopGroup = SidecarThread.eventLoopGroup
+  let time: any TimeSource = EventLoopTime()
   private let probeAddress: ListenAddress
   private let telemetry: Telemetry
 
   var logger: Logger { telemetry.logger }
-  var time: any TimeSource { EventLoopTime(eventLoopGroup.next()) }
 
   /// Protects the process's credentials, and bootstraps its logs and metrics.
   init(_ options: SidecarOptions, identity: HookIdentity) {
@@ -60,10 +59,9 @@ struct SidecarProcess {
           (try? SmallFile.read(file.path, limit: 1024)).map { String(decoding: $0, as: UTF8.self) }
         }, didStart: ResidentCode.release,
         setTerminationMessage: { Self.writeTerminationMessage($0) }))
-    let routes = sidecar.routes(registry: telemetry.registry)
-    let probes = try MonitorServer(
-      name: "probes", address: probeAddress, option: "probe-address",
-      eventLoopGroup: eventLoopGroup, logger: logger, respond: routes.respond)
+    let probes = ProbeServer(
+      socket: try ListenSocket(probeAddress, option: "probe-address"),
+      routes: sidecar.routes(registry: telemetry.registry), logger: logger)
     // Services stop in reverse order, so the store and probes still work during the release.
     let runner = ServiceRunner(
       [
@@ -72,9 +70,7 @@ struct SidecarProcess {
         .init(sidecar, name: "sidecar", whenFinished: .stop),
       ], grace: configuration.shutdownLimit, logger: logger)
     // A timer or a response then wakes only one thread.
-    try await withTaskExecutorPreference(EventLoopTaskExecutor(eventLoopGroup.next())) {
-      try await runner.run()
-    }
+    try await withTaskExecutorPreference(SidecarThread.executor) { try await runner.run() }
   }
 
   /// Replaces the container's termination message. Does nothing outside Kubernetes.

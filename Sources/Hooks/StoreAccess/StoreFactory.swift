@@ -26,7 +26,7 @@ package struct StoreFactory: Sendable {
   private let isOneShot: Bool
   private let eventLoopGroup: any EventLoopGroup
   private let logger: Logger
-  private let time = SystemTime()
+  private let time = EventLoopTime()
 
   /// Creates a factory.
   ///

@@ -1,4 +1,5 @@
 import ArgumentParser
+import HookSidecar
 import HookWebhook
 import PodContract
 import ServiceKit
@@ -6,8 +7,10 @@ import ServiceKit
 @main
 struct Program {
   static func main() async {
-    await CommandLineProgram.main(
-      AtLeastSemaphorePodHook.self, refusing: WebhookOptions.originalSettings)
+    await withTaskExecutorPreference(SidecarThread.executorIfSidecar) { () -> Void in
+      await CommandLineProgram.main(
+        AtLeastSemaphorePodHook.self, refusing: WebhookOptions.originalSettings)
+    }
   }
 }
 

@@ -65,7 +65,7 @@ package struct WebhookProcess {
   ) async throws {
     // A tenant can make objects of several megabytes, and malloc must not keep that memory.
     LargeAllocations.returnToSystem()
-    let time = SystemTime()
+    let time = EventLoopTime()
     let share = FairShare(
       "store requests", slots: StoreFactory.maximumTenantOperations, waitingPerKey: 4096, time: time
     )

@@ -1,21 +1,23 @@
 import Core
 import NIOCore
+import NIOPosix
 
-/// The clocks of `SystemTime`, with timers on an event loop.
+/// The clocks of `SystemTime`. A task that runs on an event loop sleeps on a timer of that loop.
 ///
 /// A timer of the Swift runtime wakes two threads, even after it was cancelled. For a process that is
 /// idle between requests, that is a large part of its CPU time.
-struct EventLoopTime: TimeSource {
+package struct EventLoopTime: TimeSource {
   private let system = SystemTime()
-  private let eventLoop: any EventLoop
 
-  /// - Parameter eventLoop: Must run for as long as any task sleeps.
-  init(_ eventLoop: any EventLoop) { self.eventLoop = eventLoop }
+  package init() {}
 
-  var now: Duration { system.now }
-  var unixMilliseconds: Int { system.unixMilliseconds }
+  package var now: Duration { system.now }
+  package var unixMilliseconds: Int { system.unixMilliseconds }
 
-  func sleep(until instant: Duration) async throws {
+  package func sleep(until instant: Duration) async throws {
+    guard let eventLoop = MultiThreadedEventLoopGroup.currentEventLoop else {
+      return try await system.sleep(until: instant)
+    }
     try Task.checkCancellation()
     let timer = eventLoop.scheduleTask(in: TimeAmount(max(instant - now, .zero))) {}
     try await withTaskCancellationHandler {
