@@ -33,7 +33,7 @@ struct FailureDetector: Sendable {
   /// The backoff starts over after a turn that lasted this long, like the kubelet's.
   static let backoffResetTime = Duration.seconds(600)
   private static let interval = Duration.seconds(1)
-  /// The same for a Pod that pauses, or that has been waiting or running for the failure timeout.
+  /// The same for a Pod that pauses, or whose application has run for the failure timeout.
   private static let slowInterval = Duration.seconds(5)
   /// How often notices are read, and how often by a holder under which nothing runs.
   private static let noticeInterval = Duration.seconds(15)
@@ -65,7 +65,12 @@ struct FailureDetector: Sendable {
     while true {
       let wasSteady = !isOverdue && time.now - steadySince >= Self.failureTimeout
       let untilRead = max(noticesReadAt + Self.noticeInterval - time.now, Self.interval)
-      try await time.sleep(for: wasSteady ? min(Self.slowInterval, untilRead) : Self.interval)
+      if wasSteady, status.grant(at: time.now) == nil {
+        try await waitForGrant(timeout: untilRead)
+        heldSince = time.now
+      } else {
+        try await time.sleep(for: wasSteady ? min(Self.slowInterval, untilRead) : Self.interval)
+      }
       let now = time.now
       let isHeld = status.grant(at: now) != nil
       if !isHeld { heldSince = now }
@@ -76,10 +81,12 @@ struct FailureDetector: Sendable {
       if !isHeld || isRunning || wasSteady { idleSince = now }
       let isIdle = now - idleSince >= Self.failureTimeout
       var isStranded = wasStranded.current
-      if !isIdle, let report = effects.notices?.overdueReport {
-        if report.isOverdue { isOverdue = true }
-        // A store that reports this also refuses an overdue waiter, which can therefore learn it late.
-        noticesReadAt = isHeld ? max(noticesReadAt, report.time) : now
+      if let report = effects.notices?.lastReport {
+        if report.isPosted[.overdue] == true { isOverdue = true }
+        if !isIdle || report.isPosted[.stranded] == false {
+          // A store that reports notices also refuses an overdue waiter, which can learn that late.
+          noticesReadAt = isHeld ? max(noticesReadAt, report.time) : now
+        }
       }
       if now - noticesReadAt >= (isIdle ? Self.idleNoticeInterval : Self.noticeInterval) {
         noticesReadAt = now
@@ -95,6 +102,12 @@ struct FailureDetector: Sendable {
       wasStranded.update { [isStranded] in $0 = isStranded }
       return .cannotRun(turn: now - heldSince)
     }
+  }
+
+  private func waitForGrant(timeout: Duration) async throws {
+    let now = time.now
+    try? await time.withDeadline(now + timeout) { try await status.waitForGrant(validAt: now) }
+    try Task.checkCancellation()
   }
 
   /// Waits after giving way. Returns early if the key is unused, as when the waiter was dead, and
@@ -119,8 +132,14 @@ struct FailureDetector: Sendable {
     return await isPosted(.refused) ? .awaited : queue
   }
 
-  /// Returns false if the store cannot tell, and logs the first of such failures in a row.
+  /// Asks the store, unless a response has just told. Returns false if the store cannot tell, and logs
+  /// the first of such failures in a row.
   private func isPosted(_ kind: Notice.Kind) async -> Bool {
+    if let report = effects.notices?.lastReport, time.now - report.time < Self.interval,
+      let isPosted = report.isPosted[kind]
+    {
+      return isPosted
+    }
     let notice = Notice(kind, key: configuration.key, podUID: configuration.podUID)
     let deadline = time.now + StoreRetrier.attemptTimeout
     do throws(StoreError) {

@@ -80,6 +80,7 @@ final class LockSidecar: PodSidecar {
 
   private func renewUntilLost(_ first: LockGrant, _ holder: Holder) async throws -> LossReason {
     var grant = first
+    var isRemembered = false
     var next = timing.nextRenewal(of: grant, after: time.now, jitter: .random(in: -1...1))
     while true {
       let giveUpAt = timing.giveUpTime(grant)
@@ -94,7 +95,9 @@ final class LockSidecar: PodSidecar {
         metrics.renewed.increment()
         metrics.timeLeft.record(duration: grant.validUntil - time.now)
         grant = renewed
-        publish(grant, as: holder)
+        // Renewals make up for an earlier write that failed, as on a full volume.
+        if !isRemembered { isRemembered = remember(grant, as: holder) }
+        publish(grant)
         next = timing.nextRenewal(of: grant, after: time.now, jitter: .random(in: -1...1))
       } catch {
         try Task.checkCancellation()
@@ -123,15 +126,22 @@ final class LockSidecar: PodSidecar {
   ) -> LockGrant {
     runtime.recordAcquisition()
     logger.notice(message, metadata: ["fencingToken": "\(grant.fencingToken)"])
-    publish(grant, as: holder)
+    remember(grant, as: holder)
+    publish(grant)
     return grant
   }
 
-  /// Makes a new or renewed grant visible to the supervisors, the probes and a restarted sidecar.
-  private func publish(_ grant: LockGrant, as holder: Holder) {
-    // Each renewal makes up for an earlier write that failed, as on a full volume.
+  /// Saves the lock for a restarted sidecar, and returns whether it was saved already.
+  @discardableResult
+  private func remember(_ grant: LockGrant, as holder: Holder) -> Bool {
     let record = LockRecord(token: grant.token, holder: holder)
-    if supervisors.history != .acquired(record) { supervisors.remember(record) }
+    if supervisors.history == .acquired(record) { return true }
+    supervisors.remember(record)
+    return false
+  }
+
+  /// Makes a new or renewed grant visible to the supervisors and the probes.
+  private func publish(_ grant: LockGrant) {
     let giveUpAt = timing.giveUpTime(grant)
     status.hold(
       grant.token,

@@ -14,6 +14,8 @@ final class SidecarStatus: Sendable {
     var validUntil: Duration?
     /// When the sidecar stops reporting it as held; `nil` for permits, which fail open.
     var giveUpAt: Duration?
+
+    fileprivate func isValid(at now: Duration) -> Bool { giveUpAt.map { now < $0 } ?? true }
   }
 
   private struct State: Sendable {
@@ -37,9 +39,13 @@ final class SidecarStatus: Sendable {
 
   /// The current grant, or `nil` if nothing is held at `now`.
   func grant(at now: Duration) -> Grant? {
-    guard let grant = state.current.grant else { return nil }
-    if let giveUpAt = grant.giveUpAt, now >= giveUpAt { return nil }
+    guard let grant = state.current.grant, grant.isValid(at: now) else { return nil }
     return grant
+  }
+
+  /// Waits until ``grant(at:)`` has a grant for this instant.
+  func waitForGrant(validAt now: Duration) async throws {
+    _ = try await state.first { $0.grant?.isValid(at: now) == true ? true : nil }
   }
 
   /// - Parameter token: `nil` if a restarted sidecar does not know its token yet.

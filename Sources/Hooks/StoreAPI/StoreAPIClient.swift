@@ -81,7 +81,7 @@ package final class StoreAPIClient: NoticeReader {
   private let makeTransport: HTTPTransport.Factory
   private let state = Mutex(State())
   /// Shared with the clients of witnesses.
-  private let lastReport: Observed<OverdueReport?>
+  private let report: Observed<NoticeReport?>
   private let errors: Counter
   private let durations: Timer
   private let background = AsyncStream.makeStream(
@@ -96,11 +96,11 @@ package final class StoreAPIClient: NoticeReader {
 
   init(
     _ settings: Settings, time: any TimeSource, credentials: CredentialCache? = nil,
-    lastReport: Observed<OverdueReport?> = Observed(nil),
+    report: Observed<NoticeReport?> = Observed(nil),
     makeTransport: @escaping HTTPTransport.Factory
   ) {
     self.settings = settings
-    self.lastReport = lastReport
+    self.report = report
     self.makeTransport = makeTransport
     self.time = time
     self.credentials = credentials ?? CredentialCache(path: settings.stateFile, time: time)
@@ -124,7 +124,7 @@ package final class StoreAPIClient: NoticeReader {
     settings.ticket = witness.ticket
     return StoreAPIClient(
       settings, time: time, credentials: CredentialCache(path: nil, time: time),
-      lastReport: lastReport, makeTransport: makeTransport)
+      report: report, makeTransport: makeTransport)
   }
 
   /// Whether the next request can reuse a connection.
@@ -174,7 +174,7 @@ package final class StoreAPIClient: NoticeReader {
     }
   }
 
-  package var overdueReport: OverdueReport? { lastReport.current }
+  package var lastReport: NoticeReport? { report.current }
 
   /// This is left out of the store's metrics, because it succeeds without the API server.
   package func isPosted(_ notice: Notice, deadline: Duration) async throws(StoreError) -> Bool {
@@ -216,9 +216,8 @@ package final class StoreAPIClient: NoticeReader {
     // Leaves time for the store's own error to arrive.
     request.timeout = (timeout * 0.9).inMilliseconds
     let start = time.now
-    var report: OverdueReport?
-    // A deletion is never undone, but a replica that is cut off may not know of it.
-    defer { lastReport.update { [report] in if $0?.isOverdue != true { $0 = report } } }
+    var notices: NoticeReport?
+    defer { record(notices) }
     let (status, body) = try await exchange(operation, request, timeout: timeout) {
       ($0.status, try await $0.collect(upTo: StoreResponse.maximumBytes))
     }
@@ -228,12 +227,21 @@ package final class StoreAPIClient: NoticeReader {
       if status >= 500 || status == 429 { leaveReplica() }
       throw failure(request.key, "returned \(status): \(response?.message ?? "no reason")")
     }
-    report = response?.isOverdue.map { OverdueReport(isOverdue: $0, time: start) }
+    notices = response?.noticeReport(askedAt: start)
     if let received = response?.credentials { credentials.update(with: received) }
     guard let value = response.flatMap(decode) else {
       throw failure(request.key, "the response to \(operation.path) is malformed")
     }
     return value
+  }
+
+  private func record(_ new: NoticeReport?) {
+    report.update { report in
+      guard report?.isPosted[.overdue] == true else { return report = new }
+      // A deletion is never undone, but a replica that is cut off may not know of it.
+      report = new ?? report
+      report?.isPosted[.overdue] = true
+    }
   }
 
   /// Repeats a watch until the task is cancelled. A failure is a wakeup too, so that the waiter
@@ -268,9 +276,11 @@ package final class StoreAPIClient: NoticeReader {
     }
     var used: (any HTTPTransport)?
     do {
+      // A ticket says all that a witness needs.
+      let body = operation == .promise ? [] : [ByteBuffer(bytes: try request.encoded())]
       let message = HTTPUpstreamRequest(
-        .POST, operation.path, headers: headers,
-        body: .bytes([ByteBuffer(bytes: try request.encoded())]), isIdempotent: operation != .pop,
+        .POST, operation.path, headers: headers, body: .bytes(body),
+        isIdempotent: operation != .pop,
         responseTimeout: operation.isWatch ? Self.silenceTimeout : HedgedRequest.timeout)
       let upstream = try currentUpstream(allowsDNS: timeout > HedgedRequest.hedgeTimeout * 0.8)
       used = upstream

@@ -55,10 +55,10 @@ struct StoreAPIHandler: Sendable {
     try rateLimit.countRequest(of: pod.reference.uid)
     // A promise takes no slot of the store, which may all wait for the API server.
     if let ticket = pod.ticket {
-      let promise = endpoint.witness?.promise(ticket)
+      let response = StoreResponse(promise: endpoint.witness?.promise(ticket))
       // A ticket does not show that its Pod still exists.
-      let isOverdue = promise == .declined ? nil : await isOverdue(pod)
-      return .body(StoreResponse(promise: promise, isOverdue: isOverdue))
+      if response.promise == .declined { return .body(response) }
+      return .body(await addingNotices(of: pod, to: response))
     }
     let request = try StoreRequest(validating: body)
     // A slow body must not use up the store's time.
@@ -74,7 +74,7 @@ struct StoreAPIHandler: Sendable {
           let timeout = min(deadline - time.now, HedgedRequest.hedgeTimeout) / 3
           credentials = await tokens.credentials(for: pod, deadline: time.now + timeout)
         }
-        let isOverdue = await isOverdue(pod)
+        let isOverdue = await isPosted(.overdue, for: pod)
         if isOverdue == true, operation.isAcquisition {
           try await refuse(operation, request, ofOverdue: pod, deadline)
         }
@@ -85,8 +85,7 @@ struct StoreAPIHandler: Sendable {
           notices: notices, deadline: deadline)
         guard case .body(var response) = reply else { return reply }
         response.credentials = credentials
-        response.isOverdue = isOverdue
-        return .body(response)
+        return .body(await addingNotices(of: pod, to: response))
       }
     } catch let error as StoreError {
       throw StoreAPIError(error)
@@ -95,10 +94,19 @@ struct StoreAPIHandler: Sendable {
     }
   }
 
+  private func addingNotices(of pod: AdmittedPod, to response: StoreResponse) async -> StoreResponse
+  {
+    var response = response
+    response.isOverdue = await isPosted(.overdue, for: pod)
+    response.isStranded = await isPosted(.stranded, for: pod)
+    response.isRefused = await isPosted(.refused, for: pod)
+    return response
+  }
+
   /// Notices come from the cache of the Leases, so this does not wait.
-  private func isOverdue(_ pod: AdmittedPod) async -> Bool? {
+  private func isPosted(_ kind: Notice.Kind, for pod: AdmittedPod) async -> Bool? {
     try? await notices.isPosted(
-      Notice(.overdue, key: pod.key, podUID: pod.reference.uid),
+      Notice(kind, key: pod.key, podUID: pod.reference.uid),
       deadline: time.now + StoreRequest.minimumTimeout)
   }
 
@@ -151,7 +159,8 @@ struct StoreAPIHandler: Sendable {
         try? await cancelWhenGracefulShutdown {
           while time.now < end {
             signal.yield()
-            try await time.sleep(until: min(time.now + StoreRequest.keepaliveInterval, end))
+            let next = (time.now + StoreRequest.keepaliveInterval).coalesced
+            try await time.sleep(until: min(next, end))
           }
         }
         // A replica that shuts down must not send all its waiters to the next one at once.

@@ -27,8 +27,19 @@ struct StoreResponse: StoreMessage {
   var permits: [InFlightPermit]?
   var overLength: Int64?
   var credentials: SidecarCredentials?
-  /// Whether the caller is past its deletion deadline. This saves it a request for that notice.
+  /// Whether the caller has each kind of notice. This saves it the requests for them.
   var isOverdue: Bool?
+  var isStranded: Bool?
+  var isRefused: Bool?
+
+  /// Returns nil if the response does not report notices.
+  func noticeReport(askedAt time: Duration) -> NoticeReport? {
+    guard let isOverdue else { return nil }
+    var report = NoticeReport(isPosted: [.overdue: isOverdue], time: time)
+    report.isPosted[.stranded] = isStranded
+    report.isPosted[.refused] = isRefused
+    return report
+  }
 
   func grant(validUntil: Duration) -> LockGrant? {
     guard let token, let fencingToken else { return nil }

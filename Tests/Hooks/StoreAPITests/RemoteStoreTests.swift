@@ -130,13 +130,24 @@ import Testing
     }
   }
 
+  @Test(arguments: [Notice.Kind.overdue, .stranded, .refused])
+  func eachResponseBringsAllNotices(posted: Notice.Kind) async throws {
+    try await withServer { client, _ async throws in
+      try await notices.post(Notice(posted, key: Self.key, podUID: "uid-0"), deadline: deadline)
+      _ = try await RemoteLockStore(client: client).inspect(Self.key, deadline: deadline)
+      var expected: [Notice.Kind: Bool] = [.overdue: false, .stranded: false, .refused: false]
+      expected[posted] = true
+      #expect(client.lastReport?.isPosted == expected)
+    }
+  }
+
   @Test func eachResponseSaysWhetherThePodIsOverdue() async throws {
     try await withServer { client, tokenFile async throws in
       func reportAfterARequest() async -> Bool? {
         _ = try? await RemoteLockStore(client: client).inspect(Self.key, deadline: deadline)
-        return client.overdueReport?.isOverdue
+        return client.lastReport?.isPosted[.overdue]
       }
-      #expect(client.overdueReport?.isOverdue == nil)
+      #expect(client.lastReport?.isPosted[.overdue] == nil)
       #expect(await reportAfterARequest() == false)
       try "bad".write(toFile: tokenFile, atomically: true, encoding: .utf8)
       #expect(await reportAfterARequest() == nil)

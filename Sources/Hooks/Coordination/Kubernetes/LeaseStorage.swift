@@ -279,7 +279,8 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
         }
       }
       while !Task.isCancelled {
-        let delay = timeUntilFree > .zero ? min(timeUntilFree, Self.recentAge) : .seconds(1)
+        let untilCheck = (time.now + Self.recentAge).coalesced - time.now
+        let delay = timeUntilFree > .zero ? min(timeUntilFree, untilCheck) : .seconds(1)
         let due = time.now + delay
         try? await change.wait(timeout: delay, time: time)
         if time.now >= due, timeUntilFree <= .zero { onWakeup() }

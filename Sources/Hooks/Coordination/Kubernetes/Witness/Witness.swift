@@ -213,22 +213,31 @@ package final class Witness: Service {
   private func freeLocksWhenDue() async throws {
     while true {
       let now = time.now
-      let owners = storage.cache.all.compactMapValues(\.state.owner).filter { $1.witness != nil }
-      let ends = owners.compactMap { lock, owner in end(of: lock, owner).map { (lock, $0) } }
-      let delayed = owners.filter { isFailoverDelayed($1, now: now) }
-      delayedLocks.record(delayed.count)
-      let confirmed = delayed.filter { _, owner in isOutOfService(owner) }
-      for lock in ends.filter({ $1 <= now }).map(\.0) + confirmed.keys {
-        guard beingFreed.withLock({ $0.count < Self.maximumBacklog && $0.insert(lock).inserted })
-        else { continue }
-        releaser.submit { [self] in
-          await free(lock)
-          beingFreed.withLock { _ = $0.remove(lock) }
+      var next = now + .seconds(1)
+      var delayedCount = 0
+      for (lock, entry) in storage.cache.all {
+        guard let owner = entry.state.owner else { continue }
+        if let end = end(of: lock, owner) {
+          if end <= now { freeInBackground(lock) } else { next = min(next, end) }
         }
+        guard isFailoverDelayed(owner, now: now) else { continue }
+        delayedCount += 1
+        if isOutOfService(owner) { freeInBackground(lock) }
       }
-      promises.withLock { $0 = $0.filter { now - $1 < Self.promiseRetention } }
-      let next = ends.map(\.1).filter { $0 > now }.min()
-      try await time.sleep(until: min(next ?? now + .seconds(1), now + .seconds(1)))
+      delayedLocks.record(delayedCount)
+      promises.withLock { promises in
+        for (lock, at) in promises where now - at >= Self.promiseRetention { promises[lock] = nil }
+      }
+      try await time.sleep(until: next)
+    }
+  }
+
+  private func freeInBackground(_ lock: NamespacedKey) {
+    guard beingFreed.withLock({ $0.count < Self.maximumBacklog && $0.insert(lock).inserted })
+    else { return }
+    releaser.submit { [self] in
+      await free(lock)
+      beingFreed.withLock { _ = $0.remove(lock) }
     }
   }
 

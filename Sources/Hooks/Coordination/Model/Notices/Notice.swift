@@ -33,6 +33,7 @@ package struct Notice: Sendable, Hashable {
   /// Where the notice is stored. The tenant's namespace comes first, for the stores' access rules.
   var storageKey: NamespacedKey {
     NamespacedKey(
-      namespace: "_notice.\(key.namespace)", key: "\(kind)/\(kind == .refused ? key.key : podUID)")
+      namespace: "_notice.\(key.namespace)",
+      key: "\(kind.rawValue)/\(kind == .refused ? key.key : podUID)")
   }
 }

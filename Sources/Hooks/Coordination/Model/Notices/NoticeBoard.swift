@@ -2,7 +2,7 @@
 package protocol NoticeReader: Sendable {
   /// What the last response to any request said about the reader's own Pod. Nil if that request
   /// failed, or if this store tells only when it is asked.
-  var overdueReport: OverdueReport? { get }
+  var lastReport: NoticeReport? { get }
 
   /// Returns whether a notice has been posted and has not expired. It may be a few seconds late.
   ///
@@ -11,7 +11,7 @@ package protocol NoticeReader: Sendable {
 }
 
 extension NoticeReader {
-  package var overdueReport: OverdueReport? { nil }
+  package var lastReport: NoticeReport? { nil }
 }
 
 /// Keeps the webhook's notices in the store.
