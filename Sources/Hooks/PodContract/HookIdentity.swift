@@ -118,9 +118,11 @@ package final class HookIdentity: Sendable {
       executable: "/at-least-semaphore-pod-hook", probePort: 65530, variant: variant)
   }
 
+  /// Whether this is `exactly-one-pod-hook`, in any variant.
+  package var isLock: Bool { guardName == Self.exactlyOne(variant: nil).guardName }
+
   /// Every annotation that this hook reads or writes.
   package var annotations: Set<String> {
-    let isLock = guardName == Self.exactlyOne(variant: nil).guardName
     let common: Set = [
       guardAnnotation, keyAnnotation, expirationAnnotation, policyAnnotation, standbyAnnotation,
       unguardedContainersAnnotation, imageCommandsAnnotation, resolvedCommandsAnnotation,

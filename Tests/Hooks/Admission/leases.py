@@ -109,6 +109,11 @@ class Variants(ChartCase):
             readiness = webhook.wait_until(lambda: http_client.get(f"http://{webhook.ip}:8081/readyz"), "it listens")
             self.assertEqual(readiness.status, 503)
             self.grant(namespace, group, resource, verbs.split())
+        if hook == SEMAPHORE:
+            webhook.wait_until(lambda: all(text in webhook.container("webhook").output for text in (
+                "Leases can be used", "the limits could not be read")), "it lacks only the limits")
+            self.assertEqual(http_client.get(f"http://{webhook.ip}:8081/readyz").status, 503)
+            self.grant(namespace, "", "configmaps", ["get"])
         webhook.wait_until(lambda: webhook.is_ready, "it is ready")
 
         content = pod(self.unique("app"), {f"{VARIANT}.{key}": value for key, value in guards([hook], "key").items()},

@@ -42,10 +42,10 @@ package struct QueueReader: Sendable {
 
   private func read(_ client: KubernetesClient) async throws -> QueueSnapshot {
     var queue = QueueSnapshot()
-    // Only the semaphore's webhook has limits, and the right to read them.
-    let limits = try? await KeyLimits.read(
-      ofService: identity.serviceName, in: namespace, with: client)
-    queue.setLimits(limits ?? KeyLimits())
+    if !identity.isLock {
+      queue.setLimits(
+        try await KeyLimits.read(ofService: identity.serviceName, in: namespace, with: client))
+    }
     let label = identity.queueLabel
     for (kind, selector) in [
       (BuiltInKind.job, ObjectSelector.jobs(label: label)), (.pod, .pods(label: label)),

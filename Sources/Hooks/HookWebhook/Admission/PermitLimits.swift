@@ -83,8 +83,6 @@ package final class PermitLimits: Service {
       limits.update { $0 = found }
       return nil
     } catch {
-      // Waiting does not bring a missing right, and must not keep all guarded Pods from starting.
-      if error.kind == .forbidden { limits.update { $0 = $0 ?? KeyLimits() } }
       return "\(error)"
     }
   }
