@@ -79,6 +79,12 @@ class RegistryOutages(ChartCase):
         self.restart(f"127.0.0.1:{silent.getsockname()[1]}")
         self.assert_admitted()
 
+    def test_a_saved_command_for_another_repository_is_ignored(self):
+        ((key, entry),) = self.saved().items()
+        self.cluster.patch("configmaps", LOCK, self.archive, {"data": {key: entry.replace("app:1@", "other:1@")}})
+        self.restart()
+        self.assertIn(UNKNOWN, self.refusal(self.pod()))
+
     def test_a_denial_removes_the_saved_command(self):
         self.cluster.patch("secrets", self.namespace_a, "login", login("revoked"))
         self.assertIn(UNKNOWN, self.refusal(self.pod()))

@@ -92,7 +92,9 @@ struct RegistryImageLookup: ImageLookup {
         archive?.save(nil, for: key, in: namespace)
       }
       if error.kind == .unavailable || error.kind == .timeout,
-        var saved = await archive?.command(for: key, in: namespace, timeout: deadline - .now)
+        var saved = await archive?.command(for: key, in: namespace, timeout: deadline - .now),
+        // Whoever has the webhook's token can write the archive.
+        saved.pins(image)
       {
         outcomes["stale"]?.increment()
         logger.warning(

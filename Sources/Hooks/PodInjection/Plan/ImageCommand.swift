@@ -26,6 +26,12 @@ package struct ImageCommand: Sendable, Hashable {
     self.staleReason = staleReason
   }
 
+  /// Whether ``pinnedImage`` is `image`, with a digest added unless that has one.
+  package func pins(_ image: String) -> Bool {
+    if image.contains("@") { return pinnedImage == image }
+    return pinnedImage.wholeMatch(of: #/([^@]+)@sha(?:256|512):[0-9a-f]+/#)?.1 == image[...]
+  }
+
   /// The size in bytes of what the image has supplied, as JSON.
   var encodedSize: Int {
     let words = entrypoint + arguments + [stopSignal ?? ""]

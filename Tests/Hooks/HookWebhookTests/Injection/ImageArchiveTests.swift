@@ -12,6 +12,17 @@ import Testing
     return ArchivedImages.encode(command, savedAt: savedAt)
   }
 
+  @Test(arguments: [
+    ("app:1", "app:1@sha256:0a", true), ("app@sha256:0a", "app@sha256:0a", true),
+    ("app:1", "other:1@sha256:0a", false), ("app", "app/other@sha256:0a", false),
+    ("app", "app@other/app@sha256:0a", false), ("app@sha256:0a", "app@sha256:0b", false),
+    ("app:1", "", false),
+  ])
+  func anEntryCanOnlyAddADigestToTheImage(image: String, saved: String, isValid: Bool) {
+    let command = ImageCommand(entrypoint: [], arguments: [], stopSignal: nil, pinnedImage: saved)
+    #expect(command.pins(image) == isValid)
+  }
+
   @Test func theOldestEntriesMakeRoomForBytes() {
     var images = ArchivedImages([:])
     for number in 0..<10 { images.set(value(bytes: 60 << 10, savedAt: number), for: "\(number)") }
