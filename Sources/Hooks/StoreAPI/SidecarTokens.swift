@@ -12,8 +12,10 @@ import Synchronization
 /// A sidecar starts with a token of its Pod's service account, which fails if that account is
 /// deleted. So it gets one of a *sidecar account* of the webhook, whose audience names the Pod.
 /// The API server accepts that token too, for the requests of `HolderLease`. Only an admission policy
-/// keeps it from changing every Lease, so each such token is tried against the policy first. It is
-/// also bound to an empty Secret, whose deletion revokes all tokens if the policy goes missing.
+/// keeps it from changing every Lease, so each such token is tried against the policy first.
+///
+/// Every token is bound to an empty Secret, as another policy requires. Deleting that revokes them
+/// all: the webhook does so if the policy goes missing, and an administrator after a theft.
 package final class SidecarTokens: TokenAuthority {
   /// Who the webhook is, and how long its tokens last.
   package struct Settings: Sendable {
@@ -42,7 +44,7 @@ package final class SidecarTokens: TokenAuthority {
     var canIssue = false
     /// The API server's audiences, or none unless the policy is enforced.
     var apiAudiences: [String] = []
-    /// The UID of the Secret that tokens for the API server are bound to.
+    /// The UID of the Secret that the tokens are bound to.
     var secretUID: String?
     /// Why tokens lack an ability.
     var problem: String?
@@ -164,8 +166,7 @@ package final class SidecarTokens: TokenAuthority {
   private func isGood(_ token: ServiceAccountToken?, _ status: Status) -> Bool {
     guard let token, status.apiAudiences.allSatisfy(token.audiences.contains) else { return false }
     // It may have been revoked since its last review.
-    let knowsSecret = status.secretUID != nil || status.problem == Self.missingPolicy
-    if knowsSecret, token.secretUID != status.secretUID { return false }
+    guard token.secretUID == status.secretUID else { return false }
     let issuedAt = token.validity.lowerBound
     return time.unixSeconds < issuedAt + (token.validity.upperBound - issuedAt) / 4
   }
@@ -196,12 +197,17 @@ package final class SidecarTokens: TokenAuthority {
     let audience = "\(settings.serverName)/\(pod.namespace)/\(pod.name)/\(pod.uid)"
     let token = try await client.requestToken(
       of: account(for: pod.namespace), in: settings.namespace, audiences: [audience] + apiAudiences,
-      lifetime: settings.lifetime, boundToSecret: apiAudiences.isEmpty ? nil : settings.secret)
+      lifetime: settings.lifetime, boundToSecret: settings.secret)
     guard !apiAudiences.isEmpty, let problem = try await policyProblem(for: token) else {
       return token
     }
-    update(Status(canIssue: true, problem: problem))
+    update(Status(canIssue: true, secretUID: try await applySecret(), problem: problem))
     return nil
+  }
+
+  /// Creates the Secret unless it exists, and returns its UID.
+  private func applySecret() async throws(KubernetesError) -> String {
+    try await client.applyEmptySecret(settings.secret, in: settings.namespace)
   }
 
   /// The sidecar account of a tenant's namespace. API Priority and Fairness can tell direct
@@ -221,10 +227,9 @@ package final class SidecarTokens: TokenAuthority {
     case .enforced: return nil
     case .unusable(let reason): return reason
     case .missing:
-      do throws(KubernetesError) {
+      // The tokens that were issued since the last revocation are not for the API server.
+      if status.withLock({ $0.problem }) != Self.missingPolicy {
         try await client.deleteSecret(settings.secret, in: settings.namespace)
-      } catch {
-        logger.error("sidecar tokens could not be revoked", metadata: ["reason": "\(error)"])
       }
       return Self.missingPolicy
     }
@@ -243,16 +248,14 @@ package final class SidecarTokens: TokenAuthority {
     }
     var status = Status()
     do throws(KubernetesError) {
+      status.secretUID = try await applySecret()
       let token = try await client.requestToken(
         of: account(for: settings.namespace), in: settings.namespace, audiences: [],
-        lifetime: settings.lifetime)
+        lifetime: settings.lifetime, boundToSecret: settings.secret)
       status.canIssue = true
       status.problem = try await policyProblem(for: token)
-      if status.problem == nil {
-        status.secretUID = try await client.applyEmptySecret(
-          settings.secret, in: settings.namespace)
-        status.apiAudiences = token.audiences
-      }
+      if status.problem == nil { status.apiAudiences = token.audiences }
+      if status.problem == Self.missingPolicy { status.secretUID = try await applySecret() }
     } catch {
       guard error.kind == .forbidden || error.kind == .notFound else { return false }
       status.problem = error.message
