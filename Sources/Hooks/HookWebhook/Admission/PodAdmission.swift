@@ -71,8 +71,12 @@ struct PodAdmission: Sendable {
     var pod = ""
     var key: NamespacedKey?
     do {
-      guard let guarded = try guardedPod(request) else {
-        return Verdict(response: .allowed, outcome: .notGuarded, pod: request.name)
+      guard request.operation == "CREATE", request.kind.kind == "Pod", request.kind.group.isEmpty,
+        let object = request.object
+      else { return Verdict(response: .allowed, outcome: .notGuarded, pod: request.name) }
+      guard let guarded = try guardedPod(object) else {
+        let patch = try? CopiedMarks(of: identity).removal(fromPod: object)?.bytes
+        return Verdict(response: .init(patch: patch), outcome: .notGuarded, pod: request.name)
       }
       pod = guarded.displayName
       owner = guarded.owner
@@ -192,14 +196,7 @@ struct PodAdmission: Sendable {
     }
   }
 
-  /// The Pod, if the request creates one that opts in to this hook.
-  private func guardedPod(_ request: AdmissionRequest) throws -> GuardedPod? {
-    guard request.operation == "CREATE", request.kind.kind == "Pod", request.kind.group.isEmpty,
-      let object = request.object
-    else { return nil }
-    return try guardedPod(object)
-  }
-
+  /// The Pod, if it opts in to this hook.
   private func guardedPod(_ object: JSONNode, isTemplate: Bool = false) throws -> GuardedPod? {
     guard let annotations = try object.field("metadata", "annotations"),
       try annotations.field(identity.guardAnnotation)?.string == "true",

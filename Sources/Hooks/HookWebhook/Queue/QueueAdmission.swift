@@ -34,7 +34,7 @@ struct QueueAdmission: Sendable {
       try !QueueEntry.isManagedByKueue(job), !isSuspendedByOwner
     else { return nil }
     try requireRoom()
-    var patch = JSONPatch()
+    var patch = try CopiedMarks(of: identity).removal(fromJob: job) ?? JSONPatch()
     for field in ["labels", "annotations"] where try job.field("metadata", field)?.isObject != true
     {
       patch.add(JSONPointer("metadata", field)) { $0.object { _ in } }
@@ -68,7 +68,7 @@ struct QueueAdmission: Sendable {
   ///
   /// - Throws: `JSONError` if a field that it reads appears twice.
   func accepts(_ pod: GuardedPod, _ annotations: PodAnnotations) throws(JSONError) -> Bool {
-    // Only the queue removes the gate that a copy of a waiting Pod has.
+    // A restored Pod that was waiting may have lost the Job that made it wait.
     if try hasGate(pod.object) { return true }
     let restartPolicy = try pod.object.field("spec", "restartPolicy")?.string ?? "Always"
     guard annotations.policy == .wait, restartPolicy != "Always" else { return false }
@@ -83,7 +83,6 @@ struct QueueAdmission: Sendable {
     let pod = guarded.object
     // A full queue gets shorter only if its Jobs can create their Pods.
     if !guarded.isOfJob { try requireRoom() }
-    if try hasGate(pod) { return mark(.waiting, &patch) }
     guard try allowsGate(pod, annotations) else { return mark(.admitted, &patch) }
     mark(.waiting, &patch)
     let gate: JSONValue = ["name": .string(identity.queueLabel)]

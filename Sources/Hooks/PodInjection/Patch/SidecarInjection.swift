@@ -68,14 +68,23 @@ package struct SidecarInjection {
   private var others: [PodManifest.Container] { plan.containers.map(\.container) }
   private var volumes: SidecarVolumes { SidecarVolumes(identity: identity) }
 
-  /// Returns the patch that gives the Pod a new sidecar, in place of any that it has.
+  /// Returns the patch that gives the Pod a new sidecar, in place of any that it has. It also takes
+  /// the Pod out of the queue, and removes its condition.
   ///
   /// - Throws: If a field that is read appears twice.
   package func inject(_ grant: Grant) throws(JSONError) -> JSONPatch {
+    var patch = JSONPatch()
+    try CopiedMarks(of: identity).removeState(from: pod, in: &patch)
+    try writeSidecar(grant, to: &patch)
+    return patch
+  }
+
+  private func writeSidecar(_ grant: Grant, to patch: inout JSONPatch) throws(JSONError) {
     let port = pod.isHostNetwork ? nil : try freePort(beside: others)
     let sidecar = try sidecar(grant, port: port)
-    var patch = JSONPatch()
-    try writeMetadata(grant, sidecar, to: &patch)
+    try writeAnnotation(
+      identity.fencingTokenAnnotation, grant.fencingToken.map { String($0) }, to: &patch)
+    try writeLabels(grant, to: &patch)
     // Patch the other containers first, because inserting the sidecar can shift their indexes.
     try writeSurroundings(probePort: port, to: &patch)
     try place(sidecar, in: &patch)
@@ -83,7 +92,6 @@ package struct SidecarInjection {
     for record in try pod.requestRecords(ofContainer: identity.containerName) ?? [] {
       patch.remove(record)
     }
-    return patch
   }
 
   private func sidecar(_ grant: Grant, port: Int?) throws(JSONError) -> SidecarContainer {
@@ -101,11 +109,14 @@ package struct SidecarInjection {
   /// - Parameter grant: What the existing sidecar was given.
   /// - Throws: If a field that is read appears twice.
   package func reinject(_ grant: Grant) throws(JSONError) -> JSONPatch {
+    var patch = JSONPatch()
+    if !hasOwnSidecar { try CopiedMarks(of: identity).removeState(from: pod, in: &patch) }
     guard let existing = existingSidecar, isSidecarFromClient != true, fitsPlan(existing) else {
-      return try inject(grant)
+      try writeSidecar(grant, to: &patch)
+      return patch
     }
     let port = existing.settings?.probeAddress?.port
-    var patch = JSONPatch()
+    try writeLabels(grant, to: &patch)
     try writeSurroundings(probePort: port, to: &patch)
     for container in [existing] + pod.containers(named: identity.installerName) {
       try refit(container, in: &patch)
@@ -220,17 +231,13 @@ package struct SidecarInjection {
     return min(max(seconds, 0), SidecarSettings.gracePeriodRange.upperBound)
   }
 
-  private func writeMetadata(
-    _ grant: Grant, _ sidecar: SidecarContainer, to patch: inout JSONPatch
-  ) throws(JSONError) {
-    try writeAnnotation(
-      identity.fencingTokenAnnotation, grant.fencingToken.map { String($0) }, to: &patch)
+  private func writeLabels(_ grant: Grant, to patch: inout JSONPatch) throws(JSONError) {
     if pod.labels?.isObject != true {
       patch.add(JSONPointer("metadata", "labels")) { $0.object { _ in } }
     }
-    patch.add(JSONPointer("metadata", "labels", identity.managedLabel)) { $0.string("true") }
-    patch.add(JSONPointer("metadata", "labels", identity.lockIDLabel)) {
-      $0.string(sidecar.lockID)
+    let labels = [(identity.managedLabel, "true"), (identity.lockIDLabel, grant.token.publicID)]
+    for (name, value) in labels where try pod.labels?.field(name)?.string != value {
+      patch.add(JSONPointer("metadata", "labels", name)) { $0.string(value) }
     }
   }
 

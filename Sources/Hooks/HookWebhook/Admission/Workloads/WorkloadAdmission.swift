@@ -1,3 +1,4 @@
+import HookStatus
 import JSON
 import Kubernetes
 import PodContract
@@ -29,11 +30,15 @@ struct WorkloadAdmission: Sendable {
       identity: identity, kind: kind, canDefer: pods.hasUnguardedPods != nil)
     let mistakes = check.warnings(for: workload, replacing: request.oldObject)
     let merged = kind == .deployment ? try? Self.mergedStrategy(of: request) : nil
+    let isNewJob = kind == .job && request.oldObject == nil
+    let patch =
+      isNewJob
+      ? try? CopiedMarks(of: identity).removal(fromJob: workload)?.bytes : merged.map(Self.patch)
     guard let spec = try? workload.field("spec"),
       let template = try? kind.template(in: spec),
       let annotations = try? template.field("metadata", "annotations"),
       (try? annotations.field(identity.guardAnnotation))?.string == "true"
-    else { return AdmissionResponse(patch: merged.map(Self.patch), warnings: mistakes) }
+    else { return AdmissionResponse(patch: patch, warnings: mistakes) }
     // Invalid annotations are reported as a refusal below.
     let capacity = try? PodAnnotations(
       reading: annotations, in: request.namespace, of: identity, by: pods.claims.annotationRules
@@ -46,9 +51,10 @@ struct WorkloadAdmission: Sendable {
     var response =
       (try? reviewRollout(
         kind, in: request.namespace, spec: spec, annotations: annotations, merged: merged))
-      ?? AdmissionResponse(patch: merged.map(Self.patch), warnings: [])
-    if kind == .job, request.oldObject == nil {
-      response = queue(workload, in: request.namespace, annotations: annotations)
+      ?? AdmissionResponse(patch: patch)
+    if isNewJob {
+      response =
+        queue(workload, in: request.namespace, annotations: annotations) ?? .init(patch: patch)
     }
     let replicas = (try? spec.field("replicas"))?.integer ?? 1
     let isUpdate = request.operation == "UPDATE"
@@ -70,19 +76,23 @@ struct WorkloadAdmission: Sendable {
     return response
   }
 
+  /// Returns nil if the Job does not join the queue.
   private func queue(
     _ job: JSONNode, in namespace: String, annotations: JSONNode
-  ) -> AdmissionResponse {
+  ) -> AdmissionResponse? {
     let annotations = try? PodAnnotations(
       reading: annotations, in: namespace, of: identity, by: pods.claims.annotationRules,
       defaultPolicy: .wait)
-    guard annotations?.policy == .wait, let queue = pods.queue(in: namespace) else {
-      return .allowed
+    guard annotations?.policy == .wait else { return nil }
+    guard let queue = pods.queue(in: namespace) else {
+      // Without its label, a restored Job would stay suspended once the queue works.
+      let isWaiting = try? QueueEntry.queues(ofJob: job).contains(identity.queueLabel)
+      return isWaiting == true ? .allowed : nil
     }
     do {
-      return AdmissionResponse(patch: try queue.suspend(job)?.bytes)
+      return try queue.suspend(job).map { AdmissionResponse(patch: $0.bytes) }
     } catch {
-      return (error as? PodRefusal).map { .denied($0.message) } ?? .allowed
+      return (error as? PodRefusal).map { .denied($0.message) }
     }
   }
 
