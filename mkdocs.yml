@@ -66,6 +66,7 @@ nav:
       - docs/how-to/chrome-devtools-protocol-server.md
       - docs/how-to/namespace-policies.md
       - docs/how-to/certificates.md
+      - docs/how-to/stolen-token.md
       - docs/how-to/monitoring.md
       - docs/how-to/llm-providers.md
       - docs/how-to/llm-budgets.md

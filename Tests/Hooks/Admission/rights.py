@@ -3,16 +3,20 @@
 import base64
 import contextlib
 import json
+import re
 
 from cluster import path, poll
 from control_plane import ADMISSION
 from fixture import ChartCase, sidecar_of, wait_for_log
-from manifests import LOCK, hook_annotations, pod
+from manifests import LOCK, SEMAPHORE, hook_annotations, pod
 from store_client import StoreClient
+from testbed import ROOT
 
 DOMAIN = f"{LOCK}.kaidotio.github.io"
 LEASES = path("leases", LOCK)
 BINDINGS = f"{ADMISSION}/validatingadmissionpolicybindings"
+# Only here can a test give a Pod the webhook's labels.
+UNCHECKED = "kube-system"
 RELEASED = "released.hippocampus.kaidotio.github.io/"
 LATER = {"metadata": {"managedFields": [{}]}, "spec": {"renewTime": "2200-01-01T00:00:00.000000Z"}}
 
@@ -210,14 +214,14 @@ class Tenants(RightsCase):
         def create_large_pod(name):
             # The API server escapes this character, which makes 8.7 MB of JSON.
             self.create(pod(name, {}, nodeName="", schedulerName="none", containers=[
-                {"name": "app", "image": "app", "args": ["<" * 1_450_000]}]))
+                {"name": "app", "image": "app", "args": ["<" * 1_450_000]}]), UNCHECKED)
             # The API server does not check these against the schema.
             fields = {}
             for _ in range(200):
                 fields = {"f:x": fields}
             entry = {"manager": "a", "operation": "Apply", "apiVersion": "v1", "fieldsType": "FieldsV1",
                      "fieldsV1": fields}
-            stored = self.api.request("PATCH", path("pods", self.namespace_a, name), {
+            stored = self.api.request("PATCH", path("pods", UNCHECKED, name), {
                 "metadata": {"labels": {f"{DOMAIN}/managed": "true"}, "managedFields": [entry]}})[1]
             self.assertIn(entry, stored["metadata"]["managedFields"])
 
@@ -257,16 +261,18 @@ class Tenants(RightsCase):
 
 
 class Evictions(RightsCase):
-    DISRUPTED = {"type": "DisruptionTarget", "status": "True"}
+    DISRUPTED = {"type": "DisruptionTarget", "status": "True", "reason": "NodeUnreachable"}
 
     def setUp(self):
         super().setUp()
+        self.namespace_a = UNCHECKED
         # A running webhook would delete these Pods itself.
         self.enterContext(self.outage())
         for name, effect in (("dead", "NoExecute"), ("suspect", "NoSchedule"), ("healthy", None)):
             taints = [{"key": "node.kubernetes.io/unreachable", "effect": effect}] if effect else []
             self.create_global("/api/v1/nodes", name, spec={"taints": taints})
-        poll(lambda: "only Pods on unreachable nodes" in self.delete(node="healthy")[1], "the policies are loaded")
+        poll(lambda: "only Pods on unreachable nodes" in self.mark(self.stranded_pod(node="healthy")).text,
+             "the policies are loaded")
 
     def stranded_pod(self, node="dead", labels=None, annotations=None, owner="ReplicaSet", volumes=()):
         """Creates a Pod, and returns its path."""
@@ -279,10 +285,15 @@ class Evictions(RightsCase):
                 {"apiVersion": "example.test/v1", "kind": owner, "name": "app", "uid": "1", "controller": True}]
         return path("pods", self.namespace_a, self.create(content)["metadata"]["name"])
 
+    def mark(self, target):
+        return self.api.send("PATCH", f"{target}/status", {"status": {"conditions": [self.DISRUPTED]}},
+                             self.cluster.token(LOCK, LOCK))
+
     def delete(self, gracePeriodSeconds=None, **variant):
-        """Creates a Pod, and returns the status and the message of the webhook's request to delete it."""
-        response = self.api.send("DELETE", self.stranded_pod(**variant), {"gracePeriodSeconds": gracePeriodSeconds},
-                                 self.cluster.token(LOCK, LOCK))
+        """Creates a Pod, evicts it as the webhook does, and returns the status and the message of the deletion."""
+        target = self.stranded_pod(**variant)
+        self.mark(target)
+        response = self.api.send("DELETE", target, {"gracePeriodSeconds": gracePeriodSeconds}, self.cluster.token(LOCK, LOCK))
         return response.status, response.json().get("message", "")
 
     def test_the_webhook_can_add_only_disruption_target_to_the_status_of_those_pods(self):
@@ -312,13 +323,58 @@ class Evictions(RightsCase):
         self.assertEqual(self.delete(volumes=unattached, gracePeriodSeconds=0), (200, ""))
         disk = {"name": "data", "fc": {"wwids": ["1"]}}
         claim = {"name": "data", "persistentVolumeClaim": {"claimName": "data"}}
-        for variant in ({"node": "suspect"}, {"node": ""}, {"owner": None}, {"volumes": [disk], "gracePeriodSeconds": 0},
+        for variant in ({"node": "healthy"}, {"node": "suspect"}, {"node": ""}, {"owner": None},
+                        {"volumes": [disk], "gracePeriodSeconds": 0},
                         {"owner": "StatefulSet", "gracePeriodSeconds": 0}, {"volumes": [claim], "gracePeriodSeconds": 0},
                         {"labels": {f"{DOMAIN}/managed": None}}, {"labels": {f"{DOMAIN}/condition": "failing"}}):
             status, message = self.delete(**variant)
             self.assertEqual((status, f"{LOCK} may" in message), (403, True), f"{variant}: {message}")
 
-        # The API server reports one refusal, of a policy that it picks at random. So the other must not fail here.
-        self.addCleanup(self.remove_global(f"{BINDINGS}/{LOCK}-eviction"))
-        poll(lambda: self.delete(owner=None) == (200, ""), "only the policy for nodes applies")
-        self.assertEqual(self.delete(node=""), (200, ""))
+    def test_no_request_of_a_tenant_is_checked_against_each_node(self):
+        """The API server evaluates even the matchConditions once for each parameter."""
+        policies = self.api.request("GET", f"{ADMISSION}/validatingadmissionpolicies")[1]["items"]
+        self.assertEqual([rule["resources"] for policy in policies if "paramKind" in policy["spec"]
+                          for rule in policy["spec"]["matchConstraints"]["resourceRules"]], [["pods/status"]])
+
+
+class StolenToken(RightsCase):
+    def setUp(self):
+        super().setUp()
+        self.token = self.cluster.token(LOCK, LOCK)
+
+    def request_token(self, **spec):
+        return self.api.send("POST", path("serviceaccounts", LOCK, f"{LOCK}-sidecar-0", "token"), {"spec": spec}, self.token)
+
+    def test_it_can_write_no_config_map_but_the_saved_images(self):
+        token, maps = self.cluster.token(SEMAPHORE, SEMAPHORE), path("configmaps", SEMAPHORE)
+        limits = {"kind": "ConfigMap", "metadata": {"name": f"{SEMAPHORE}-limits"}, "data": {"limits": "[]"}}
+        self.assertIn("may write only", self.api.send("POST", maps, limits, token).text)
+        self.create(limits, SEMAPHORE)
+        self.assertIn("may write only", self.api.send("PUT", f"{maps}/{SEMAPHORE}-limits", limits | {"data": {}}, token).text)
+        images = {"name": f"{SEMAPHORE}-images.team"}
+        for metadata, status in ((images, 201), (images | {"finalizers": ["example.test/keep"]}, 403)):
+            self.assertEqual(self.status(token, "POST", f"{maps}?dryRun=All", {"metadata": metadata}), status)
+
+    def test_it_gets_only_tokens_that_are_bound_to_the_secret(self):
+        other = {"apiVersion": "v1", "kind": "Secret", "name": f"{LOCK}-certificates"}
+        for spec in ({}, {"audiences": ["store"]}, {"boundObjectRef": other}):
+            self.assertIn("may request only tokens that are bound", self.request_token(**spec).text, spec)
+        for change in ({"metadata": {"finalizers": ["example.test/keep"]}}, {"immutable": True}):
+            response = self.api.send("PATCH", path("secrets", LOCK, f"{LOCK}-tokens"), change, self.token)
+            self.assertIn("would delay a revocation", response.text)
+
+    def test_the_documented_commands_revoke_all_tokens_and_stop_no_holder(self):
+        holder = self.start("theft")
+        earlier = poll(lambda: issued_token(holder), "it has a token")
+        minted = self.request_token(boundObjectRef={"apiVersion": "v1", "kind": "Secret", "name": f"{LOCK}-tokens"})
+        page = (ROOT / "docs/how-to/stolen-token.md").read_text()
+        script = "".join(re.findall(r"(?s)```sh\n(.*?)```", page)[:2])
+        done = self.cluster.run("bash", "-ec", script)
+        self.assertEqual(done.returncode, 0, done.stdout)
+        self.hook.wait()
+        for token in (self.token, minted.json()["status"]["token"], earlier):
+            poll(lambda token=token: self.status(token, "PATCH", f"{LEASES}/canary?dryRun=All", LATER) == 401, "it is revoked")
+        standby = self.start("theft", until="waiting for the lock")
+        self.assertNotIn("lock lost", sidecar_of(holder).output)
+        holder.delete()
+        wait_for_log(standby, "lock acquired")

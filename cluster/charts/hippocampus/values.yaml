@@ -168,7 +168,8 @@ resources:
     cpu: "1"
     # Covers the webhook's limits on connections and request bodies.
     memory: 512Mi
-# By default, the chart creates a PriorityClass with the highest priority that users can set.
+# By default, the chart creates a PriorityClass with the highest priority that users can set, and reserves it for
+# the hook's namespace.
 priorityClassName: ""
 nodeSelector: {}
 # A witness on a control plane node would be down together with the API server.

@@ -120,8 +120,8 @@ def _installed(hook: Hook, group: list) -> list:
         found.append(f"expected the webhooks {' and '.join(expected)}")
     policies = {item["metadata"]["name"]: item["spec"] for item in group if item["kind"] == "ValidatingAdmissionPolicy"}
     bound = {item["spec"]["policyName"] for item in group if item["kind"] == "ValidatingAdmissionPolicyBinding"}
-    found += [f"there is no bound policy {name}" for name in (hook.name, hook.label_policy, f"{hook.name}-client-config")
-              if name not in bound & set(policies)]
+    required = (hook.name, hook.label_policy, *(f"{hook.name}-{name}" for name in ("client-config", "config-map", "marks")))
+    found += [f"there is no bound policy {name}" for name in required if name not in bound & set(policies)]
     for webhook in webhooks:
         found += [f"webhook {webhook['name']}: {key} is not {value}"
                   for key, value in expected.get(webhook["name"], {}).items() if webhook.get(key) != value]
@@ -129,7 +129,8 @@ def _installed(hook: Hook, group: list) -> list:
             found.append(f"webhook {webhook['name']}: has a path, which would replace the secret one")
         if webhook["name"] != hook.workload_webhook and (policy := policies.get(hook.name)):
             conditions = [each for each in webhook.get("matchConditions") or [] if each["name"] != "not-reviewed"]
-            if policy.get("matchConditions") != conditions:
+            # The first entry also gets the unguarded Pods that have the hook's labels.
+            if webhook["name"] == hook.fail_closed_webhook and policy.get("matchConditions") != conditions:
                 found.append("webhook and policy have different matchConditions")
             constraints = policy["matchConstraints"]
             # The policy also checks image changes.

@@ -20,8 +20,8 @@ VIOLATIONS = [
     (WEBHOOK, "webhooks.0.matchConditions.1", REMOVED, "matchConditions on a Pod"),
     (WEBHOOK, "webhooks.1.matchConditions.1", REMOVED, "matchConditions on a CronJob"),
     (POLICY, "spec.validations.0.expression", "true", "which has no sidecar"),
-    (POLICY, "spec.validations.2.expression", "true", "accepts an update with a new image"),
-    (POLICY, "spec.validations.3.expression", "true", "with an unsupervised container"),
+    (POLICY, "spec.validations.1.expression", "true", "accepts an update with a new image"),
+    (POLICY, "spec.validations.2.expression", "true", "with an unsupervised container"),
     (f"ValidatingAdmissionPolicyBinding/{HOOK}", "spec.policyName", "other", "its policy is missing"),
 ]
 INSTALLATION_VIOLATIONS = [

@@ -34,20 +34,20 @@ webhooks:
         resources:
           - pods
         scope: Namespaced
-    # Evaluated in the API server, so unguarded Pods never depend on this webhook. The
-    # ValidatingAdmissionPolicy has the same conditions.
+    # Evaluated in the API server, so other Pods never depend on this webhook.
     matchConditions:
       - name: not-an-excluded-namespace
         expression: "!(request.namespace in ['kube-system', 'at-least-semaphore-pod-hook'])"
-      - name: guarded
+      # The webhook removes its labels from an unguarded Pod, such as a copy for debugging.
+      - name: guarded-or-marked
         expression: >-
-          has(object.metadata.annotations) &&
+          (has(object.metadata.annotations) &&
           'at-least-semaphore-pod-hook.kaidotio.github.io/at-least-semaphore-pod' in object.metadata.annotations &&
-          object.metadata.annotations['at-least-semaphore-pod-hook.kaidotio.github.io/at-least-semaphore-pod'] == 'true'
-      - name: not-a-mirror-pod
-        expression: >-
-          !has(object.metadata.annotations) ||
-          !('kubernetes.io/config.mirror' in object.metadata.annotations)
+          object.metadata.annotations['at-least-semaphore-pod-hook.kaidotio.github.io/at-least-semaphore-pod'] == 'true' &&
+          !('kubernetes.io/config.mirror' in object.metadata.annotations)) ||
+          (has(object.metadata.labels) &&
+          ['managed', 'lock-id', 'queue', 'condition'].map(name, 'at-least-semaphore-pod-hook.kaidotio.github.io/' + name).exists(name,
+          name in object.metadata.labels))
     failurePolicy: Ignore
     matchPolicy: Equivalent
     reinvocationPolicy: IfNeeded
@@ -92,17 +92,22 @@ webhooks:
       - name: not-an-excluded-namespace
         expression: "!(request.namespace in ['kube-system', 'at-least-semaphore-pod-hook'])"
       # Also matches annotations that are misspelled or in the wrong place, to warn about them, and
-      # their removal.
+      # their removal. A new Job loses the hook's labels.
       - name: annotated
         expression: >-
           (has(object.spec.jobTemplate) ? [object, object.spec.jobTemplate, object.spec.jobTemplate.spec.template]
           : oldObject == null ? [object, object.spec.template]
           : [object, object.spec.template, oldObject.spec.template])
           .exists(t, has(t.metadata) && has(t.metadata.annotations) &&
-          t.metadata.annotations.exists(name, name.startsWith('at-least-semaphore-pod-hook.')))
-      # The policy for the off switch has the better advice for these.
+          t.metadata.annotations.exists(name, name.startsWith('at-least-semaphore-pod-hook.'))) ||
+          (oldObject == null && has(object.kind) && object.kind == 'Job' && has(object.metadata.labels) &&
+          ['managed', 'lock-id', 'queue', 'condition'].map(name, 'at-least-semaphore-pod-hook.kaidotio.github.io/' + name).exists(name,
+          name in object.metadata.labels))
+      # The policy for the off switch has the better advice for these. It does not apply to Jobs.
       - name: guard-not-off
-        expression: "!has(object.metadata.labels) || !('hippocampus.kaidotio.github.io/guard' in object.metadata.labels)"
+        expression: >-
+          !has(object.metadata.labels) || !('hippocampus.kaidotio.github.io/guard' in object.metadata.labels) ||
+          object.kind == 'Job'
       # Controllers update metadata, such as finalizers. That matters only if it adds our annotations.
       - name: changed
         expression: >-
@@ -135,11 +140,11 @@ webhooks:
         resources:
           - pods
         scope: Namespaced
-    # Evaluated in the API server, so unguarded Pods never depend on this webhook. The
-    # ValidatingAdmissionPolicy has the same conditions.
+    # Evaluated in the API server, so other Pods never depend on this webhook.
     matchConditions:
       - name: not-an-excluded-namespace
         expression: "!(request.namespace in ['kube-system', 'at-least-semaphore-pod-hook'])"
+      # The ValidatingAdmissionPolicy has the same conditions, apart from the last.
       - name: guarded
         expression: >-
           has(object.metadata.annotations) &&

@@ -9,7 +9,8 @@ metadata:
     app.kubernetes.io/component: webhook
     app.kubernetes.io/part-of: hippocampus
 rules:
-  # The commands of images are saved for registry outages. An administrator's limits are only read.
+  # The commands of images are saved for registry outages. A policy keeps the webhook from writing any
+  # other ConfigMap, such as an administrator's limits.
   - apiGroups: [""]
     resources: [configmaps]
     verbs: [get, create, update]

@@ -1,4 +1,33 @@
 # Generated from cluster/charts/hippocampus by `make hook-manifests`. Do not edit.
+# RBAC cannot limit a right to a prefix. Without this policy, the webhook's service account could change an
+# administrator's limits, and the CAs that the webhook trusts.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: at-least-semaphore-pod-hook-config-map
+  labels:
+    app.kubernetes.io/name: at-least-semaphore-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: [configmaps]
+        scope: "*"
+  matchConditions:
+    # In any namespace, so that the policy still applies if an overlay moves the webhook.
+    - name: by-the-webhook
+      expression: request.userInfo.username.matches('^system:serviceaccount:[^:]+:at-least-semaphore-pod-hook$')
+  validations:
+    # A finalizer would keep an administrator from deleting forged entries.
+    - expression: object.metadata.name.startsWith('at-least-semaphore-pod-hook-images.') && !has(object.metadata.finalizers)
+      message: at-least-semaphore-pod-hook may write only the ConfigMaps at-least-semaphore-pod-hook-images.NAMESPACE, without finalizers
+      reason: Forbidden
+---
 # While `guard off` is in force, a GitOps tool must not put the old manifest back. Kubernetes would first scale the
 # unguarded Pods to its replicas, and then replace them with Pods that a broken hook refuses.
 apiVersion: admissionregistration.k8s.io/v1
@@ -42,6 +71,125 @@ spec:
       message: >-
         the guard of this workload is turned off, so it can have only one Pod at a time, without the guard: to go back,
         run `scripts/deploy/guard on`
+      reason: Forbidden
+---
+# Only the webhook may set its marks: the labels, annotations and scheduling gate that its watches and the other
+# policies trust.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: at-least-semaphore-pod-hook-marks
+  labels:
+    app.kubernetes.io/name: at-least-semaphore-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    # A request for the status can also change the metadata, and a Binding's metadata is copied to its Pod.
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [CREATE]
+        resources: [pods, pods/binding, bindings]
+        scope: "*"
+      - apiGroups: [batch]
+        apiVersions: [v1]
+        operations: [CREATE]
+        resources: [jobs]
+        scope: "*"
+      - apiGroups: ["", batch]
+        apiVersions: [v1]
+        operations: [UPDATE]
+        resources: [pods, pods/*, jobs, jobs/*]
+        scope: "*"
+  matchConditions:
+    - name: not-an-excluded-namespace
+      expression: "!(request.namespace in ['kube-system', 'at-least-semaphore-pod-hook'])"
+    # An overlay can move the webhook, and a tenant can give a service account the same name. A right tells them apart.
+    - name: not-by-the-webhook
+      expression: >-
+        !request.userInfo.username.matches('^system:serviceaccount:[^:]+:at-least-semaphore-pod-hook$') ||
+        !authorizer.group('admissionregistration.k8s.io').resource('mutatingwebhookconfigurations')
+        .name('at-least-semaphore-pod-hook').check('patch').allowed()
+  variables:
+    - name: kind
+      expression: request.kind.kind
+    - name: labels
+      expression: object.metadata.?labels.orValue({})
+    - name: oldLabels
+      expression: oldObject.metadata.?labels.orValue({})
+    - name: annotations
+      expression: object.metadata.?annotations.orValue({})
+    - name: oldAnnotations
+      expression: oldObject.metadata.?annotations.orValue({})
+    - name: queue
+      expression: "'at-least-semaphore-pod-hook.kaidotio.github.io/queue'"
+    - name: key
+      expression: "'at-least-semaphore-pod-hook.kaidotio.github.io/key'"
+    - name: isGuarded
+      expression: >-
+        variables.kind == 'Job'
+        ? object.spec.template.?metadata.?annotations[?'at-least-semaphore-pod-hook.kaidotio.github.io/at-least-semaphore-pod'].orValue('') == 'true'
+        : variables.annotations[?'at-least-semaphore-pod-hook.kaidotio.github.io/at-least-semaphore-pod'].orValue('') == 'true' &&
+        !('kubernetes.io/config.mirror' in variables.annotations)
+    - name: isWaitingJob
+      expression: >-
+        variables.kind == 'Job' && variables.isGuarded && object.spec.?suspend.orValue(false) &&
+        variables.labels[?variables.queue].orValue('') == 'waiting'
+  validations:
+    # The webhook recomputes the marks of a guarded Pod, and removes those of other objects. A waiting Job looks the
+    # same whether the webhook has seen it or not. The off switch gives unguarded Pods the label `holder`.
+    - expression: >-
+        request.operation != 'CREATE' || (variables.kind == 'Pod' && variables.isGuarded) ||
+        ['managed', 'lock-id', 'queue', 'condition'].map(name, 'at-least-semaphore-pod-hook.kaidotio.github.io/' + name).all(name,
+        !(name in variables.labels) || (name == variables.queue && variables.isWaitingJob))
+      message: >-
+        only at-least-semaphore-pod-hook may set the labels managed, lock-id, queue and condition of at-least-semaphore-pod-hook.kaidotio.github.io: remove them from
+        the manifest or the Pod template, or try again once the webhook is ready
+      reason: Forbidden
+    # The Pod is not visible here. Some schedulers, such as Volcano, repeat its annotations.
+    - expression: >-
+        variables.kind != 'Binding' ||
+        (!('at-least-semaphore-pod-hook.kaidotio.github.io/holder' in variables.labels) &&
+        (!variables.annotations.exists(name, name.startsWith('at-least-semaphore-pod-hook.kaidotio.github.io/')) ||
+        authorizer.group('').resource('pods').subresource('binding').check('create').allowed()))
+      message: only at-least-semaphore-pod-hook may set the labels and annotations of at-least-semaphore-pod-hook.kaidotio.github.io in a Binding
+      reason: Forbidden
+    - expression: >-
+        request.operation == 'CREATE' ||
+        ((['managed', 'lock-id', 'queue', 'condition'].map(name, 'at-least-semaphore-pod-hook.kaidotio.github.io/' + name) + ['at-least-semaphore-pod-hook.kaidotio.github.io/holder']).all(name,
+        variables.labels[?name] == variables.oldLabels[?name] ||
+        (name == variables.queue && !(name in variables.labels))) &&
+        ['bypassed-proxies', 'fencing-token', 'queued-at', 'resolv-conf', 'resolved-commands']
+        .map(name, 'at-least-semaphore-pod-hook.kaidotio.github.io/' + name).all(name,
+        variables.annotations[?name] == variables.oldAnnotations[?name] ||
+        (name == 'at-least-semaphore-pod-hook.kaidotio.github.io/queued-at' && !(name in variables.annotations) && !(variables.queue in variables.labels))))
+      message: >-
+        only at-least-semaphore-pod-hook may change the labels and annotations that it sets: of those, you can remove only the label
+        at-least-semaphore-pod-hook.kaidotio.github.io/queue
+      reason: Forbidden
+    - expression: >-
+        request.operation == 'CREATE' || !(variables.queue in variables.labels) ||
+        (variables.kind == 'Job'
+        ? variables.isGuarded || object.spec.template == oldObject.spec.template
+        : object.spec.?schedulingGates.orValue([]).exists(gate, gate.name == variables.queue) ||
+        !oldObject.spec.?schedulingGates.orValue([]).exists(gate, gate.name == variables.queue))
+      message: >-
+        only at-least-semaphore-pod-hook may end the wait of a Pod or a Job: to take it out of the queue, remove its label
+        at-least-semaphore-pod-hook.kaidotio.github.io/queue
+      reason: Forbidden
+    # The webhook sees only new Pods, and trusts these annotations in the store API and in its watch.
+    - expression: >-
+        request.operation == 'CREATE' || variables.kind != 'Pod' ||
+        (variables.isGuarded
+        ? variables.oldAnnotations[?'at-least-semaphore-pod-hook.kaidotio.github.io/at-least-semaphore-pod'].orValue('') == 'true' &&
+        variables.annotations[?variables.key] == variables.oldAnnotations[?variables.key]
+        : !('at-least-semaphore-pod-hook.kaidotio.github.io/managed' in variables.labels) || !(variables.key in variables.annotations) ||
+        variables.annotations[?variables.key] == variables.oldAnnotations[?variables.key])
+      message: >-
+        an existing Pod cannot become guarded by at-least-semaphore-pod-hook or change its key: change the Pod template,
+        or replace the Pod
       reason: Forbidden
 ---
 # A safety net: rejects a guarded Pod that has no sidecar, for example because another webhook
@@ -93,17 +241,6 @@ spec:
         this Pod is annotated at-least-semaphore-pod-hook.kaidotio.github.io/at-least-semaphore-pod: "true" but
         has no container at-least-semaphore-pod-sidecar: the at-least-semaphore-pod-hook webhook did not see
         it, or another webhook removed the sidecar
-      reason: Forbidden
-    # The webhook sees only new Pods, and trusts these annotations in the store API.
-    - expression: >-
-        request.operation == 'CREATE' ||
-        ['at-least-semaphore-pod-hook.kaidotio.github.io/at-least-semaphore-pod', 'at-least-semaphore-pod-hook.kaidotio.github.io/key'].all(name,
-        (name in object.metadata.annotations ? object.metadata.annotations[name] : '') ==
-        (has(oldObject.metadata.annotations) && name in oldObject.metadata.annotations
-        ? oldObject.metadata.annotations[name] : ''))
-      message: >-
-        an existing Pod cannot become guarded by at-least-semaphore-pod-hook or change its key: change the Pod template,
-        or replace the Pod
       reason: Forbidden
     # The annotation is a JSON object without white space, keyed by container name. In a Pod that runs
     # only once, a new image is how controllers such as Tekton stop a container.

@@ -1,4 +1,33 @@
 # Generated from cluster/charts/hippocampus by `make hook-manifests`. Do not edit.
+# RBAC cannot limit a right to a prefix. Without this policy, the webhook's service account could change an
+# administrator's limits, and the CAs that the webhook trusts.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: exactly-one-pod-hook-config-map
+  labels:
+    app.kubernetes.io/name: exactly-one-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: [configmaps]
+        scope: "*"
+  matchConditions:
+    # In any namespace, so that the policy still applies if an overlay moves the webhook.
+    - name: by-the-webhook
+      expression: request.userInfo.username.matches('^system:serviceaccount:[^:]+:exactly-one-pod-hook$')
+  validations:
+    # A finalizer would keep an administrator from deleting forged entries.
+    - expression: object.metadata.name.startsWith('exactly-one-pod-hook-images.') && !has(object.metadata.finalizers)
+      message: exactly-one-pod-hook may write only the ConfigMaps exactly-one-pod-hook-images.NAMESPACE, without finalizers
+      reason: Forbidden
+---
 # RBAC cannot limit a right to some Pods. Without these two policies, the webhook's service account
 # could delete any Pod, or change its status.
 apiVersion: admissionregistration.k8s.io/v1
@@ -35,6 +64,12 @@ spec:
         dyn(oldObject.metadata).?ownerReferences.orValue([]).exists(owner, has(owner.controller) && owner.controller)
       message: exactly-one-pod-hook may evict only guarded Pods that have a controller and are labelled as unreachable
       reason: Forbidden
+    # The next policy lets the webhook set this condition only if the node is unreachable.
+    - expression: >-
+        request.operation != 'DELETE' || oldObject.status.?conditions.orValue([]).exists(each,
+        each.type == 'DisruptionTarget' && each.status == 'True' && each.?reason.orValue('') == 'NodeUnreachable')
+      message: exactly-one-pod-hook may delete only Pods that it has given the condition DisruptionTarget
+      reason: Forbidden
     - expression: >-
         !has(request.options.gracePeriodSeconds) ||
         request.options.gracePeriodSeconds == oldObject.spec.terminationGracePeriodSeconds ||
@@ -60,7 +95,8 @@ spec:
       message: exactly-one-pod-hook may change only the condition DisruptionTarget of a Pod's status
       reason: Forbidden
 ---
-# This one is evaluated once for each Node, so it selects only the Pods that are about to be evicted.
+# This one is evaluated once for each Node, whoever sends the request. So it selects only the Pods that are about to
+# be evicted, and only their status, which the roles `edit` and `admin` cannot write.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -79,11 +115,6 @@ spec:
       matchLabels:
         exactly-one-pod-hook.kaidotio.github.io/condition: unreachable
     resourceRules:
-      - apiGroups: [""]
-        apiVersions: [v1]
-        operations: [DELETE]
-        resources: [pods]
-        scope: "*"
       - apiGroups: [""]
         apiVersions: [v1]
         operations: [UPDATE]
@@ -145,6 +176,125 @@ spec:
         run `scripts/deploy/guard on`
       reason: Forbidden
 ---
+# Only the webhook may set its marks: the labels, annotations and scheduling gate that its watches and the other
+# policies trust.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: exactly-one-pod-hook-marks
+  labels:
+    app.kubernetes.io/name: exactly-one-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    # A request for the status can also change the metadata, and a Binding's metadata is copied to its Pod.
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [CREATE]
+        resources: [pods, pods/binding, bindings]
+        scope: "*"
+      - apiGroups: [batch]
+        apiVersions: [v1]
+        operations: [CREATE]
+        resources: [jobs]
+        scope: "*"
+      - apiGroups: ["", batch]
+        apiVersions: [v1]
+        operations: [UPDATE]
+        resources: [pods, pods/*, jobs, jobs/*]
+        scope: "*"
+  matchConditions:
+    - name: not-an-excluded-namespace
+      expression: "!(request.namespace in ['kube-system', 'exactly-one-pod-hook'])"
+    # An overlay can move the webhook, and a tenant can give a service account the same name. A right tells them apart.
+    - name: not-by-the-webhook
+      expression: >-
+        !request.userInfo.username.matches('^system:serviceaccount:[^:]+:exactly-one-pod-hook$') ||
+        !authorizer.group('admissionregistration.k8s.io').resource('mutatingwebhookconfigurations')
+        .name('exactly-one-pod-hook').check('patch').allowed()
+  variables:
+    - name: kind
+      expression: request.kind.kind
+    - name: labels
+      expression: object.metadata.?labels.orValue({})
+    - name: oldLabels
+      expression: oldObject.metadata.?labels.orValue({})
+    - name: annotations
+      expression: object.metadata.?annotations.orValue({})
+    - name: oldAnnotations
+      expression: oldObject.metadata.?annotations.orValue({})
+    - name: queue
+      expression: "'exactly-one-pod-hook.kaidotio.github.io/queue'"
+    - name: key
+      expression: "'exactly-one-pod-hook.kaidotio.github.io/key'"
+    - name: isGuarded
+      expression: >-
+        variables.kind == 'Job'
+        ? object.spec.template.?metadata.?annotations[?'exactly-one-pod-hook.kaidotio.github.io/exactly-one-pod'].orValue('') == 'true'
+        : variables.annotations[?'exactly-one-pod-hook.kaidotio.github.io/exactly-one-pod'].orValue('') == 'true' &&
+        !('kubernetes.io/config.mirror' in variables.annotations)
+    - name: isWaitingJob
+      expression: >-
+        variables.kind == 'Job' && variables.isGuarded && object.spec.?suspend.orValue(false) &&
+        variables.labels[?variables.queue].orValue('') == 'waiting'
+  validations:
+    # The webhook recomputes the marks of a guarded Pod, and removes those of other objects. A waiting Job looks the
+    # same whether the webhook has seen it or not. The off switch gives unguarded Pods the label `holder`.
+    - expression: >-
+        request.operation != 'CREATE' || (variables.kind == 'Pod' && variables.isGuarded) ||
+        ['managed', 'lock-id', 'queue', 'condition'].map(name, 'exactly-one-pod-hook.kaidotio.github.io/' + name).all(name,
+        !(name in variables.labels) || (name == variables.queue && variables.isWaitingJob))
+      message: >-
+        only exactly-one-pod-hook may set the labels managed, lock-id, queue and condition of exactly-one-pod-hook.kaidotio.github.io: remove them from
+        the manifest or the Pod template, or try again once the webhook is ready
+      reason: Forbidden
+    # The Pod is not visible here. Some schedulers, such as Volcano, repeat its annotations.
+    - expression: >-
+        variables.kind != 'Binding' ||
+        (!('exactly-one-pod-hook.kaidotio.github.io/holder' in variables.labels) &&
+        (!variables.annotations.exists(name, name.startsWith('exactly-one-pod-hook.kaidotio.github.io/')) ||
+        authorizer.group('').resource('pods').subresource('binding').check('create').allowed()))
+      message: only exactly-one-pod-hook may set the labels and annotations of exactly-one-pod-hook.kaidotio.github.io in a Binding
+      reason: Forbidden
+    - expression: >-
+        request.operation == 'CREATE' ||
+        ((['managed', 'lock-id', 'queue', 'condition'].map(name, 'exactly-one-pod-hook.kaidotio.github.io/' + name) + ['exactly-one-pod-hook.kaidotio.github.io/holder']).all(name,
+        variables.labels[?name] == variables.oldLabels[?name] ||
+        (name == variables.queue && !(name in variables.labels))) &&
+        ['bypassed-proxies', 'fencing-token', 'queued-at', 'resolv-conf', 'resolved-commands']
+        .map(name, 'exactly-one-pod-hook.kaidotio.github.io/' + name).all(name,
+        variables.annotations[?name] == variables.oldAnnotations[?name] ||
+        (name == 'exactly-one-pod-hook.kaidotio.github.io/queued-at' && !(name in variables.annotations) && !(variables.queue in variables.labels))))
+      message: >-
+        only exactly-one-pod-hook may change the labels and annotations that it sets: of those, you can remove only the label
+        exactly-one-pod-hook.kaidotio.github.io/queue
+      reason: Forbidden
+    - expression: >-
+        request.operation == 'CREATE' || !(variables.queue in variables.labels) ||
+        (variables.kind == 'Job'
+        ? variables.isGuarded || object.spec.template == oldObject.spec.template
+        : object.spec.?schedulingGates.orValue([]).exists(gate, gate.name == variables.queue) ||
+        !oldObject.spec.?schedulingGates.orValue([]).exists(gate, gate.name == variables.queue))
+      message: >-
+        only exactly-one-pod-hook may end the wait of a Pod or a Job: to take it out of the queue, remove its label
+        exactly-one-pod-hook.kaidotio.github.io/queue
+      reason: Forbidden
+    # The webhook sees only new Pods, and trusts these annotations in the store API and in its watch.
+    - expression: >-
+        request.operation == 'CREATE' || variables.kind != 'Pod' ||
+        (variables.isGuarded
+        ? variables.oldAnnotations[?'exactly-one-pod-hook.kaidotio.github.io/exactly-one-pod'].orValue('') == 'true' &&
+        variables.annotations[?variables.key] == variables.oldAnnotations[?variables.key]
+        : !('exactly-one-pod-hook.kaidotio.github.io/managed' in variables.labels) || !(variables.key in variables.annotations) ||
+        variables.annotations[?variables.key] == variables.oldAnnotations[?variables.key])
+      message: >-
+        an existing Pod cannot become guarded by exactly-one-pod-hook or change its key: change the Pod template,
+        or replace the Pod
+      reason: Forbidden
+---
 # A safety net: rejects a guarded Pod that has no sidecar, for example because another webhook
 # removed it or this webhook's configuration is missing, or that has a container without its
 # supervisor. Also rejects a new image for a container whose command the webhook took from the old
@@ -194,17 +344,6 @@ spec:
         this Pod is annotated exactly-one-pod-hook.kaidotio.github.io/exactly-one-pod: "true" but
         has no container exactly-one-pod-sidecar: the exactly-one-pod-hook webhook did not see
         it, or another webhook removed the sidecar
-      reason: Forbidden
-    # The webhook sees only new Pods, and trusts these annotations in the store API.
-    - expression: >-
-        request.operation == 'CREATE' ||
-        ['exactly-one-pod-hook.kaidotio.github.io/exactly-one-pod', 'exactly-one-pod-hook.kaidotio.github.io/key'].all(name,
-        (name in object.metadata.annotations ? object.metadata.annotations[name] : '') ==
-        (has(oldObject.metadata.annotations) && name in oldObject.metadata.annotations
-        ? oldObject.metadata.annotations[name] : ''))
-      message: >-
-        an existing Pod cannot become guarded by exactly-one-pod-hook or change its key: change the Pod template,
-        or replace the Pod
       reason: Forbidden
     # The annotation is a JSON object without white space, keyed by container name. In a Pod that runs
     # only once, a new image is how controllers such as Tekton stop a container.

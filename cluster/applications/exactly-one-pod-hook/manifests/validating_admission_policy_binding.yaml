@@ -2,6 +2,18 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
+  name: exactly-one-pod-hook-config-map
+  labels:
+    app.kubernetes.io/name: exactly-one-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  policyName: exactly-one-pod-hook-config-map
+  validationActions: [Deny]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
   name: exactly-one-pod-hook-eviction
   labels:
     app.kubernetes.io/name: exactly-one-pod-hook
@@ -36,6 +48,18 @@ metadata:
     app.kubernetes.io/part-of: hippocampus
 spec:
   policyName: exactly-one-pod-hook-guard-off
+  validationActions: [Deny]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: exactly-one-pod-hook-marks
+  labels:
+    app.kubernetes.io/name: exactly-one-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  policyName: exactly-one-pod-hook-marks
   validationActions: [Deny]
 ---
 apiVersion: admissionregistration.k8s.io/v1

@@ -237,5 +237,34 @@ metadata:
   labels: {{- include "hippocampus.labels" . | nindent 4 }}
 value: 1000000000
 description: Guarded Pods cannot start without this webhook.
+---
+# Any Pod can name any PriorityClass. With this one, it could preempt the Pods of other namespaces.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: {{ .name }}-priority
+  labels: {{- include "hippocampus.labels" . | nindent 4 }}
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [CREATE]
+        resources: [pods]
+        scope: "*"
+  validations:
+    - expression: object.spec.?priorityClassName.orValue('') != '{{ .name }}' || request.namespace == '{{ .name }}'
+      message: only Pods in the namespace {{ .name }} may use the PriorityClass {{ .name }}
+      reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: {{ .name }}-priority
+  labels: {{- include "hippocampus.labels" . | nindent 4 }}
+spec:
+  policyName: {{ .name }}-priority
+  validationActions: [Deny]
 {{- end }}
 {{- end }}

@@ -35,6 +35,12 @@ spec:
         dyn(oldObject.metadata).?ownerReferences.orValue([]).exists(owner, has(owner.controller) && owner.controller)
       message: {{ .name }} may evict only guarded Pods that have a controller and are labelled as unreachable
       reason: Forbidden
+    # The next policy lets the webhook set this condition only if the node is unreachable.
+    - expression: >-
+        request.operation != 'DELETE' || oldObject.status.?conditions.orValue([]).exists(each,
+        each.type == 'DisruptionTarget' && each.status == 'True' && each.?reason.orValue('') == 'NodeUnreachable')
+      message: {{ .name }} may delete only Pods that it has given the condition DisruptionTarget
+      reason: Forbidden
     - expression: >-
         !has(request.options.gracePeriodSeconds) ||
         request.options.gracePeriodSeconds == oldObject.spec.terminationGracePeriodSeconds ||
@@ -60,7 +66,8 @@ spec:
       message: {{ .name }} may change only the condition DisruptionTarget of a Pod's status
       reason: Forbidden
 ---
-# This one is evaluated once for each Node, so it selects only the Pods that are about to be evicted.
+# This one is evaluated once for each Node, whoever sends the request. So it selects only the Pods that are about to
+# be evicted, and only their status, which the roles `edit` and `admin` cannot write.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -76,11 +83,6 @@ spec:
       matchLabels:
         {{ $domain }}/condition: unreachable
     resourceRules:
-      - apiGroups: [""]
-        apiVersions: [v1]
-        operations: [DELETE]
-        resources: [pods]
-        scope: "*"
       - apiGroups: [""]
         apiVersions: [v1]
         operations: [UPDATE]

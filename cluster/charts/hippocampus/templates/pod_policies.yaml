@@ -47,17 +47,6 @@ spec:
         has no container {{ .guard }}-sidecar: the {{ .name }} webhook did not see
         it, or another webhook removed the sidecar
       reason: Forbidden
-    # The webhook sees only new Pods, and trusts these annotations in the store API.
-    - expression: >-
-        request.operation == 'CREATE' ||
-        ['{{ .name }}.kaidotio.github.io/{{ .guard }}', '{{ .name }}.kaidotio.github.io/key'].all(name,
-        (name in object.metadata.annotations ? object.metadata.annotations[name] : '') ==
-        (has(oldObject.metadata.annotations) && name in oldObject.metadata.annotations
-        ? oldObject.metadata.annotations[name] : ''))
-      message: >-
-        an existing Pod cannot become guarded by {{ .name }} or change its key: change the Pod template,
-        or replace the Pod
-      reason: Forbidden
     # The annotation is a JSON object without white space, keyed by container name. In a Pod that runs
     # only once, a new image is how controllers such as Tekton stop a container.
     - expression: >-

@@ -103,7 +103,8 @@ metadata:
   namespace: {{ .name }}
   labels: {{- include "hippocampus.labels" . | nindent 4 }}
 rules:
-  # The commands of images are saved for registry outages. An administrator's limits are only read.
+  # The commands of images are saved for registry outages. A policy keeps the webhook from writing any
+  # other ConfigMap, such as an administrator's limits.
   - apiGroups: [""]
     resources: [configmaps]
     verbs: [get, create, update]
@@ -115,7 +116,7 @@ rules:
     resources: [serviceaccounts/token]
     resourceNames: {{ include "hippocampus.sidecarAccounts" . }}
     verbs: [create]
-  # Those tokens are bound to this empty Secret, so that its deletion revokes them.
+  # A policy binds those tokens to this empty Secret, so that its deletion revokes them.
   - apiGroups: [""]
     resources: [secrets]
     resourceNames: [{{ .name }}-tokens]

@@ -13,7 +13,7 @@ spec:
     resourceRules:
       - apiGroups: [""]
         apiVersions: [v1]
-        operations: [CREATE]
+        operations: [CREATE, UPDATE]
         resources: [secrets]
         scope: "*"
   matchConditions:
@@ -24,6 +24,11 @@ spec:
         object.metadata.name in ['{{ .name }}-certificates', '{{ .name }}-tokens'] &&
         object.type in ['Opaque', 'kubernetes.io/tls']
       message: {{ .name }} may create only the Secret {{ .name }}-certificates or {{ .name }}-tokens, of type Opaque or kubernetes.io/tls
+      reason: Forbidden
+    - expression: >-
+        !object.?immutable.orValue(false) && object.metadata.?finalizers.orValue([]).all(name,
+        oldObject != null && name in oldObject.metadata.?finalizers.orValue([]))
+      message: {{ .name }} may not add a finalizer to a Secret or make it immutable, because that would delay a revocation
       reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1

@@ -121,6 +121,43 @@ spec:
   policyName: {{ .name }}-renewal
   validationActions: [Deny]
 ---
+# Without this policy, the webhook's service account could get tokens that outlive the deletion of the Secret.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: {{ .name }}-token
+  labels: {{- include "hippocampus.labels" . | nindent 4 }}
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    namespaceSelector:
+      matchLabels:
+        kubernetes.io/metadata.name: {{ .name }}
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [CREATE]
+        resources: [serviceaccounts/token]
+        scope: "*"
+  matchConditions:
+    - name: by-the-webhook
+      expression: request.userInfo.username == 'system:serviceaccount:{{ .name }}:{{ .name }}'
+  validations:
+    - expression: >-
+        object.spec.?boundObjectRef.?kind.orValue('') == 'Secret' &&
+        object.spec.?boundObjectRef.?name.orValue('') == '{{ .name }}-tokens'
+      message: {{ .name }} may request only tokens that are bound to the Secret {{ .name }}-tokens
+      reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: {{ .name }}-token
+  labels: {{- include "hippocampus.labels" . | nindent 4 }}
+spec:
+  policyName: {{ .name }}-token
+  validationActions: [Deny]
+---
 # A sidecar that floods the API server delays only the direct renewals of its own account, and not
 # those through the webhook.
 apiVersion: flowcontrol.apiserver.k8s.io/v1

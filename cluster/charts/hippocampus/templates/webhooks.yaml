@@ -24,7 +24,17 @@ webhooks:
         name: {{ .name }}
         namespace: {{ .name }}
         port: 443
-    {{- include "hippocampus.guardedPods" . | nindent 4 }}
+    {{- include "hippocampus.newPods" . | nindent 4 }}
+      # The webhook removes its labels from an unguarded Pod, such as a copy for debugging.
+      - name: guarded-or-marked
+        expression: >-
+          (has(object.metadata.annotations) &&
+          '{{ .name }}.kaidotio.github.io/{{ .guard }}' in object.metadata.annotations &&
+          object.metadata.annotations['{{ .name }}.kaidotio.github.io/{{ .guard }}'] == 'true' &&
+          !('kubernetes.io/config.mirror' in object.metadata.annotations)) ||
+          (has(object.metadata.labels) &&
+          {{ include "hippocampus.ownLabels" . }}.exists(name,
+          name in object.metadata.labels))
     failurePolicy: Ignore
     matchPolicy: Equivalent
     reinvocationPolicy: IfNeeded
@@ -69,17 +79,22 @@ webhooks:
       - name: not-an-excluded-namespace
         expression: "!(request.namespace in ['kube-system', '{{ .name }}'])"
       # Also matches annotations that are misspelled or in the wrong place, to warn about them, and
-      # their removal.
+      # their removal. A new Job loses the hook's labels.
       - name: annotated
         expression: >-
           (has(object.spec.jobTemplate) ? [object, object.spec.jobTemplate, object.spec.jobTemplate.spec.template]
           : oldObject == null ? [object, object.spec.template]
           : [object, object.spec.template, oldObject.spec.template])
           .exists(t, has(t.metadata) && has(t.metadata.annotations) &&
-          t.metadata.annotations.exists(name, name.startsWith('{{ .name }}.')))
-      # The policy for the off switch has the better advice for these.
+          t.metadata.annotations.exists(name, name.startsWith('{{ .name }}.'))) ||
+          (oldObject == null && has(object.kind) && object.kind == 'Job' && has(object.metadata.labels) &&
+          {{ include "hippocampus.ownLabels" . }}.exists(name,
+          name in object.metadata.labels))
+      # The policy for the off switch has the better advice for these. It does not apply to Jobs.
       - name: guard-not-off
-        expression: "!has(object.metadata.labels) || !('hippocampus.kaidotio.github.io/guard' in object.metadata.labels)"
+        expression: >-
+          !has(object.metadata.labels) || !('hippocampus.kaidotio.github.io/guard' in object.metadata.labels) ||
+          object.kind == 'Job'
       # Controllers update metadata, such as finalizers. That matters only if it adds our annotations.
       - name: changed
         expression: >-
@@ -102,7 +117,17 @@ webhooks:
         namespace: {{ .name }}
         path: /mutate
         port: 443
-    {{- include "hippocampus.guardedPods" . | nindent 4 }}
+    {{- include "hippocampus.newPods" . | nindent 4 }}
+      # The ValidatingAdmissionPolicy has the same conditions, apart from the last.
+      - name: guarded
+        expression: >-
+          has(object.metadata.annotations) &&
+          '{{ .name }}.kaidotio.github.io/{{ .guard }}' in object.metadata.annotations &&
+          object.metadata.annotations['{{ .name }}.kaidotio.github.io/{{ .guard }}'] == 'true'
+      - name: not-a-mirror-pod
+        expression: >-
+          !has(object.metadata.annotations) ||
+          !('kubernetes.io/config.mirror' in object.metadata.annotations)
       # The Pod has no sidecar, or one that the client sent. The API server records that in
       # managedFields, and the webhook removes the record when it replaces the sidecar.
       - name: not-reviewed
@@ -122,8 +147,8 @@ webhooks:
     timeoutSeconds: 5
 {{- end }}
 
-{{/* The rules and matchConditions that select guarded Pods. */}}
-{{- define "hippocampus.guardedPods" -}}
+{{/* The rules that select new Pods, and the first of the matchConditions. */}}
+{{- define "hippocampus.newPods" -}}
 rules:
   - apiGroups:
       - ""
@@ -134,18 +159,8 @@ rules:
     resources:
       - pods
     scope: Namespaced
-# Evaluated in the API server, so unguarded Pods never depend on this webhook. The
-# ValidatingAdmissionPolicy has the same conditions.
+# Evaluated in the API server, so other Pods never depend on this webhook.
 matchConditions:
   - name: not-an-excluded-namespace
     expression: "!(request.namespace in ['kube-system', '{{ .name }}'])"
-  - name: guarded
-    expression: >-
-      has(object.metadata.annotations) &&
-      '{{ .name }}.kaidotio.github.io/{{ .guard }}' in object.metadata.annotations &&
-      object.metadata.annotations['{{ .name }}.kaidotio.github.io/{{ .guard }}'] == 'true'
-  - name: not-a-mirror-pod
-    expression: >-
-      !has(object.metadata.annotations) ||
-      !('kubernetes.io/config.mirror' in object.metadata.annotations)
 {{- end }}
