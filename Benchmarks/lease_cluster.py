@@ -30,11 +30,18 @@ def is_listening(port):
 class Cluster:
     """A control plane with the chart's objects, and two webhook processes in place of its Deployment."""
 
-    def __init__(self, stack, binaries, controllers=(), hook=HOOK):
+    def __init__(self, stack, binaries, controllers=(), hook=HOOK, revision=None):
+        """`revision` is the commit whose chart the binaries need, if that is not the one in the working tree."""
         subprocess.run([ROOT / "scripts/setup/tools", "kube-apiserver", "kube-controller-manager", "etcd-3.5", "kubectl"],
                        check=True, stdout=sys.stderr)
         self.api = stack.enter_context(ControlPlane(controllers, arguments=["--enable-priority-and-fairness=true"]))
-        items = chart.objects("localhost/hippocampus", ["semaphore.enabled=false" if hook == HOOK else "exactlyOne.enabled=false"])
+        source = chart.CHART
+        if revision:
+            archive = subprocess.check_output(["git", "archive", f"{revision}:{source.relative_to(ROOT)}"], cwd=ROOT)
+            source = tempfile.mkdtemp(dir=self.api.folder)
+            subprocess.run(["tar", "--extract", "--directory", source], input=archive, check=True)
+        other = "semaphore" if hook == HOOK else "exactlyOne"
+        items = chart.objects("localhost/hippocampus", [f"{other}.enabled=false"], source)
         objects = {item["kind"]: item for item in items
                    if item["kind"] in ("Deployment", "MutatingWebhookConfiguration")}
         self.apply(*(item for item in items if item["kind"] not in objects))
@@ -47,8 +54,6 @@ class Cluster:
             "certificate-authority-data": ca_bundle(self.api.certificate)})
         variables = objects["Deployment"]["spec"]["template"]["spec"]["containers"][0]["env"]
         environment = {item["name"]: item["value"] for item in variables if "value" in item}
-        # Earlier revisions know the controller by another name.
-        environment["ENABLE_REAPER"] = environment["ENABLE_CONTROLLER"] = "true"
         # The benchmarks also send admission requests themselves.
         environment["ENABLE_SECRET_PATH"] = "false"
         self.processes = {"kube-apiserver": Attached(self.api.api_server.process),

@@ -20,7 +20,7 @@ KINDS = ("MutatingWebhookConfiguration", "ValidatingAdmissionPolicy", "Validatin
          "NetworkPolicy", "PodMonitor", "PrometheusRule", "ConfigMap", "Deployment")
 
 
-def render(registry: str, overrides: list = ()) -> str:
+def render(registry: str, overrides: list = (), folder: os.PathLike = CHART) -> str:
     """Returns install.yaml. VALUES overrides `registry` and TAG, SET overrides VALUES, and `overrides` come last."""
     try:
         settings = shlex.split(os.environ.get("SET", ""))
@@ -31,7 +31,7 @@ def render(registry: str, overrides: list = ()) -> str:
     image = _image(registry)
     find("helm")  # A missing program is not an error in the values.
     try:
-        text = output("helm", "template", "hippocampus", CHART, "--kube-version=1.30.0", "--no-hooks", *arguments,
+        text = output("helm", "template", "hippocampus", folder, "--kube-version=1.30.0", "--no-hooks", *arguments,
                       stdin=json.dumps({"image": image}))
     except Failure as failure:
         reason = re.sub(r"execution error at \(.*?\): |\nUse --debug.*|values don't meet .*\nhippocampus:", "",
@@ -54,7 +54,7 @@ def _image(registry: str) -> dict:
     return {"registry": registry, "tag": tag}
 
 
-def objects(registry: str, overrides: list = ()) -> list:
+def objects(registry: str, overrides: list = (), folder: os.PathLike = CHART) -> list:
     """Returns the objects of install.yaml. kubectl only converts them to JSON."""
     return parse(output("kubectl", "patch", "--local", "--filename=-", "--type=merge", "--patch={}", "--output=json",
-                        stdin=render(registry, overrides)))
+                        stdin=render(registry, overrides, folder)))
