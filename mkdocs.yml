@@ -83,6 +83,7 @@ nav:
       - docs/concepts/queue.md
       - docs/concepts/other-injectors.md
       - docs/concepts/security.md
+      - docs/concepts/controller.md
       - docs/concepts/simulation.md
       - docs/concepts/architecture.md
   - docs/troubleshooting.md

@@ -54,7 +54,7 @@ struct ReplayWebhook: Sendable {
       KubernetesConfiguration(server: HTTPOrigin(usesTLS: false, host: "127.0.0.1", port: apiPort)),
       eventLoopGroup: MultiThreadedEventLoopGroup.singleton, readFile: { _ in [] })
     self.cluster = cluster
-    time = ManualTime(unixSeconds: try #require(exchange["time"]?.integer))
+    time = ManualTime(unixSeconds: try #require(exchange["time"]?.integer), mode: .stopped)
     locks = LeaseLockStore(
       client: client, configuration: .init(namespace: hook), time: time, logger: logger)
     permits = LeaseSemaphoreStore(

@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/component: webhook
     app.kubernetes.io/part-of: hippocampus
 rules:
-  # The reaper watches Pods that have the sidecar. A policy limits `patch` to its own labels and
+  # The controller watches Pods that have the sidecar. A policy limits `patch` to its own labels and
   # scheduling gate, and to removing a terminating Pod from its ReplicaSet.
   - apiGroups: [""]
     resources: [pods]

@@ -16,7 +16,7 @@ metadata:
   name: {{ .name }}
   labels: {{- include "hippocampus.labels" . | nindent 4 }}
 rules:
-  # The reaper watches Pods that have the sidecar. A policy limits `patch` to its own labels and
+  # The controller watches Pods that have the sidecar. A policy limits `patch` to its own labels and
   # scheduling gate, and to removing a terminating Pod from its ReplicaSet.
   - apiGroups: [""]
     resources: [pods]
