@@ -61,15 +61,18 @@ final class HTTPHeadMeterHandler: ChannelInboundHandler, RemovableChannelHandler
   }
 
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-    guard uppercasesMethods else { return forward(data, context) }
     var bytes = unwrapInboundIn(data)
-    // Heads are passed on line by line, so that the parser reports where the next one starts.
     while meter.isMeasuring, !meter.isStopped, bytes.readableBytes > 0 {
-      let end = bytes.readableBytesView.firstIndex(of: UInt8(ascii: "\n")) ?? bytes.writerIndex - 1
-      if meter.start == nil { isInMethod = true }
-      uppercaseMethod(in: &bytes, through: end)
-      guard let line = bytes.readSlice(length: end + 1 - bytes.readerIndex) else { break }
-      forward(wrapInboundOut(line), context)
+      // TLS joins several socket reads. The body that follows a head in them must not count.
+      var end = min(bytes.writerIndex, bytes.readerIndex + HTTPServerLimits.readBytes) - 1
+      if uppercasesMethods {
+        // Heads are passed on line by line, so that the parser reports where the next one starts.
+        end = bytes.readableBytesView[...end].firstIndex(of: UInt8(ascii: "\n")) ?? end
+        if meter.start == nil { isInMethod = true }
+        uppercaseMethod(in: &bytes, through: end)
+      }
+      guard let part = bytes.readSlice(length: end + 1 - bytes.readerIndex) else { break }
+      forward(wrapInboundOut(part), context)
     }
     if bytes.readableBytes > 0 { forward(wrapInboundOut(bytes), context) }
   }
