@@ -33,7 +33,7 @@ struct FailureDetector: Sendable {
   /// The backoff starts over after a turn that lasted this long, like the kubelet's.
   static let backoffResetTime = Duration.seconds(600)
   private static let interval = Duration.seconds(1)
-  /// The same for a Pod that pauses, or whose application has run for the failure timeout.
+  /// The same for a Pod that pauses, or that has run under a permit for the failure timeout.
   private static let slowInterval = Duration.seconds(5)
   /// How often notices are read, and how often by a holder under which nothing runs.
   private static let noticeInterval = Duration.seconds(15)
@@ -65,9 +65,11 @@ struct FailureDetector: Sendable {
     while true {
       let wasSteady = !isOverdue && time.now - steadySince >= Self.failureTimeout
       let untilRead = max(noticesReadAt + Self.noticeInterval - time.now, Self.interval)
-      if wasSteady, status.grant(at: time.now) == nil {
-        try await waitForGrant(timeout: untilRead)
-        heldSince = time.now
+      let grant = status.grant(at: time.now)
+      if wasSteady, grant == nil || grant?.giveUpAt != nil {
+        // A lock is renewed every few seconds, and the process is awake then anyway.
+        try await waitForGrant(after: grant, timeout: untilRead)
+        if grant == nil { heldSince = time.now }
       } else {
         try await time.sleep(for: wasSteady ? min(Self.slowInterval, untilRead) : Self.interval)
       }
@@ -104,9 +106,11 @@ struct FailureDetector: Sendable {
     }
   }
 
-  private func waitForGrant(timeout: Duration) async throws {
+  private func waitForGrant(after last: SidecarStatus.Grant?, timeout: Duration) async throws {
     let now = time.now
-    try? await time.withDeadline(now + timeout) { try await status.waitForGrant(validAt: now) }
+    try? await time.withDeadline(now + timeout) {
+      try await status.waitForGrant(validAt: now, after: last)
+    }
     try Task.checkCancellation()
   }
 

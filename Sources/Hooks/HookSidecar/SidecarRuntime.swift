@@ -31,7 +31,7 @@ struct SidecarRuntime: Sendable {
   /// longest time that a lock stays free if all waiters ahead leave at once.
   static let pollInterval = Duration.seconds(1)
   /// The same if the store's watch is reliable. Polls then only keep the place in the wait queue.
-  private static let watchedPollInterval = Duration.seconds(30)
+  private static let watchedPollInterval = Duration.seconds(60)
 
   let configuration: SidecarConfiguration
   let time: any TimeSource

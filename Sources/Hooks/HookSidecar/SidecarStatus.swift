@@ -43,9 +43,9 @@ final class SidecarStatus: Sendable {
     return grant
   }
 
-  /// Waits until ``grant(at:)`` has a grant for this instant.
-  func waitForGrant(validAt now: Duration) async throws {
-    _ = try await state.first { $0.grant?.isValid(at: now) == true ? true : nil }
+  /// Waits until ``grant(at:)`` has a grant for this instant, other than `last`.
+  func waitForGrant(validAt now: Duration, after last: Grant?) async throws {
+    try await state.first { $0.grant != last && $0.grant?.isValid(at: now) == true ? () : nil }
   }
 
   /// - Parameter token: `nil` if a restarted sidecar does not know its token yet.

@@ -99,6 +99,8 @@ final class LeaseCache<State: LeaseState>: Sendable {
 
   private func didChange(_ key: NamespacedKey, from old: State?, to new: State) {
     wakeups.signal(key, from: old, to: new)
+    // Waiters sleep until the expiry that they know.
+    if let before = old?.freeAt, let after = new.freeAt, after < before { wakeups.signal(key) }
     if key.isTenantKey { subscriber.withLock { $0 }?(key) }
   }
 

@@ -21,7 +21,7 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
 
   private static var memberName: String { "Kubernetes API" }
   private static var cleanUpInterval: Duration { .seconds(2) }
-  /// Bounds the delay that a broken watch, or an expiry that has moved closer, can cause.
+  /// Bounds the delay that a broken watch can cause.
   private static var recentAge: Duration { .seconds(5) }
   /// About the longest write that a heartbeat has time for.
   private static var slowWrite: Duration { .milliseconds(2500) }
@@ -279,8 +279,7 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
         }
       }
       while !Task.isCancelled {
-        let untilCheck = (time.now + Self.recentAge).coalesced - time.now
-        let delay = timeUntilFree > .zero ? min(timeUntilFree, untilCheck) : .seconds(1)
+        let delay = timeUntilFree > .zero ? timeUntilFree : .seconds(1)
         let due = time.now + delay
         try? await change.wait(timeout: delay, time: time)
         if time.now >= due, timeUntilFree <= .zero { onWakeup() }

@@ -8,6 +8,11 @@ final class WakeupRegistry: Sendable {
   /// Wakes the key's watchers if the change lets other waiters acquire.
   func signal<State: KeyState>(_ key: NamespacedKey, from old: State?, to new: State) {
     guard let next = new.nextInQueue, next != old?.nextInQueue else { return }
+    signal(key)
+  }
+
+  /// Wakes the key's watchers.
+  func signal(_ key: NamespacedKey) {
     for watcher in watchers.withLock({ $0[key] ?? [:] }).values { watcher.yield() }
   }
 
