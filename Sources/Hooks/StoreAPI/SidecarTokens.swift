@@ -229,7 +229,12 @@ package final class SidecarTokens: TokenAuthority {
     case .missing:
       // The tokens that were issued since the last revocation are not for the API server.
       if status.withLock({ $0.problem }) != Self.missingPolicy {
-        try await client.deleteSecret(settings.secret, in: settings.namespace)
+        do throws(KubernetesError) {
+          try await client.deleteSecret(settings.secret, in: settings.namespace)
+        } catch {
+          logger.error("sidecar tokens could not be revoked", metadata: ["reason": "\(error)"])
+          throw error
+        }
       }
       return Self.missingPolicy
     }

@@ -100,7 +100,9 @@ final class LeaseCache<State: LeaseState>: Sendable {
   private func didChange(_ key: NamespacedKey, from old: State?, to new: State) {
     wakeups.signal(key, from: old, to: new)
     // Waiters sleep until the expiry that they know.
-    if let before = old?.freeAt, let after = new.freeAt, after < before { wakeups.signal(key) }
+    if let before = old?.freeAt, new.nextInQueue == nil, new.freeAt.map({ $0 < before }) ?? true {
+      wakeups.signal(key)
+    }
     if key.isTenantKey { subscriber.withLock { $0 }?(key) }
   }
 

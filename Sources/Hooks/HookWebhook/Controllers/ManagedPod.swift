@@ -74,7 +74,11 @@ struct ManagedPod: Sendable, Hashable {
 
   /// Returns `nil` if the Pod lacks the hook's label, or a key that admission would accept.
   init?(_ pod: KubernetesPod, of identity: HookIdentity) throws(JSONError) {
-    guard let key = try pod.annotation(identity.keyAnnotation), NamespacedKey.isValid(key: key),
+    let arguments = try pod.arguments(ofContainer: identity.containerName) ?? []
+    let settings = SidecarSettings(containerArguments: arguments)
+    // An owner can remove the annotation, but the sidecar goes on.
+    guard let key = try pod.annotation(identity.keyAnnotation) ?? settings?.key.key,
+      NamespacedKey.isValid(key: key),
       let claimID = try pod.label(identity.lockIDLabel)
     else { return nil }
     reference = pod.reference
@@ -110,8 +114,6 @@ struct ManagedPod: Sendable, Hashable {
       FencedRun(startedAt: $0.startedAt, finishedAt: $0.finishedAt)
     }
     isSidecarRunning = sidecar?.state == .running
-    let arguments = try pod.arguments(ofContainer: identity.containerName) ?? []
-    let settings = SidecarSettings(containerArguments: arguments)
     hasPrerequisite = settings?.prerequisiteDirectories.isEmpty == false
     lacksPrerequisite =
       hasPrerequisite

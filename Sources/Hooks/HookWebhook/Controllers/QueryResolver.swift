@@ -91,8 +91,7 @@ struct QueryResolver: Sendable {
       return try await read()
     } catch {
       if Task.isCancelled { return nil }
-      view.answers.isAPIServerDown =
-        error is DeadlineExceededError || (error as? KubernetesError)?.kind == .unreachable
+      view.answers.isAPIServerDown = (error as? KubernetesError)?.kind == .unreachable
       logger.warning(
         "\(subject) could not be read", metadata: ["key": "\(view.key)", "reason": "\(error)"])
       return nil

@@ -92,6 +92,19 @@ import Testing
     #expect(pod.gracePeriod == .seconds(31_536_000))
   }
 
+  @Test func aPodThatLosesItsAnnotationsKeepsTheKeyOfItsSidecar() throws {
+    let settings = SidecarSettings(key: Self.key, token: Token("t"), terms: .lock(LockTerms()))
+    let arguments = JSONValue.array(settings.containerArguments.map(JSONValue.string))
+    let pod = try ManagedPod.running(isStandbyReady: true) { pod in
+      pod["metadata"]?["annotations"] = nil
+      pod["spec"]?["initContainers"] = [
+        ["name": .string(WatchedPods.identity.containerName), "args": arguments]
+      ]
+    }
+    #expect(pod.key == Self.key)
+    #expect(pod.hasHolderLabel)
+  }
+
   @Test(arguments: ["", "a\u{0}b", String(repeating: "k", count: 4097)])
   func aKeyThatAdmissionRefusesIsIgnored(key: String) throws {
     let pod = try WatchedPods.pod {
