@@ -93,7 +93,7 @@ struct RegistryImageLookup: ImageLookup {
       }
       if error.kind == .unavailable || error.kind == .timeout,
         var saved = await archive?.command(for: key, in: namespace, timeout: deadline - .now),
-        // Whoever has the webhook's token can write the archive.
+        // An attacker with the webhook's token can write the archive.
         saved.pins(image)
       {
         outcomes["stale"]?.increment()

@@ -95,7 +95,7 @@ spec:
       message: exactly-one-pod-hook may change only the condition DisruptionTarget of a Pod's status
       reason: Forbidden
 ---
-# This one is evaluated once for each Node, whoever sends the request. So it selects only the Pods that are about to
+# This one is evaluated once for each Node, for requests of any user. So it selects only the Pods that are about to
 # be evicted, and only their status, which the roles `edit` and `admin` cannot write.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
