@@ -16,6 +16,8 @@ struct HolderLabelRule: KeyRule {
   private static let delayPerPod = Duration.milliseconds(2)
   /// How long to wait after a failure, and for the watch to show a change.
   private static let retryInterval = Duration.seconds(1)
+  /// How long labels wait for a handover. A patch would compete with the next Pod's acquisition.
+  private static let handoverTime = Duration.milliseconds(200)
 
   /// The UIDs of Pods that may have the label although the watch does not show it yet.
   private var labeled: Set<String> = []
@@ -23,6 +25,8 @@ struct HolderLabelRule: KeyRule {
   private var recent: [String: (isHolder: Bool, at: Duration)] = [:]
   /// When the last changes were requested, and how many of them have not succeeded.
   private var attempt = (at: Duration.zero, failures: 0)
+  /// Since when a waiter could acquire.
+  private var vacantSince: Duration?
 
   mutating func decide(_ view: KeyView) throws(KeyView.Query) -> Decision {
     var decision = Decision()
@@ -38,6 +42,10 @@ struct HolderLabelRule: KeyRule {
     // A Pod whose label must be removed first may be missing.
     guard view.hasAllPods, let record = try view.record(allowsCached: true) else {
       decision.decideAgain(at: view.now + Self.retryInterval)
+      return decision
+    }
+    vacantSince = record.shortfall < record.waiters.count ? vacantSince ?? view.now : nil
+    if let vacantSince, !decision.hasReached(vacantSince + Self.handoverTime, now: view.now) {
       return decision
     }
     var additions: [KeyAction] = []

@@ -35,6 +35,15 @@ import Testing
     #expect(runner.decide() == expected)
   }
 
+  @Test(arguments: [(["b"], 0.05, ["-a", "+b"]), ([], 0.2, ["-a"])])
+  func labelsWaitBrieflyForAHandover(held: [String], seconds: Double, expected: [String]) throws {
+    var runner = try runner(labeled: ["a"], standbys: ["b", "c"])
+    runner.record = KeyRecord(held: [], waiting: ["b", "c"])
+    #expect(runner.decide() == [])
+    runner.record = KeyRecord(held: held, waiting: ["c"])
+    #expect(runner.decide(at: seconds) == expected)
+  }
+
   @Test func aHolderWithoutStandbyReadyLosesTheLabel() throws {
     var runner = RuleRunner(
       HolderLabelRule(), [try ManagedPod(WatchedPods.pod("a", isLabeled: true))])
