@@ -337,6 +337,7 @@ class Installation(unittest.TestCase):
             (("create", "secrets", HOOK), ("list", "secrets", HOOK)),
             (("patch", webhooks, "", HOOK), ("patch", webhooks, "", SEMAPHORE)),
             (("create", "tokenreviews.authentication.k8s.io"), ("create", "pods", "default")),
+            (("list", "events", "default"), ("delete", "events", "default")),
             (("watch", "limitranges"), ("update", "limitranges", "default")),
             (("watch", "resourcequotas"), ("update", "resourcequotas", "default")),
             # Policies limit this to the Pods of dead nodes. Tests/Hooks/Admission/rights.py checks them.

@@ -24,6 +24,8 @@ struct FailureDetector: Sendable {
     case cannotRun(turn: Duration)
     /// Its kubelet should have stopped it by now.
     case overdue
+    /// It has just acquired, but its Job is being suspended again.
+    case withdrawn
   }
 
   /// How long no guarded container must have run. The kubelet's second restart delay is 10 s.
@@ -52,7 +54,8 @@ struct FailureDetector: Sendable {
   private let hasReportedFailure = Observed(false)
 
   private var isLabeledAsFailing: Bool {
-    effects.readPodInfo(.condition) == PodCondition.failing.rawValue
+    // The second label replaces the first.
+    [.failing, .withdrawn].contains(effects.readPodInfo(.condition).flatMap(PodCondition.init))
   }
 
   /// Returns when the Pod should give way.

@@ -246,7 +246,9 @@ final class LockSidecar: PodSidecar {
     }
     holder.since = since
     switch result {
-    case .granted(let grant): return .acquired(didAcquire(grant, as: holder, "lock acquired"))
+    case .granted(let grant):
+      try await runtime.confirmStart()
+      return .acquired(didAcquire(grant, as: holder, "lock acquired"))
     case .taken(let owner):
       // A response was lost, so a release of this token may be in flight. Start over with a new
       // one.

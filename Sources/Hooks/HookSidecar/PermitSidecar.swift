@@ -240,6 +240,7 @@ final class PermitSidecar: PodSidecar {
     switch try await tryAcquire(counts, ahead: position.ahead, &holder, sentAt: sentAt) {
     case .granted(let token):
       await runtime.leaveWaitQueue(deadline: time.now + StoreRetrier.attemptTimeout)
+      try await runtime.confirmStart()
       return .acquired(token)
     case .exhausted(let later): current = later
     case nil: return .queued(retryAfter: SidecarRuntime.pollInterval, isNearFront: true)

@@ -18,6 +18,8 @@ struct SidecarConfiguration: Sendable {
   /// The shared directories of other hooks' sidecars whose locks and permits, the *prerequisites*,
   /// the Pod must hold first.
   var prerequisiteDirectories: [String] = []
+  /// Whether the webhook may bar the Pod from starting, to suspend its Job again.
+  var isWithdrawable = false
   /// This Pod, including its UID.
   let holder: Holder
 

@@ -21,6 +21,9 @@ struct SidecarRuntime: Sendable {
     case queued(retryAfter: Duration? = nil, isNearFront: Bool)
   }
 
+  /// Ends a turn before the application has started.
+  private struct Withdrawn: Error {}
+
   /// One attempt to release the lock or permit. Returns `false` if it was not held.
   typealias Release = @Sendable (_ deadline: Duration) async throws -> Bool
 
@@ -157,13 +160,17 @@ struct SidecarRuntime: Sendable {
       let failure = try await withThrowingTaskGroup(of: FailureDetector.Failure.self) { group in
         defer { group.cancelAll() }
         group.addTask {
-          try await hold()
+          do { try await hold() } catch is Withdrawn { return .withdrawn }
           throw CancellationError()
         }
         group.addTask { try await detector.waitForFailure() }
         return try await group.next()
       }
       try Task.checkCancellation()
+      if case .withdrawn = failure {
+        try await waitWhileWithdrawn(release: attempt)
+        continue
+      }
       guard case .cannotRun(let turn) = failure else { return try await retire(release: attempt) }
       // An application can start while the renewals end.
       if effects.supervisors.hasRunningApplication { continue }
@@ -176,6 +183,33 @@ struct SidecarRuntime: Sendable {
         "in \(pause.text), after giving way", ahead: 0, metadata: ["pause": "\(pause.text)"])
       try await detector.pause(for: pause)
     }
+  }
+
+  /// Call this after an acquisition, and before the grant is published.
+  ///
+  /// - Throws: An error that ``run(hold:demand:release:)`` handles, if the application must not start.
+  func confirmStart() async throws {
+    if try await isWithdrawn() { throw Withdrawn() }
+  }
+
+  /// The notice comes before the kubelet shows the label, and the label outlasts the notice. If the store
+  /// cannot tell, the application must not start either.
+  private func isWithdrawn() async throws -> Bool {
+    guard configuration.isWithdrawable, let label = effects.readPodInfo(.condition) else {
+      return false
+    }
+    if label == PodCondition.withdrawn.rawValue { return true }
+    let notice = Notice(.withdrawn, key: configuration.key, podUID: configuration.podUID)
+    let isPosted = try await retrier.retry(
+      "the webhook's notices could not be read", until: time.now + HedgedRequest.timeout
+    ) { try await effects.notices?.isPosted(notice, deadline: $0) == true }
+    return isPosted ?? true
+  }
+
+  private func waitWhileWithdrawn(release attempt: @escaping Release) async throws {
+    reportWaiting("after its Job's next turn", ahead: 0, metadata: ["after": "its Job's next turn"])
+    if await supervision.revokeAndConfirm() { await release(attempt) } else { recordNotHeld() }
+    repeat { try await time.sleep(for: Self.pollInterval) } while try await isWithdrawn()
   }
 
   /// Does what the kubelet has failed to do: stops the applications, and releases. They get their

@@ -7,4 +7,6 @@ package enum PodCondition: String, Sendable {
   case failing
   /// The Pod's node is unreachable, and its lock has expired. The webhook is about to delete it.
   case unreachable
+  /// The Pod's Job is being suspended again, so its application must not start.
+  case withdrawn
 }

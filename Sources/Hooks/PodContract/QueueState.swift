@@ -4,4 +4,6 @@ package enum QueueState: String, Sendable {
   case waiting
   /// Its turn has come. Its Pods still need the lock or a permit, like any others.
   case admitted
+  /// The Job's application has run, so the hook may never suspend it again.
+  case started
 }

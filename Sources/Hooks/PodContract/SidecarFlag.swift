@@ -11,4 +11,5 @@ enum SidecarFlag: String, CaseIterable {
   case sharedDirectory = "--shared-directory"
   case prerequisiteDirectory = "--prerequisite-directory"
   case issuer = "--issuer"
+  case withdrawable = "--withdrawable"
 }

@@ -38,6 +38,9 @@ package struct SidecarSettings: Sendable, Hashable {
   package var prerequisiteDirectories: [String] = []
   /// The installation that admitted the Pod, if other clusters can share the store.
   package var issuer: String?
+  /// Whether the sidecar checks that its Pod is not ``PodCondition/withdrawn`` before the application
+  /// starts. The sidecars of Jobs do, apart from those of earlier versions.
+  package var isWithdrawable = false
   /// The arguments that say how to reach the store. They contain no secrets.
   package var storeArguments: [String] = []
 
@@ -71,6 +74,7 @@ package struct SidecarSettings: Sendable, Hashable {
     add(.sharedDirectory, sharedDirectory)
     for directory in prerequisiteDirectories { add(.prerequisiteDirectory, directory) }
     if let issuer { add(.issuer, issuer) }
+    if isWithdrawable { add(.withdrawable, true) }
     return (list + storeArguments).map(\.escapingDollars)
   }
 
@@ -129,6 +133,7 @@ package struct SidecarSettings: Sendable, Hashable {
       case (.sharedDirectory, _): sharedDirectory = value
       case (.prerequisiteDirectory, _): prerequisiteDirectories.append(value)
       case (.issuer, _): issuer = value
+      case (.withdrawable, _): isWithdrawable = value == "true"
       case (_, nil): return nil
       }
     }

@@ -98,6 +98,46 @@ class Marks(ChartCase):
             self.assertEqual(self.patch(found, leave).status, 200)
             self.assertEqual(self.patch(found, leave | {"spec": spec}).status, 200)
 
+    def test_a_queued_job_keeps_a_key(self):
+        for hook in (LOCK, SEMAPHORE):
+            queued = self.create(job(self.unique("queued"), self.taken_key(hook)))
+            leave = {"metadata": {"labels": prefixed(hook, {"queue": None})}}
+
+            def with_key(key):
+                return {"spec": {"template": {"metadata": {"annotations": prefixed(hook, {"key": key})}}}}
+
+            self.assertEqual(self.patch(queued, with_key("other")).status, 200)
+            for key in (None, ""):
+                self.assertIn(f"a Job in the queue of {hook} needs", self.patch(queued, with_key(key)).text)
+                self.assertEqual(self.patch(queued, leave | with_key(key)).status, 200)
+
+    def test_a_gated_pod_keeps_its_guard_and_its_key(self):
+        for hook in (LOCK, SEMAPHORE):
+            gated = self.create(pod(self.unique("gated"), self.taken_key(hook), restartPolicy="Never", **UNSCHEDULED))
+            guard = hook.removesuffix("-hook")
+            for values in ({guard: None}, {guard: "false"}, {"key": None}, {"key": ""}, {guard: None, "key": None}):
+                for route in ((), ("status",)):
+                    response = self.patch(gated, {"metadata": {"annotations": prefixed(hook, values)}}, *route)
+                    self.assertIn(f"a Pod in the queue of {hook} needs", response.text, (values, route))
+            leave = {"metadata": {"labels": prefixed(hook, {"queue": None}), "annotations": prefixed(hook, {guard: None})},
+                     "spec": {"schedulingGates": None}}
+            self.assertEqual(self.patch(gated, leave).status, 200)
+
+    def test_an_owner_can_apply_pause_and_resume_a_job_that_has_started(self):
+        for hook in (LOCK, SEMAPHORE):
+            content = job(self.unique("started"), guards([hook], self.unique("key")))
+            target = path("jobs", self.namespace_a, self.create(content)["metadata"]["name"])
+            started, token = {"metadata": {"labels": prefixed(hook, {"queue": "started"})}}, self.cluster.token(hook, hook)
+            poll(lambda: self.api.send("PATCH", target, started, token).status == 200, "the Job can be marked as started")
+            applied = self.api.send("PATCH", f"{target}?fieldManager=owner&force=true", content, self.tenant,
+                                    "application/apply-patch+yaml")
+            self.assertEqual(applied.status, 200, applied.text)
+            for is_suspended in (True, False):
+                response = self.api.send("PATCH", target, {"spec": {"suspend": is_suspended}}, self.tenant)
+                self.assertEqual(response.status, 200, response.text)
+                self.assertEqual(response.json()["spec"]["suspend"], is_suspended)
+                self.assertEqual(marks_of(response.json(), hook), {"queue": "started"})
+
     def test_a_restored_pod_gets_new_marks(self):
         for hook in (LOCK, SEMAPHORE):
             gate = {"name": f"{hook}.kaidotio.github.io/queue"}
@@ -115,7 +155,8 @@ class Marks(ChartCase):
         for hook in (LOCK, SEMAPHORE):
             waiting, queued_at = self.taken_key(hook), f"{hook}.kaidotio.github.io/queued-at"
             for state, is_suspended, expected in (("waiting", True, {"queue": "waiting"}), ("admitted", True, {}),
-                                                  ("admitted", False, {"queue": "waiting"})):
+                                                  ("admitted", False, {"queue": "waiting"}), ("started", True, {}),
+                                                  ("started", False, {"queue": "waiting"})):
                 content = labelled(job(self.unique("restored"), waiting), prefixed(hook, LABELS | {"queue": state}) | off)
                 content["metadata"]["annotations"] = {queued_at: "1"}
                 content["spec"]["suspend"] = is_suspended
@@ -145,7 +186,7 @@ class Marks(ChartCase):
         self.hooks[LOCK].stop()
         try:
             for content in (labelled(pod("copy", {}), prefixed(LOCK, LABELS)), restored("waiting", {}),
-                            restored("admitted", guarded)):
+                            restored("admitted", guarded), restored("started", guarded)):
                 self.assertIn(f"only {LOCK} may set", self.refusal(content))
             name = self.create(restored("waiting", guarded))["metadata"]["name"]
         finally:

@@ -2,13 +2,14 @@
 
 import base64
 import contextlib
+import itertools
 import json
 import re
 
 from cluster import path, poll
 from control_plane import ADMISSION
 from fixture import ChartCase, sidecar_of, wait_for_log
-from manifests import LOCK, SEMAPHORE, hook_annotations, pod
+from manifests import LOCK, SEMAPHORE, hook_annotations, job, pod
 from store_client import StoreClient
 from testbed import ROOT
 
@@ -335,6 +336,55 @@ class Evictions(RightsCase):
         policies = self.api.request("GET", f"{ADMISSION}/validatingadmissionpolicies")[1]["items"]
         self.assertEqual([rule["resources"] for policy in policies if "paramKind" in policy["spec"]
                           for rule in policy["spec"]["matchConstraints"]["resourceRules"]], [["pods/status"]])
+
+
+class QueuedJobs(RightsCase):
+    QUEUE = f"{DOMAIN}/queue"
+
+    def setUp(self):
+        super().setUp()
+        self.namespace_a, self.token = UNCHECKED, self.cluster.token(LOCK, LOCK)
+        # A running webhook would change these Jobs itself.
+        self.enterContext(self.outage())
+
+    def stored_job(self, state, is_suspended, other_state="admitted"):
+        """Creates a Job that has no Pods, and returns the path for a dry run."""
+        content = job(self.unique("job"), hook_annotations(LOCK, "queued"))
+        content["metadata"]["labels"] = {f"{SEMAPHORE}.kaidotio.github.io/queue": other_state} | (
+            {self.QUEUE: state} if state else {})
+        content["spec"] |= {"suspend": is_suspended, "parallelism": 0}
+        return f"{path('jobs', self.namespace_a, self.create(content)['metadata']['name'])}?dryRun=All"
+
+    def move(self, target, state, is_suspended, labels=None, **spec):
+        return self.status(self.token, "PATCH", target, {
+            "metadata": {"labels": {self.QUEUE: state, **(labels or {})}}, "spec": {"suspend": is_suspended, **spec}})
+
+    def test_the_webhook_can_suspend_only_jobs_that_it_has_queued_and_that_have_not_started(self):
+        # The label, and whether the Job is suspended.
+        states = list(itertools.product((None, "waiting", "admitted", "started"), (False, True)))
+        for other_state, old in itertools.product(("admitted", "waiting"), states):
+            allowed = {
+                ("waiting", True): {("admitted", False), ("admitted", True)},
+                ("waiting", False): {("started", False), ("waiting", True)},
+                ("admitted", False): {("started", False), ("waiting", True)},
+                # Unless the other hook holds the Job, its owner has suspended it.
+                ("admitted", True): {("waiting", True)} if other_state == "waiting" else set(),
+            }.get(old, set()) | {old}
+            target = self.stored_job(*old, other_state)
+            with self.subTest(old=old, other_state=other_state):
+                self.assertEqual({new: self.move(target, *new) for new in states},
+                                 {new: 200 if new in allowed else 403 for new in states})
+
+    def test_no_step_in_the_queue_can_change_anything_else(self):
+        for old, new in ((("waiting", True), ("admitted", False)), (("admitted", False), ("started", False)),
+                         (("admitted", False), ("waiting", True))):
+            target = self.stored_job(*old)
+            with self.subTest(old=old, new=new):
+                self.assertEqual(self.move(target, *new, parallelism=1), 403)
+                self.assertEqual(self.move(target, *new, labels={"team": "a"}), 403)
+
+    def test_the_webhook_can_list_warnings(self):
+        self.assertEqual(self.status(self.token, "GET", f"{path('events', 'default')}?fieldSelector=type=Warning"), 200)
 
 
 class StolenToken(RightsCase):

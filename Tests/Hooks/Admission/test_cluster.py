@@ -24,7 +24,7 @@ WITHOUT_HOOKS = (uninstall.Finalizers,)
 WITH_THE_CHART = (
     uninstall.Check, bare_pods.Pods, workloads.Workloads, rollouts.Rollouts, rollouts.Releases, stopped_pods.Stopped,
     holder_label.LabelPolicy, outages.Outages, leases.Leases, leases.Variants, rights.Renewals, rights.Evictions,
-    rights.StolenToken, marks.Marks,
+    rights.QueuedJobs, rights.StolenToken, marks.Marks,
     private_images.PrivateImages, registry_outages.RegistryOutages, tenants.Tenants, rights.Tenants,
     namespace_policies.NamespacePolicies, refused_pods.RetriesWithLeases, other_webhooks.OtherWebhooks)
 WITH_THE_OVERLAYS = (

@@ -88,6 +88,9 @@ class Prometheus:
         return self._query(f"max_over_time(({firing} unless {firing} offset {INTERVAL}s)[{seconds}s:{INTERVAL}s]) "
                            f"or ({firing} unless {firing} offset {seconds}s)")
 
+    def has_series(self, expression):
+        return bool(self._query(expression))
+
     def is_firing(self, name):
         return bool(self._query(f'ALERTS{{alertstate="firing",alertname="{name}"}}'))
 

@@ -16,10 +16,15 @@ tables:
     rows:
       /api/v1/locks: ["webhook on port 8081", "The output of `status -o json`. Parameters: `key` (exact), `filter` (substring) and `limit` (default 100, at most 1000)."]
   Events:
-    note: "The webhook records these Events on Pods if it runs with `--enable-controller`."
+    note: "The webhook records these Events on Pods and Jobs if it runs with `--enable-controller`."
     columns: [Reason, Meaning]
     rows:
       WaitingForLock: "The Pod or Job is waiting for the lock. The Event names the holder."
+      HolderNeverEnds: "The Job or gated Pod waits behind holders with `restartPolicy: Always`. The Event names them."
+      CannotStart: "The Job or gated Pod had its turn, but could not start. The Event has the last warning of Kubernetes."
+      CannotUpdate: "The API server refused the webhook's update of the Job or gated Pod. The Event has its message."
+      Paused: "The Job has `parallelism: 0`, so the queue skips it."
+      ExceedsLimit: "The Indexed Job runs more Pods at once than its key allows."
       WaitingForUnguardedPods: "The workload still has Pods without the sidecar. The Event names them."
       NotGuarded: "The Pod has the annotations but no sidecar."
       StoreUnreachable: "The sidecar runs, but has not reached the store."

@@ -10,9 +10,9 @@ tables:
     rows:
       managed: "`\"true\"` on every guarded Pod."
       lock-id: "The `ID` in the sidecar's probe paths."
-      queue: "`waiting` on a Job that the webhook has suspended or a Pod that it has gated, and `admitted` afterwards. The scheduling gate has the same name."
+      queue: "`waiting` on a Job that the webhook has suspended or a Pod that it has gated, and `admitted` afterwards. A Job that has begun has `started`, and the webhook never suspends it again. The scheduling gate has the same name."
       holder: "`\"true\"` on a holder with `standby: ready`. Use it only in Service selectors."
-      condition: "`deferred` while the Pod waits for its workload's unguarded Pods, `failing` while the application cannot run, or `unreachable` just before the Pod is evicted from a dead node."
+      condition: "`deferred` while the Pod waits for its workload's unguarded Pods, `failing` while the application cannot run, `withdrawn` before the Pod's Job is suspended again, or `unreachable` just before the Pod is evicted from a dead node."
   Endpoints:
     columns: [Path, Served by, Response]
     rows:
@@ -44,6 +44,8 @@ metrics:
   key_running_pods{namespace,key}: "Running applications of each key that a Pod or a queued Job wants. Only the leader reports it."
   key_controllers_lacking_pods{namespace,key,outcome}: "Controllers that lack guarded Pods, by the outcome of their last admission. It is `not_called` if this replica has seen none."
   key_unguarded_pods{namespace,key}: "Pods that have the hook's annotations but no sidecar. Only the leader reports it."
+  key_waiting_entries{namespace,key}: "Jobs and gated Pods that wait in the queue of each key. Only the leader reports it, and only while something waits."
+  key_oldest_waiting_seconds{namespace,key}: "How long the oldest of those has waited."
   webhook_replicas_share_node: "1 if all replicas are on one node, and another node could run one."
   reaper_leading: "1 on the webhook replica that is the controller's leader."
   reaper_pods: "Guarded Pods that the leader looks after."

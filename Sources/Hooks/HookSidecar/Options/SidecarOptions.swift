@@ -41,6 +41,11 @@ struct SidecarOptions: ParsableArguments, Sendable {
     help: "With Redis or etcd, the installation that admitted the Pod and may tell it to stop.")
   private var issuer: String?
 
+  @Option(
+    "withdrawable", .boolean,
+    help: "Whether to start no application while the webhook suspends the Pod's Job again.")
+  private var isWithdrawable = false
+
   @OptionGroup(title: "Store API") var remote: RemoteStoreOptions
   @OptionGroup var logging: LoggingOptions
 
@@ -76,6 +81,7 @@ struct SidecarOptions: ParsableArguments, Sendable {
     holder.issuer = issuer
     return SidecarConfiguration(
       key: key, token: Token(token), gracePeriod: gracePeriod, sharedDirectory: sharedDirectory,
-      prerequisiteDirectories: prerequisiteDirectories, holder: holder)
+      prerequisiteDirectories: prerequisiteDirectories, isWithdrawable: isWithdrawable,
+      holder: holder)
   }
 }

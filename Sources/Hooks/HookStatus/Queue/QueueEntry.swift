@@ -7,15 +7,13 @@ package import PodContract
 /// A Job or a Pod with a hook's queue label, until it ends.
 ///
 /// The queue is stored nowhere but in these objects. docs/concepts/queue.md describes it.
-package struct QueueEntry: Sendable {
+package struct QueueEntry: Sendable, Equatable {
   /// What keeps an entry from running, apart from this hook's queue.
   package enum Obstacle: Sendable {
     /// A hook that comes first, a scheduling gate of another controller, or unguarded Pods.
     case earlierQueue
     /// A hook that comes after this one.
     case laterQueue
-    /// The scheduler has found no node for the Pod.
-    case unschedulable
   }
 
   /// A Job or a Pod.
@@ -31,10 +29,8 @@ package struct QueueEntry: Sendable {
   package private(set) var limit: Int?
   /// The number of permits according to its annotation, or 1 for a lock.
   private let requestedLength: Int
-  /// How many Pods it would like to start together. It is 0 for a Job that its owner has paused.
-  private let requestedSize: Int
-  /// How many of its permits it has used: a Job by creating Pods, and a Pod by starting its containers.
-  package let startedCount: Int
+  /// What a Job has beyond a Pod.
+  package let job: QueuedJob?
   /// The UID of a Pod's controller.
   package let ownerUID: String?
   /// Whether it counts towards the size of its namespace's queue. A Job counts for all its Pods.
@@ -72,9 +68,9 @@ package struct QueueEntry: Sendable {
   ) throws(JSONError) {
     let pod = kind == .job ? try object.field("spec", "template") : object
     let annotations = try pod?.field("metadata", "annotations")
-    let status = try object.field("status")
     guard let metadata = try object.field("metadata"),
-      try metadata.field("deletionTimestamp")?.string == nil, try !Self.hasEnded(status),
+      try metadata.field("deletionTimestamp")?.string == nil,
+      try !Self.hasEnded(object.field("status")),
       try annotations?.field(identity.guardAnnotation)?.string == "true",
       let key = try annotations?.field(identity.keyAnnotation)?.string,
       NamespacedKey.isValid(key: key)
@@ -102,11 +98,7 @@ package struct QueueEntry: Sendable {
       mayShare = true
       queues = try Self.queues(ofJob: object)
       waiterID = nil
-      let isPaused = try object.field("spec", "suspend")?.bool == true && queues.isEmpty
-      requestedSize = isPaused ? 0 : try Self.size(ofJob: object)
-      startedCount = ["active", "succeeded", "failed"].reduce(0) { sum, name in
-        sum + ((try? status?.field(name))?.integer ?? 0)
-      }
+      job = try QueuedJob(object, isQueued: !queues.isEmpty, of: identity)
     } else {
       queues = (try object.field("spec", "schedulingGates")?.elements ?? []).compactMap {
         (try? $0.field("name"))?.string
@@ -117,8 +109,7 @@ package struct QueueEntry: Sendable {
       // Unlike the annotation, this cannot have changed since the admission.
       if case .permit(let terms) = settings?.terms { permits = terms.length }
       waiterID = try metadata.field("labels", identity.lockIDLabel)?.string
-      requestedSize = 1
-      startedCount = try status?.field("phase")?.string == "Running" ? 1 : 0
+      job = nil
     }
     requestedLength = (1...maximumLength).contains(permits) ? permits : 1
     isWaiting = queues.contains(identity.queueLabel)
@@ -126,7 +117,7 @@ package struct QueueEntry: Sendable {
     let condition = try metadata.field("labels", identity.conditionLabel)?.string
     obstacle =
       condition == PodCondition.deferred.rawValue || others.count > Self.maximumHooks
-      ? .earlierQueue : try Self.obstacle(others, status, identity)
+      ? .earlierQueue : Self.obstacle(others, identity)
     laterGates = obstacle == .laterQueue ? others : []
   }
 
@@ -160,6 +151,8 @@ package struct QueueEntry: Sendable {
   package var length: Int { limit ?? requestedLength }
   /// How many permits it takes together.
   package var size: Int { requestedSize <= length ? requestedSize : 1 }
+  /// How many Pods it would like to start together. It is 0 for a Job that its owner has paused.
+  package var requestedSize: Int { job?.size ?? 1 }
 
   /// Describes the entry for messages and status pages.
   package var holder: Holder {
@@ -170,49 +163,35 @@ package struct QueueEntry: Sendable {
     return holder
   }
 
-  /// The merge patch that ends its wait in this hook's queue, once no earlier one holds it back. It
-  /// fails if the object has changed.
-  package func admissionPatch(of identity: HookIdentity) -> JSONValue {
-    let labels: JSONValue = [identity.queueLabel: .string(QueueState.admitted.rawValue)]
+  /// The merge patch that gives it a new state, and so resumes, ungates or suspends it. It fails if the
+  /// object has changed.
+  package func patch(to state: QueueState, of identity: HookIdentity) -> JSONValue {
+    let labels: JSONValue = [identity.queueLabel: .string(state.rawValue)]
     var patch: JSONValue = ["metadata": ["resourceVersion": .string(version), "labels": labels]]
     if kind == .pod {
       patch["spec"] = ["schedulingGates": .array(laterGates.map { ["name": .string($0)] })]
-    } else if obstacle == nil {
-      patch["spec"] = ["suspend": false]
+    } else if state != .started, obstacle == nil {
+      patch["spec"] = ["suspend": .bool(state == .waiting)]
     }
     return patch
   }
 
   private static func hasEnded(_ status: JSONNode?) throws(JSONError) -> Bool {
     if ["Succeeded", "Failed"].contains(try status?.field("phase")?.string) { return true }
+    let ends = ["Complete", "Failed", "FailureTarget", "SuccessCriteriaMet"]
     for condition in try status?.field("conditions")?.elements ?? []
     where try condition.field("status")?.string == "True" {
-      if ["Complete", "Failed"].contains(try condition.field("type")?.string) { return true }
+      if ends.contains(try condition.field("type")?.string ?? "") { return true }
     }
     return false
   }
 
-  /// The Pods of an Indexed Job may need each other, so they start together if they can.
-  private static func size(ofJob job: JSONNode) throws(JSONError) -> Int {
-    let parallelism = try job.field("spec", "parallelism")?.integer ?? 1
-    if parallelism == 0 { return 0 }
-    guard try job.field("spec", "completionMode")?.string == "Indexed" else { return 1 }
-    return max(min(parallelism, try job.field("spec", "completions")?.integer ?? 1), 1)
-  }
-
   /// All entries pass the hooks in one order, so that no two can each reserve what the other waits
   /// for. The lock comes first, as it does in a Pod.
-  private static func obstacle(
-    _ otherQueues: [String], _ status: JSONNode?, _ identity: HookIdentity
-  ) throws(JSONError) -> Obstacle? {
+  private static func obstacle(_ otherQueues: [String], _ identity: HookIdentity) -> Obstacle? {
     if otherQueues.contains(where: { $0 > identity.queueLabel || !HookIdentity.isQueueLabel($0) }) {
       return .earlierQueue
     }
-    if !otherQueues.isEmpty { return .laterQueue }
-    for condition in try status?.field("conditions")?.elements ?? []
-    where try condition.field("type")?.string == "PodScheduled" {
-      if try condition.field("reason")?.string == "Unschedulable" { return .unschedulable }
-    }
-    return nil
+    return otherQueues.isEmpty ? nil : .laterQueue
   }
 }

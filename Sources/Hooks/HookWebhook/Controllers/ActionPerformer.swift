@@ -8,22 +8,27 @@ import PodContract
 
 /// Performs the actions of rules, in the store and at the API server. Each action can be repeated.
 struct ActionPerformer: Sendable {
+  private struct TooManyEvents: Error {}
+
   let client: KubernetesClient
   let store: HookStore
   let identity: HookIdentity
   let cache: ClusterCache
   let events: PodEventReporter
+  /// Publishes the Events of the queue, so that a long one delays no other.
+  let queueEvents: PodEventRecorder
   let metrics: ControllerMetrics
   let time: any TimeSource
   let logger: Logger
 
   private var deadline: Duration { time.now + HookStore.timeout }
 
-  /// Performs actions in order, and returns those that have succeeded. It logs a failure. It stops when
+  /// Performs actions in order, and passes each outcome to `didPerform`. It logs a failure. It stops when
   /// the leader changes or a prerequisite fails, and leaves out a server that does not respond.
-  @discardableResult
-  func perform(_ actions: [KeyAction], for view: inout KeyView) async -> [KeyAction] {
-    var performed: [KeyAction] = []
+  func perform(
+    _ actions: [KeyAction], for view: inout KeyView,
+    didPerform: (KeyAction, (any Error)?) -> Void = { _, _ in }
+  ) async {
     var isStoreDown = false
     for action in actions {
       guard cache.leaderSince == view.leaderSince else { break }
@@ -31,21 +36,16 @@ struct ActionPerformer: Sendable {
       if action.server == .apiServer, view.answers.isAPIServerDown { continue }
       do {
         try await perform(action, view.key)
-        performed.append(action)
+        didPerform(action, nil)
       } catch {
-        if Task.isCancelled { break }
+        if Task.isCancelled || error is TooManyEvents { break }
+        didPerform(action, error)
         report(error, of: action, view.key)
         if error is StoreError { isStoreDown = true }
         if (error as? KubernetesError)?.kind == .unreachable { view.answers.isAPIServerDown = true }
         if action.isPrerequisite { break }
       }
     }
-    return performed
-  }
-
-  /// Resumes a Job, or removes the gate of a Pod.
-  func admit(_ entry: QueueEntry) async throws(KubernetesError) {
-    try await client.merge(entry.admissionPatch(of: identity), into: entry.kind, entry.reference)
   }
 
   /// Performs one action.
@@ -67,7 +67,20 @@ struct ActionPerformer: Sendable {
       metrics.wakes.increment()
     case .forget(let controller, let seenAt):
       cache.updateSuspects(of: key) { $0.remove(controller, for: key, seenUntil: seenAt) }
+    case .join(let waiter, let holder):
+      try await store.joinWaitQueue(key, waiter, as: holder, deadline: deadline)
+    case .leave(let waiter):
+      try await store.waitQueue.leaveWaitQueue(key, waiter, deadline: deadline)
+    case .setLength(let length): try await store.setLength(length, of: key, deadline: deadline)
+    case .setState(let entry, let state):
+      try await client.merge(
+        entry.patch(to: state, of: identity), into: entry.kind, entry.reference)
+      let name = entry.holder.displayName
+      logger.info(
+        "changed an entry of the queue",
+        metadata: ["key": "\(key)", "name": "\(name)", "state": "\(state.rawValue)"])
     case .report(let pod, let kind): events.report(kind, pod, key: key)
+    case .publish(let event): if !queueEvents.report(event) { throw TooManyEvents() }
     case .export(let name, let values): metrics.keys.replace(name, of: key, with: values)
     }
   }
@@ -99,6 +112,13 @@ struct ActionPerformer: Sendable {
   }
 
   private func report(_ error: any Error, of action: KeyAction, _ key: NamespacedKey) {
+    switch action {
+    // `StoreMonitor` reports an outage, and the cache will show an entry's newer version.
+    case .join, .leave, .setLength: return
+    case .setState where (error as? KubernetesError)?.kind == .conflict: return
+    case .setHolderLabel, .setCondition: metrics.labelFailures.increment()
+    default: break
+    }
     let (message, name): (Logger.Message, String) =
       switch action {
       case .release(_, let pod, _):
@@ -109,10 +129,10 @@ struct ActionPerformer: Sendable {
       case .evict(let pod, _), .orphan(let pod):
         ("could not evict a Pod from an unreachable node", pod.name)
       case .wake(let controller): ("a controller could not be woken", controller.name)
-      case .post, .forget, .report, .export: ("could not post a notice", "")
+      case .setState(let entry, _):
+        ("could not change an entry of the queue", entry.holder.displayName)
+      default: ("could not post a notice", "")
       }
-    if case .setHolderLabel = action { metrics.labelFailures.increment() }
-    if case .setCondition = action { metrics.labelFailures.increment() }
     logger.warning(message, metadata: ["key": "\(key)", "name": "\(name)", "reason": "\(error)"])
   }
 

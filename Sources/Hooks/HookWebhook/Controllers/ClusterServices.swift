@@ -88,8 +88,8 @@ struct ClusterServices: Sendable {
         logger: logger),
       actions: ActionPerformer(
         client: client, store: store, identity: identity, cache: cache, events: events,
-        metrics: metrics, time: time, logger: logger),
-      queueEvents: recorder(interval: .milliseconds(20)),
+        queueEvents: recorder(interval: .milliseconds(20)), metrics: metrics, time: time,
+        logger: logger),
       // Replicas of earlier versions use this name too.
       election: LeaderElection(
         store.lockStore, of: identity.name("reaper"), candidate: replica, time: time, logger: logger

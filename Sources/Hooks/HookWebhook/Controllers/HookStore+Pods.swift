@@ -56,30 +56,22 @@ extension HookStore {
     }
   }
 
-  /// Takes or renews a place in the wait queue for an entry.
-  ///
-  /// - Returns: Its position, how many waiters could acquire now, and the stored number of permits.
+  /// Takes or renews a place in the wait queue, without acquiring.
   func joinWaitQueue(
-    _ waiter: Waiter, for entry: QueueEntry, deadline: Duration
-  ) async throws(StoreError) -> (position: QueuePosition, vacancies: Int, length: Int?) {
+    _ key: NamespacedKey, _ waiter: Waiter, as holder: Holder, deadline: Duration
+  ) async throws(StoreError) {
     switch self {
     case .locks(let store):
-      let (position, isFree) = try await store.joinWaitQueue(
-        entry.key, waiter, as: entry.holder, deadline: deadline)
-      return (position, isFree ? 1 : 0, nil)
+      _ = try await store.joinWaitQueue(key, waiter, as: holder, deadline: deadline)
     case .semaphores(let store, _, _):
-      let (position, counts) = try await store.joinWaitQueue(
-        entry.key, waiter, as: entry.holder, deadline: deadline)
-      return (position, entry.length - (counts.inFlight - counts.stale), counts.length)
+      _ = try await store.joinWaitQueue(key, waiter, as: holder, deadline: deadline)
     }
   }
 
-  /// Sets the number of permits to that of a Pod that is about to start, as an admission does.
-  func applyLength(of entry: QueueEntry, deadline: Duration) async throws(StoreError) {
-    guard case .semaphores(let store, _, _) = self, entry.kind == .pod,
-      try await store.counts(entry.key, deadline: deadline).length != entry.length
-    else { return }
-    _ = try await store.reconcile(entry.key, length: entry.length, deadline: deadline)
+  func setLength(_ length: Int, of key: NamespacedKey, deadline: Duration) async throws(StoreError)
+  {
+    guard case .semaphores(let store, _, _) = self else { return }
+    _ = try await store.reconcile(key, length: length, deadline: deadline)
   }
 
   /// Reads the holders and the wait queue of a key.

@@ -1,4 +1,5 @@
 import Coordination
+import HookStatus
 import Kubernetes
 import PodContract
 
@@ -19,8 +20,17 @@ enum KeyAction: Sendable, Equatable {
   case wake(ControllerReference)
   /// Stops following a controller, unless there has been news of it since `seenAt`.
   case forget(ControllerReference, seenAt: Duration)
+  /// Takes or renews a place in the store's wait queue.
+  case join(Waiter, as: Holder)
+  case leave(Waiter)
+  /// Sets the number of permits, as an admission does.
+  case setLength(Int)
+  /// Resumes, ungates, labels or suspends an entry of the queue, unless it has changed.
+  case setState(QueueEntry, QueueState)
   /// Publishes a Kubernetes Event.
   case report(PodReference, PodEventReporter.Kind)
+  /// Publishes an Event of the queue. This fails while too many are pending.
+  case publish(PodEvent)
   /// Replaces the key's series of a gauge.
   case export(KeyGauges.Name, [KeyGauges.Series: Int])
 
@@ -36,15 +46,18 @@ enum KeyAction: Sendable, Equatable {
 
   /// Whether the actions after this one must wait until it has succeeded.
   var isPrerequisite: Bool {
-    if case .setHolderLabel(_, isHolder: false) = self { true } else { false }
+    switch self {
+    case .setHolderLabel(_, isHolder: false), .join, .setLength: true
+    default: false
+    }
   }
 
   /// Where its requests go, if it sends any.
   var server: Server? {
     switch self {
-    case .release, .post, .revokeCredentials: .store
-    case .setHolderLabel, .setCondition, .evict, .orphan, .wake: .apiServer
-    case .forget, .report, .export: nil
+    case .release, .post, .revokeCredentials, .join, .leave, .setLength: .store
+    case .setHolderLabel, .setCondition, .evict, .orphan, .wake, .setState: .apiServer
+    case .forget, .report, .publish, .export: nil
     }
   }
 }

@@ -17,8 +17,6 @@ struct KeyController: Service {
   let cache: ClusterCache
   let queries: QueryResolver
   let actions: ActionPerformer
-  /// Publishes the Events of the queue, so that a long one delays no warning.
-  let queueEvents: PodEventRecorder
   let election: LeaderElection
   let collector: OrphanedClaimCollector
   let time: any TimeSource
@@ -39,17 +37,13 @@ struct KeyController: Service {
   }
 
   func run() async throws {
-    let queue = QueueController(
-      store: actions.store, admit: actions.admit, report: queueEvents.report, time: time,
-      logger: logger)
-    let reconciler = KeyReconciler(
-      cache: cache, queries: queries, actions: actions, queue: queue, time: time)
+    let reconciler = KeyReconciler(cache: cache, queries: queries, actions: actions, time: time)
     let search = ControllerSearch(queries: queries, cache: cache, time: time, logger: logger)
     actions.metrics.leading.record(0)
     try? await cancelWhenGracefulShutdown {
       try await withThrowingDiscardingTaskGroup { group in
         group.addTask { try await actions.events.recorder.run() }
-        group.addTask { try await queueEvents.run() }
+        group.addTask { try await actions.queueEvents.run() }
         group.addTask { try await search.run() }
         group.addTask { try await election.run(lead) }
         try await cache.changedKeys.run(reconciler.reconcile)

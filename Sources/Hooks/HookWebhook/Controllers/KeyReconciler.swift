@@ -1,5 +1,6 @@
 import Core
 import HookStatus
+import Kubernetes
 import PodContract
 import Synchronization
 
@@ -31,12 +32,13 @@ final class KeyReconciler: Sendable {
     var release = ReleaseRule()
     var unschedulable = UnschedulableRule()
     var holderLabel = HolderLabelRule()
-    var queue = QueueController.Memory()
+    var queue = QueueRule()
     var notices = NoticeRule()
     var eviction = EvictionRule()
     var adoption = AdoptionRule()
     var condition = ConditionRule()
     var events = EventRule()
+    var queueReport = QueueReportRule()
     var runningPods = RunningPodsRule()
     var noSidecar = NoSidecarRule()
   }
@@ -64,18 +66,14 @@ final class KeyReconciler: Sendable {
   private let cache: ClusterCache
   private let queries: QueryResolver
   private let actions: ActionPerformer
-  private let queue: QueueController
   private let time: any TimeSource
   private let memories = Mutex<[NamespacedKey: Memory]>([:])
 
-  init(
-    cache: ClusterCache, queries: QueryResolver, actions: ActionPerformer, queue: QueueController,
-    time: any TimeSource
-  ) {
+  init(cache: ClusterCache, queries: QueryResolver, actions: ActionPerformer, time: any TimeSource)
+  {
     self.cache = cache
     self.queries = queries
     self.actions = actions
-    self.queue = queue
     self.time = time
   }
 
@@ -86,8 +84,8 @@ final class KeyReconciler: Sendable {
     var memory = memories.withLock { $0.removeValue(forKey: key) } ?? Memory()
     if memory.leader.since != pass.view.leaderSince {
       memory.leader = LeaderRules(since: pass.view.leaderSince)
-      await actions.perform(
-        [.export(.runningPods, [:]), .export(.unguardedPods, [:])], for: &pass.view)
+      let gauges: [KeyGauges.Name] = [.runningPods, .unguardedPods, .waitingEntries, .oldestWait]
+      await actions.perform(gauges.map { .export($0, [:]) }, for: &pass.view)
     }
     if pass.view.leaderSince != nil { await applyLeaderRules(&memory.leader, &pass) }
     // Each replica looks after the controllers that it has refused.
@@ -107,25 +105,28 @@ final class KeyReconciler: Sendable {
     await apply(&rules.release, &pass)
     await apply(&rules.unschedulable, &pass)
     await apply(&rules.holderLabel, &pass)
-    if cache.leaderSince == pass.view.leaderSince {
-      pass.next.decideAgain(at: await queue.step(&rules.queue, pass.view))
-    }
+    await apply(&rules.queue, &pass)
     await apply(&rules.notices, &pass)
     await apply(&rules.eviction, &pass)
     await apply(&rules.adoption, &pass)
     await apply(&rules.condition, &pass)
     await apply(&rules.events, &pass)
+    pass.view.queueDelays = rules.queue.delays
+    await apply(&rules.queueReport, &pass)
     pass.view.isServedUnguarded = rules.adoption.isServedUnguarded
     await apply(&rules.runningPods, &pass)
     await apply(&rules.noSidecar, &pass)
   }
 
   private func apply(_ rule: inout some KeyRule, _ pass: inout Pass) async {
-    let decision = await decide(&rule, &pass.view)
-    pass.next.decideAgain(at: decision.dueAt)
-    for action in await actions.perform(decision.actions, for: &pass.view) {
-      rule.didPerform(action, now: time.now)
+    var decision = await decide(&rule, &pass.view)
+    let view = pass.view
+    await actions.perform(decision.actions, for: &pass.view) { action, error in
+      if error == nil { rule.didPerform(action, now: time.now) }
+      guard let error = error as? KubernetesError, error.isRefusal else { return }
+      decision.decideAgain(at: rule.wasRefused(action, because: error.message, view))
     }
+    pass.next.decideAgain(at: decision.dueAt)
   }
 
   private func decide(_ rule: inout some KeyRule, _ view: inout KeyView) async -> Decision {
@@ -135,7 +136,7 @@ final class KeyReconciler: Sendable {
       view.answers.readAt = nil
     }
     view.now = time.now
-    view.unixSeconds = time.unixSeconds
+    view.unixMilliseconds = time.unixMilliseconds
     while true {
       var attempt = rule
       do {

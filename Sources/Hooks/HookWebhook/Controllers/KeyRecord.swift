@@ -36,9 +36,9 @@ struct KeyRecord: Sendable {
   let waiters: [Holder]
   /// When a lock expires unless it is renewed. No watch reports that.
   let expiresAt: Duration?
-  private let waitingCount: Int
   /// Nil for a semaphore that has never been used.
-  private let length: Int?
+  let length: Int?
+  private let waitingCount: Int
   private let waiterUIDs: Set<String>
   private var grantsByUID: [String: Grant] = [:]
   private var claimsByID: [String: Grant] = [:]

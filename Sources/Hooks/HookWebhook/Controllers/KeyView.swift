@@ -17,6 +17,7 @@ struct KeyView: Sendable {
     case hasObsoleteCA(PodReference)
     case unguardedPods(ControllerReference)
     case controller(ControllerReference)
+    case warning(PodReference, filter: String)
   }
 
   /// The Pods of a workload that have no sidecar.
@@ -47,6 +48,7 @@ struct KeyView: Sendable {
     var hasObsoleteCA: [PodReference: Bool?] = [:]
     var unguardedPods: [ControllerReference: UnguardedPods?] = [:]
     var controllers: [ControllerReference: ControllerState?] = [:]
+    var warnings: [PodReference: String?] = [:]
     /// Whether a request to the API server has timed out. No further one is sent for this view, so that
     /// an outage does not hold up what needs only the store.
     var isAPIServerDown = false
@@ -55,7 +57,7 @@ struct KeyView: Sendable {
   let key: NamespacedKey
   let resource: ResourceKind
   var now: Duration
-  var unixSeconds = 0
+  var unixMilliseconds = 0
   /// Nil unless this replica is the leader. Other replicas only look after ``suspects``.
   var leaderSince: Duration?
 
@@ -86,6 +88,8 @@ struct KeyView: Sendable {
   var directRenewer: PodReference?
   /// Whether ``AdoptionRule`` has found the application running in an unguarded Pod.
   var isServedUnguarded = false
+  /// The entries that ``QueueRule`` has passed over, by UID.
+  var queueDelays: [String: QueueDelay] = [:]
 
   var answers = Answers()
 
@@ -114,6 +118,16 @@ struct KeyView: Sendable {
 
   func state(of controller: ControllerReference) throws(Query) -> ControllerState? {
     try require(answers.controllers[controller], .controller(controller))
+  }
+
+  /// The message of the last Warning Event about a Job or Pod that matches a field selector, if any.
+  func warning(about object: PodReference, filter: String) throws(Query) -> String? {
+    try require(answers.warnings[object], .warning(object, filter: filter))
+  }
+
+  /// How many holders never end by themselves, like the Pods of a Deployment.
+  func permanentCount(in record: KeyRecord) -> Int {
+    pods.count { $0.isPermanent && !isStranded($0) && record.role(of: $0) == .holder }
   }
 
   /// Whether a Pod of another cluster holds the key. False if the store cannot tell.

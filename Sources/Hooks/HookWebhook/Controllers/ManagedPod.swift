@@ -68,6 +68,9 @@ struct ManagedPod: Sendable, Hashable {
   let capacity: Int
   /// Whether its status shows that the application cannot run.
   let isFailing: Bool
+  let application: KubernetesPod.Application
+  /// Whether its sidecar obeys the condition `withdrawn`.
+  let isWithdrawable: Bool
   /// The value of its condition label.
   let condition: PodCondition?
   let eviction: Eviction
@@ -123,6 +126,8 @@ struct ManagedPod: Sendable, Hashable {
     capacity = if case .permit(let terms) = settings?.terms { terms.length } else { 1 }
     isGuest = settings?.key.namespace ?? reference.namespace != reference.namespace
     isFailing = try pod.cannotRun(under: identity.supervisorPath)
+    application = try pod.application(under: identity.supervisorPath)
+    isWithdrawable = settings?.isWithdrawable == true
     isPermanent = pod.restartsAlways && !pod.isBeingDeleted && !pod.hasStopped && !isFailing
     condition = try pod.label(identity.conditionLabel).flatMap(PodCondition.init)
     eviction = try Self.eviction(of: pod, identity)

@@ -1,5 +1,4 @@
 import Coordination
-import HookStatus
 import Kubernetes
 import PodContract
 
@@ -40,23 +39,13 @@ struct PodEventReporter: Sendable {
   /// The TCP ports at which sidecars reach the store.
   let storePorts: [Int]
 
-  /// The Event for a suspended Job or a gated Pod.
-  static func queued(
-    _ entry: QueueEntry, for resource: ResourceKind, behind holders: [Holder]
-  ) -> PodEvent {
-    PodEvent(
-      entry.reference, kind: entry.kind, reason: "WaitingFor\(name(of: resource))", action: "Wait",
-      note: "Queued for a \(resource.rawValue) for \(entry.key)."
-        + describe(holders, of: entry.key, to: entry.reference))
-  }
-
-  private static func name(of resource: ResourceKind) -> String {
+  static func name(of resource: ResourceKind) -> String {
     resource == .lock ? "Lock" : "Permit"
   }
 
   /// A sentence that names a few holders in the reader's namespace, with a space before it. Empty if
   /// there are no holders.
-  private static func describe(
+  static func describe(
     _ holders: [Holder], of key: NamespacedKey, to reader: PodReference
   ) -> String {
     if holders.isEmpty { return "" }

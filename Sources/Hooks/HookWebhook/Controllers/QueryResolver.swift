@@ -53,6 +53,11 @@ struct QueryResolver: Sendable {
         try await ControllerClient(client).get(controller).map(self.state) ?? .unknown
       }
       view.answers.controllers.updateValue(state, forKey: controller)
+    case .warning(let object, let filter):
+      let message = await attempt("Events", &view) {
+        try await client.lastWarning(about: object, filter: filter)
+      }
+      view.answers.warnings.updateValue(message ?? nil, forKey: object)
     }
   }
 

@@ -10,6 +10,8 @@ final class KeyGauges: Sendable {
     case runningPods = "key_running_pods"
     case unguardedPods = "key_unguarded_pods"
     case controllersLackingPods = "key_controllers_lacking_pods"
+    case waitingEntries = "key_waiting_entries"
+    case oldestWait = "key_oldest_waiting_seconds"
   }
 
   /// The labels of one series.

@@ -22,6 +22,8 @@ extension MetricCatalog {
     "key_running_pods": "Running applications of a key that a Pod or a Job wants.",
     "key_controllers_lacking_pods":
       "Controllers that lack Pods, by their last admission's outcome.",
+    "key_waiting_entries": "Jobs and Pods in the queue of a key that have not started yet.",
+    "key_oldest_waiting_seconds": "Time since the oldest of those joined the queue.",
     "key_unguarded_pods": "Pods that have the hook's annotations but no sidecar.",
     "webhook_replicas_share_node": "1 if all replicas are on one node, and another could run one.",
     "at_least_semaphore_queue": "Free permits of a semaphore.",

@@ -186,6 +186,24 @@ package final class KubernetesClient: Sendable {
     }
   }
 
+  /// Returns the message of an object's last Warning Event, or nil if it has none.
+  ///
+  /// - Parameter filter: A field selector for Events, such as `reason=FailedCreate`.
+  /// - Throws: `KubernetesError` if the Events cannot be listed within 5 seconds.
+  package func lastWarning(
+    about object: PodReference, filter: String
+  ) async throws(KubernetesError) -> String? {
+    let selector = ObjectSelector(
+      path: "/api/v1/namespaces/\(PercentEncoding.encode(object.namespace))/events", label: "",
+      fields: "involvedObject.uid=\(object.uid),type=Warning,\(filter)")
+    return try await within(.seconds(5), .GET) {
+      var message: String?
+      // The name of an Event ends in its time, and a list is sorted by name.
+      _ = try await self.list(selector) { message = try? $0.field("message")?.string }
+      return message?.truncated(toBytes: 512)
+    }
+  }
+
   // MARK: ConfigMaps and Secrets
 
   /// Returns one value of a ConfigMap, or nil if that or the ConfigMap does not exist.

@@ -35,5 +35,13 @@ package struct KubernetesError: Error, Sendable, CustomStringConvertible {
     self.message = message
   }
 
+  /// Whether the API server has rejected this request, whereas it may accept others.
+  package var isRefusal: Bool {
+    switch kind {
+    case .unexpectedStatus(let status): !(502...504).contains(status)
+    default: kind == .forbidden
+    }
+  }
+
   package var description: String { message }
 }

@@ -16,6 +16,7 @@ struct SidecarContainer {
   let port: Int?
   /// The Pod's termination grace period in seconds.
   let gracePeriod: Int
+  let isOfJob: Bool
 
   /// The supervisor's path in the sidecar's image.
   static let supervisorProgram = "/" + SupervisorDirectory.programName
@@ -121,6 +122,7 @@ struct SidecarContainer {
     settings.sharedDirectory = identity.grantDirectory
     settings.prerequisiteDirectories = plan.prerequisiteDirectories
     settings.issuer = template.issuer
+    settings.isWithdrawable = isOfJob
     settings.storeArguments = template.storeArguments + (template.storeRoute?.arguments ?? [])
     if template.secret != nil { settings.storeArguments += template.secretArguments }
     return settings

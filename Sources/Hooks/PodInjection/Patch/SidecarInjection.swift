@@ -97,8 +97,8 @@ package struct SidecarInjection {
   private func sidecar(_ grant: Grant, port: Int?) throws(JSONError) -> SidecarContainer {
     SidecarContainer(
       identity: identity, template: template, plan: plan, grant: grant,
-      lockID: grant.token.publicID, port: port,
-      gracePeriod: try gracePeriod())
+      lockID: grant.token.publicID, port: port, gracePeriod: try gracePeriod(),
+      isOfJob: try pod.owner()?.hasPrefix("Job/") == true)
   }
 
   /// Returns the patch for a Pod that this hook has just admitted and other webhooks have changed

@@ -5,9 +5,11 @@ import time
 
 from case import has_condition, require, scenario
 from installation import SEMAPHORE
-from workloads import SEMAPHORE_DOMAIN, application, job, pod
+from workloads import FOLDER, KEY, LABELS, SEMAPHORE_DOMAIN, application, beat_script, container, job, lock, pod, shell
 
 GPU = "example.com/gpu"
+# The longest time for which a Job that cannot start may delay those behind it.
+BROKEN_SECONDS = 15
 
 
 def readme_annotations(length):
@@ -15,11 +17,58 @@ def readme_annotations(length):
             for name, value in {"at-least-semaphore-pod": "true", "key": "key", "length": str(length)}.items()}
 
 
-def named_job(case, name, seconds, annotations, fields=None, **container):
-    template = case.template(application(f"--lifetime {seconds}", **container), annotations=annotations, restartPolicy="Never")
-    found = job(template, backoffLimit=0, **(fields or {}))
+def job_with(case, name, app, annotations, fields=None, **spec):
+    """Returns a Job with one container. `fields` are the Job's, and `spec` is the Pod's."""
+    template = case.template(app, annotations=annotations, restartPolicy="Never", **spec)
+    found = job(template, **{"backoffLimit": 0, **(fields or {})})
     found["metadata"]["name"] = name
     return found
+
+
+def named_job(case, name, seconds, annotations, fields=None, **options):
+    return job_with(case, name, application(f"--lifetime {seconds}", **options), annotations, fields)
+
+
+def lasting_job(case, name, annotations, fields=None, **options):
+    """Returns a Job whose Pods run until `finish` is called."""
+    script = f"{beat_script('app')} & until [ -e {FOLDER}/finished ]; do sleep 0.5; done; kill $!; wait"
+    return job_with(case, name, container(command=shell(script), **options), annotations, fields)
+
+
+def finish(case):
+    case.note("let the lasting Job finish")
+    (case.folder / "finished").touch()
+
+
+def job_of(pod_name):
+    """Returns the name of a Pod's Job, which must have no hyphen."""
+    return pod_name.partition("-")[0]
+
+
+def jobs_that_ran(case):
+    """Returns the Job of each Pod that has run, in the order of their starts."""
+    return [job_of(name) for name in case.history().pods]
+
+
+def jobs_with_pods(case):
+    return {job_of(each["metadata"]["name"]) for each in case.list("pods")
+            if each["status"]["phase"] not in ("Succeeded", "Failed")}
+
+
+def is_only_active_job(case, name):
+    """Returns whether all other Jobs are complete, or suspended and without Pods."""
+    resumed = {each["metadata"]["name"] for each in case.list("jobs")
+               if not each["spec"]["suspend"] and not has_condition(each, "Complete")}
+    return resumed | jobs_with_pods(case) == {name}
+
+
+def wait_for_warnings(case, reason, texts):
+    """Waits until each Job in `texts` has a Warning Event that contains its text, in lower case."""
+    def are_recorded():
+        events = [each for each in case.list("events") if (each["type"], each["reason"]) == ("Warning", reason)]
+        return all(any(each["involvedObject"]["name"] == name and text in each["message"].lower() for each in events)
+                   for name, text in texts.items())
+    case.wait(f"the warnings {reason} with {texts}", are_recorded)
 
 
 def wait_for_completion(case, timeout):
@@ -97,10 +146,10 @@ def namespaces_share_a_limit_and_take_turns(case):
     return "6 Jobs of 2 namespaces in turn, on one permit that was set without a restart"
 
 
-def add_gpus(case, node, count):
+def add_gpus(case, node, count, resource=GPU):
     def set_count(value):
         case.cluster.kubectl("patch", "node", node, "--subresource=status", "--type=merge", "--patch",
-                             json.dumps({"status": {"capacity": {GPU: value}, "allocatable": {GPU: value}}}))
+                             json.dumps({"status": {"capacity": {resource: value}, "allocatable": {resource: value}}}))
     case.cleanup.callback(set_count, None)
     set_count(str(count))
 
@@ -114,7 +163,7 @@ def waiting_jobs_survive_a_drain_and_leave_their_gpus_free(case):
     case.apply(*(named_job(case, f"job-{number}", 2, readme_annotations(1), {"activeDeadlineSeconds": 30}, **gpu)
                  for number in range(3)))
     submitted = time.time()
-    require("Pod holder" in case.wait_for_event("job-2", "WaitingForPermit"), "the Event does not name the holder")
+    require("Pod holder" in case.wait_for_event("job-2", "HolderNeverEnds"), "the Event does not name the holder")
     case.apply(pod("unguarded", case.template(application(key="other", **gpu), annotations={})))
     case.wait_for_heartbeat("unguarded", key="other")
     case.cleanup.callback(case.cluster.kubectl, "uncordon", case.holder_node)
@@ -134,3 +183,143 @@ def unschedulable_job_lets_the_next_go_first(case):
     case.apply(named_job(case, "huge", 1, readme_annotations(1), resources={"requests": {"cpu": 6400}}),
                named_job(case, "ordinary", 1, readme_annotations(1)))
     return f"the next Job started after {case.wait_for_heartbeat(since=started).start - started:.0f} s"
+
+
+@scenario(limit=180)
+def paused_job_is_skipped(case):
+    started = case.note("submit")
+    case.apply(named_job(case, "paused", 1, readme_annotations(3), {"parallelism": 0, "completions": 1}),
+               named_job(case, "ordinary", 1, readme_annotations(3)))
+    seconds = case.wait_for_heartbeat(since=started).start - started
+    wait_for_warnings(case, "Paused", {"paused": ""})
+    case.kubectl("patch", "job", "paused", "--type=merge", "--patch", json.dumps({"spec": {"parallelism": 1}}))
+    wait_for_completion(case, timeout=60)
+    require(jobs_that_ran(case) == ["ordinary", "paused"], f"the order was {jobs_that_ran(case)}")
+    return f"the next Job started after {seconds:.0f} s, and the paused one once its parallelism was raised"
+
+
+# It runs alone because of its time bound.
+@scenario(limit=300, alone=True)
+def broken_jobs_delay_the_next_briefly_and_are_suspended_again(case):
+    annotations = lock()
+    broken = [
+        job_with(case, "account", application(), annotations, serviceAccountName="missing"),
+        job_with(case, "volume", application(volumeMounts=[{"name": "settings", "mountPath": "/settings"}]), annotations,
+                 volumes=[{"name": "settings", "configMap": {"name": "missing"}}]),
+        job_with(case, "image", application(image="images.test/missing:1"), annotations),
+        job_with(case, "huge", application(resources={"requests": {"cpu": 6400}}), annotations)]
+    started = case.note("submit")
+    case.apply(*broken, lasting_job(case, "good", annotations))
+    run = case.wait_for_heartbeat(since=started, timeout=150)
+    # The good Job gets the same time for its own start.
+    bound, seconds = (len(broken) + 1) * BROKEN_SECONDS, run.start - started
+    require(seconds <= bound, f"the good Job started after {seconds:.0f} s, instead of at most {bound} s")
+    wait_for_warnings(case, "CannotStart", {"account": 'serviceaccount "missing" not found', "image": "pull",
+                                            "volume": 'configmap "missing" not found', "huge": "insufficient cpu"})
+    case.wait("the broken Jobs to be suspended, without Pods", lambda: is_only_active_job(case, "good"))
+    case.sleep(12)  # A broken Job's first delay is 10 seconds.
+    require(is_only_active_job(case, "good"), "a broken Job tried again while the key was held")
+    require(not any(has_condition(each, "Failed") for each in case.list("jobs")), "a Job failed")
+    case.require_undisturbed(run.pod)
+    return f"the good Job started after {seconds:.0f} s, behind {len(broken)} broken ones"
+
+
+@scenario(limit=300)
+def jobs_wait_in_order_for_a_late_node(case):
+    resource, annotations = "example.com/late-gpu", readme_annotations(1)
+    gpu, names = {"resources": {"limits": {resource: 1}}}, ["first", "second", "third", "fourth"]
+    started = case.note("submit")
+    # The first Job keeps its pending Pod, so a deadline of its own would run meanwhile.
+    case.apply(lasting_job(case, "first", annotations, **gpu),
+               *(named_job(case, name, 1, annotations, {"activeDeadlineSeconds": 40}, **gpu) for name in names[1:]))
+    for name in names[:3]:
+        wait_for_warnings(case, "CannotStart", {name: f"insufficient {resource}"})
+    labels = f'{{exported_namespace="{case.namespace}",key="{KEY}"}}'
+    case.wait("the gauges of the queue", lambda: case.cluster.prometheus.has_series(
+        f"key_waiting_entries{labels} >= 2 and key_oldest_waiting_seconds{labels} >= 10"))
+    require("first" in jobs_with_pods(case), "the first Job has no pending Pod for an autoscaler to see")
+
+    case.note("add the GPUs")
+    add_gpus(case, case.holder_node, len(names), resource)
+    # A Job that has its turn just now can be scheduled before the first.
+    trying = (jobs_with_pods(case) | set(jobs_that_ran(case))) - {"first"}
+    require(trying != set(names[1:]), f"the queue has emptied onto the node: {sorted(trying)}")
+    case.wait("the first Job to run", lambda: "first" in jobs_that_ran(case))
+    case.wait("the other Jobs to be suspended, without Pods", lambda: is_only_active_job(case, "first"))
+    # By then the second Job's deadline would have passed, had it run since that Job's first turn.
+    case.sleep(max(started + 55 - time.time(), 0))
+    require(is_only_active_job(case, "first"), "another Job was resumed while the key was held")
+    finish(case)
+    wait_for_completion(case, timeout=120)
+    case.history().require_no_overlap(pods=len(names))
+    order = jobs_that_ran(case)
+    require([name for name in order if name not in trying] == [name for name in names if name not in trying],
+            f"the order was {order}")
+    return f"all {len(names)} Complete within their deadlines, in the order {', '.join(order)}"
+
+
+def require_team_on_updates(case, message):
+    """Adds an admission policy that refuses to update the namespace's Jobs that lack the label `team`."""
+    common = {"apiVersion": "admissionregistration.k8s.io/v1", "metadata": {"name": case.namespace}}
+    constraints = {
+        "namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": case.namespace}},
+        "resourceRules": [{"apiGroups": ["batch"], "apiVersions": ["v1"], "operations": ["UPDATE"], "resources": ["jobs"]}]}
+    case.cleanup.callback(case.cluster.kubectl, "delete", "validatingadmissionpolicybindings,validatingadmissionpolicies",
+                          case.namespace, "--ignore-not-found")
+    case.cluster.apply(
+        common | {"kind": "ValidatingAdmissionPolicy", "spec": {"matchConstraints": constraints, "validations": [
+            {"expression": "'team' in object.metadata.labels", "message": message}]}},
+        common | {"kind": "ValidatingAdmissionPolicyBinding",
+                  "spec": {"policyName": case.namespace, "validationActions": ["Deny"]}})
+
+
+@scenario(limit=240)
+def jobs_that_cannot_be_updated_starve_nobody(case):
+    message, refused = "each job needs the label team", [f"refused{number}" for number in range(12)]
+    holder, last = lasting_job(case, "holder", lock()), named_job(case, "last", 1, lock())
+    for each in (holder, last):
+        each["metadata"]["labels"] = LABELS | {"team": "a"}
+    case.apply(holder)
+    case.wait_for_heartbeat()
+    case.apply(*(named_job(case, name, 1, lock()) for name in refused), last)
+    require_team_on_updates(case, message)
+    case.wait("the policy to be enforced", lambda: message in case.kubectl(
+        "annotate", "job", refused[0], "trial=true", "--dry-run=server", check=False).stderr)
+    finish(case)
+    case.wait("the last Job to run", lambda: "last" in jobs_that_ran(case))
+    wait_for_warnings(case, "CannotUpdate", dict.fromkeys(refused, message))
+    history = case.history()
+    history.require_no_overlap(pods=2)
+    return f"the last Job started {history.handover(*history.pods):.0f} s after the holder, behind {len(refused)} refused ones"
+
+
+@scenario(limit=300)
+def indexed_job_keeps_its_permits_through_evictions(case):
+    def indexed(count):
+        return {"completionMode": "Indexed", "parallelism": count, "completions": count, "backoffLimit": 6}
+
+    case.apply(lasting_job(case, "first", readme_annotations(3), indexed(3)),
+               named_job(case, "second", 2, readme_annotations(3), indexed(2)))
+    case.wait("three Pods to run", lambda: len(case.history().pods) >= 3, timeout=90)
+    # That leaves exactly the permits that the second Job needs.
+    for name in case.history().pods[:2]:
+        case.note(f"evict {name}")
+        case.cluster.kubectl("create", f"--raw=/api/v1/namespaces/{case.namespace}/pods/{name}/eviction", "--filename=-",
+                             stdin=json.dumps({"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": name}}))
+    # The Job controller waits for 20 seconds after two failures.
+    case.wait("two more Pods to run", lambda: len(case.history().pods) >= 5, timeout=90)
+    require(jobs_that_ran(case) == ["first"] * 5, f"the order was {jobs_that_ran(case)}")
+    require(is_only_active_job(case, "first"), "the second Job was resumed before the first had ended")
+    finish(case)
+    wait_for_completion(case, timeout=90)
+    case.history().require_no_overlap(pods=7, limit=3)
+    return "the evicted Pods were replaced before the next Job began; both Complete"
+
+
+@scenario(limit=180)
+def job_keeps_its_turn_between_two_pods(case):
+    case.apply(named_job(case, "twice", 3, lock(), {"completions": 2}), named_job(case, "later", 1, lock()))
+    wait_for_completion(case, timeout=120)
+    case.history().require_no_overlap(pods=3)
+    require(jobs_that_ran(case) == ["twice", "twice", "later"], f"the order was {jobs_that_ran(case)}")
+    return "both completions ran before the next Job"

@@ -34,7 +34,7 @@ struct LockSidecarFixture: SidecarFixture {
     margin: Duration = .seconds(5),
     grace: Duration = .seconds(10), uid: String = Self.uid,
     prerequisites: [String] = [], compensatesForDrift: Bool = false, hedges: Bool = false,
-    podInfo: Observed<[PodInfoFile: String]> = Observed([:]),
+    podInfo: Observed<[PodInfoFile: String]> = Observed([:]), isWithdrawable: Bool = false,
     beside other: LockSidecarFixture? = nil,
     time: ManualTime = ManualTime(unixSeconds: LockSidecarFixture.today),
     store: ScriptedStore? = nil
@@ -44,6 +44,7 @@ struct LockSidecarFixture: SidecarFixture {
     configuration = SidecarConfiguration(
       key: Self.key, token: token ?? Token("never-taken"),
       gracePeriod: grace, sharedDirectory: "", prerequisiteDirectories: prerequisites,
+      isWithdrawable: isWithdrawable,
       holder: Holder(pod: "app-0", podUID: uid, node: "node-1", since: Self.today))
     let capture = logs
     let samePod = other?.configuration.podUID == uid ? other : nil

@@ -32,6 +32,7 @@ struct PermitSidecarFixture: SidecarFixture, CustomTestStringConvertible {
   ///   - other: A fixture whose stores and clock to share, and also its Pod if the UID is the same.
   init(
     token: Token? = nil, length: Int = 2, uid: String = Self.uid,
+    podInfo: Observed<[PodInfoFile: String]> = Observed([:]), isWithdrawable: Bool = false,
     beside other: PermitSidecarFixture? = nil,
     time: ManualTime = ManualTime(unixSeconds: LockSidecarFixture.today),
     queue: ScriptedQueue? = nil
@@ -41,12 +42,14 @@ struct PermitSidecarFixture: SidecarFixture, CustomTestStringConvertible {
     locks = other?.locks ?? ScriptedStore(time: self.time)
     configuration = SidecarConfiguration(
       key: Self.key, token: token ?? Token("never-taken"),
-      gracePeriod: .seconds(10), sharedDirectory: "",
+      gracePeriod: .seconds(10), sharedDirectory: "", isWithdrawable: isWithdrawable,
       holder: Holder(pod: "app-0", podUID: uid, node: "node-1", since: LockSidecarFixture.today))
     let capture = logs
     let samePod = other?.configuration.podUID == uid ? other : nil
     supervisors = samePod?.supervisors ?? MemorySupervisors()
-    let effects = SidecarEffects(supervisors: supervisors)
+    let effects = SidecarEffects(
+      supervisors: supervisors, notices: LockNoticeBoard(locks.memory),
+      readPodInfo: { podInfo.current[$0] })
     let configuration = configuration
     let queue = self.queue
     let locks = locks

@@ -1,4 +1,5 @@
 import Coordination
+import HookStatus
 import JSON
 import Kubernetes
 import PodContract
@@ -74,6 +75,7 @@ struct RuleRunner<Rule: KeyRule> {
     case .unguardedPods(let owner):
       view.answers.unguardedPods.updateValue(unguardedPods, forKey: owner)
     case .controller(let owner): view.answers.controllers.updateValue(controller, forKey: owner)
+    case .warning(let object, _): view.answers.warnings.updateValue(nil, forKey: object)
     }
   }
 }
@@ -138,6 +140,11 @@ extension KeyAction {
     case .wake(let controller): "wake \(controller.name)"
     case .forget(let controller, _): "forget \(controller.name)"
     case .report(let pod, let kind): "\(pod.name) \("\(kind)".prefix { $0 != "(" })"
+    case .join(_, let holder): "place for \(holder.pod)"
+    case .leave: "leave"
+    case .setLength(let length): "length \(length)"
+    case .setState(let entry, let state): "\(entry.reference.name) is \(state.rawValue)"
+    case .publish(let event): "\(event.pod.name) \(event.reason)"
     case .export(_, let values):
       values.isEmpty
         ? "no series"

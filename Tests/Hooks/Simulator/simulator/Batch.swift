@@ -5,7 +5,7 @@ import Core
 struct Batch {
   /// What a Job may take besides its work, in a healthy cluster.
   private static let startTime = Duration.seconds(4)
-  /// What a Job that cannot run may cost, and again for each such Job before it.
+  /// What a Job that cannot run may cost.
   private static let stallTime = Duration.seconds(12)
 
   private let cluster: Cluster
@@ -81,7 +81,7 @@ struct Batch {
     let idleTime = controller.jobs.map(\.work).max().map { $0 + Self.startTime } ?? .zero
     let idleCount = scenario.limit > 1 ? controller.jobs.count { $0.size > 1 } + 1 : 0
     let limit =
-      recovery + Self.startTime + Self.stallTime * (defects * (defects + 1) / 2)
+      recovery + Self.startTime + Self.stallTime * defects
       + times.reduce(.zero, +) + idleTime * idleCount
     let deadline = world.now + limit
     cluster.replicas = 0

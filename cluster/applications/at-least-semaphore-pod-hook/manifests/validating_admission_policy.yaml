@@ -179,6 +179,24 @@ spec:
         only at-least-semaphore-pod-hook may end the wait of a Pod or a Job: to take it out of the queue, remove its label
         at-least-semaphore-pod-hook.kaidotio.github.io/queue
       reason: Forbidden
+    # The webhook would no longer find the Job or the Pod in any queue, and it would wait forever.
+    - expression: >-
+        request.operation == 'CREATE' || variables.kind != 'Job' || !(variables.queue in variables.labels) ||
+        object.spec.template.?metadata.?annotations[?variables.key].orValue('') != '' ||
+        oldObject.spec.template.?metadata.?annotations[?variables.key].orValue('') == ''
+      message: >-
+        a Job in the queue of at-least-semaphore-pod-hook needs the annotation at-least-semaphore-pod-hook.kaidotio.github.io/key: to take it out of the queue,
+        remove its label at-least-semaphore-pod-hook.kaidotio.github.io/queue
+      reason: Forbidden
+    - expression: >-
+        request.operation == 'CREATE' || variables.kind != 'Pod' ||
+        !object.spec.?schedulingGates.orValue([]).exists(gate, gate.name == variables.queue) ||
+        ((variables.isGuarded || variables.oldAnnotations[?'at-least-semaphore-pod-hook.kaidotio.github.io/at-least-semaphore-pod'].orValue('') != 'true') &&
+        (variables.annotations[?variables.key].orValue('') != '' || variables.oldAnnotations[?variables.key].orValue('') == ''))
+      message: >-
+        a Pod in the queue of at-least-semaphore-pod-hook needs the annotations at-least-semaphore-pod and key of at-least-semaphore-pod-hook.kaidotio.github.io: to take it
+        out of the queue, remove its label and its scheduling gate at-least-semaphore-pod-hook.kaidotio.github.io/queue
+      reason: Forbidden
     # The webhook sees only new Pods, and trusts these annotations in the store API and in its watch.
     - expression: >-
         request.operation == 'CREATE' || variables.kind != 'Pod' ||
@@ -399,15 +417,37 @@ spec:
       expression: "[object.metadata.?labels.orValue({}), oldObject.metadata.?labels.orValue({})]"
     - name: specs
       expression: "[dyn(object).spec, dyn(oldObject).spec]"
-    # A Job leaves the webhook's own queue, and only its label and `suspend` change.
-    - name: admitsJob
+    - name: queue
+      expression: "'at-least-semaphore-pod-hook.kaidotio.github.io/queue'"
+    - name: state
+      expression: object.metadata.?labels[?'at-least-semaphore-pod-hook.kaidotio.github.io/queue'].orValue('')
+    - name: oldState
+      expression: oldObject.metadata.?labels[?'at-least-semaphore-pod-hook.kaidotio.github.io/queue'].orValue('')
+    - name: isSuspended
+      expression: dyn(object).spec.?suspend.orValue(false) == true
+    - name: wasSuspended
+      expression: dyn(oldObject).spec.?suspend.orValue(false) == true
+    # The Job stays suspended if another hook still holds it.
+    - name: admits
+      expression: variables.oldState == 'waiting' && variables.state == 'admitted' && variables.wasSuspended
+    - name: marksStarted
+      expression: >-
+        variables.oldState in ['waiting', 'admitted'] && variables.state == 'started' &&
+        !variables.wasSuspended && !variables.isSuspended
+    # A Job that its owner has suspended must not return to the queue, from where the webhook could resume it.
+    - name: suspendsAgain
+      expression: >-
+        variables.oldState in ['waiting', 'admitted'] && variables.state == 'waiting' && variables.isSuspended &&
+        (!variables.wasSuspended || (variables.oldState == 'admitted' && variables.labels[1].exists(name,
+        name.endsWith('-pod-hook.kaidotio.github.io/queue') && variables.labels[1][name] == 'waiting')))
+    # A Job takes one of those steps in the webhook's own queue, and only its label and `suspend` change.
+    - name: movesJob
       expression: >-
         request.resource.resource == 'jobs' &&
-        variables.labels.map(labels, labels[?'at-least-semaphore-pod-hook.kaidotio.github.io/queue'].orValue('')) == ['admitted', 'waiting'] &&
-        variables.labels.all(fields, fields.all(name, name == 'at-least-semaphore-pod-hook.kaidotio.github.io/queue' ||
+        (variables.admits || variables.marksStarted || variables.suspendsAgain) &&
+        variables.labels.all(fields, fields.all(name, name == variables.queue ||
         (name in variables.labels[0] && name in variables.labels[1] &&
         variables.labels[0][name] == variables.labels[1][name]))) &&
-        dyn(oldObject).spec.?suspend.orValue(false) &&
         variables.specs.all(fields, fields.all(name, name == 'suspend' ||
         (name in variables.specs[0] && name in variables.specs[1] &&
         variables.specs[0][name] == variables.specs[1][name])))
@@ -417,15 +457,17 @@ spec:
       message: at-least-semaphore-pod-hook may wake only the controllers of guarded Pods
       reason: Forbidden
     - expression: >-
-        (object.spec == oldObject.spec || variables.admitsJob) &&
+        (object.spec == oldObject.spec || variables.movesJob) &&
         variables.metadata.all(fields, fields.all(name, name in ['annotations', 'managedFields'] ||
-        (name in ['generation', 'labels'] && variables.admitsJob) ||
+        (name in ['generation', 'labels'] && variables.movesJob) ||
         (name in variables.metadata[0] && name in variables.metadata[1] &&
         variables.metadata[0][name] == variables.metadata[1][name]))) &&
         variables.annotations.all(fields, fields.all(name, name == 'hippocampus.kaidotio.github.io/woken-at' ||
         (name in variables.annotations[0] && name in variables.annotations[1] &&
         variables.annotations[0][name] == variables.annotations[1][name])))
-      message: at-least-semaphore-pod-hook may change only the annotation hippocampus.kaidotio.github.io/woken-at, and resume the Jobs that it has queued
+      message: >-
+        at-least-semaphore-pod-hook may change only the annotation hippocampus.kaidotio.github.io/woken-at, resume the Jobs that it
+        has queued, and suspend them again until it has marked them as started
       reason: Forbidden
 ---
 # RBAC cannot limit `patch` to one field. Without this policy, the webhook's service account could

@@ -12,6 +12,16 @@ rows:
           "nothing runs: {{exported_namespace}}/{{key}}": count by (exported_namespace, key) (key_running_pods{namespace=~"$namespace"} == 0 and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
           "{{outcome}}: {{exported_namespace}}/{{key}}": max by (exported_namespace, key, outcome) (key_controllers_lacking_pods{namespace=~"$namespace"} and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
           "no sidecar: {{exported_namespace}}/{{key}}": max by (exported_namespace, key) (key_unguarded_pods{namespace=~"$namespace"} and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
+      - title: Queue length
+        about: Suspended Jobs and gated Pods that wait for each key.
+        unit: short
+        queries:
+          "{{exported_namespace}}/{{key}}": max by (exported_namespace, key) (key_waiting_entries{namespace=~"$namespace"} and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
+      - title: Longest wait in the queue
+        about: How long the oldest Job or gated Pod of each key has waited.
+        unit: s
+        queries:
+          "{{exported_namespace}}/{{key}}": max by (exported_namespace, key) (key_oldest_waiting_seconds{namespace=~"$namespace"} and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
       - title: Decisions
         about: Admissions by outcome. `exhausted` is a normal refusal, and `store_unavailable` is an error.
         unit: reqps

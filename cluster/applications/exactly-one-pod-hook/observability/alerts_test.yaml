@@ -519,3 +519,27 @@ tests:
         exp_samples:
           - labels: ALERTS{alertname="ExactlyOneLocksWithoutWitness",alertstate="firing",namespace="team-a",severity="warning"}
             value: 1
+
+  - name: a queue that moves, one that does not, and one of the other hook
+    interval: 1m
+    input_series:
+      - series: hippocampus_build_info{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",component="exactly-one-pod-hook",version="v1"}
+        values: 1x80
+      - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+        values: 1x80
+      - series: reaper_leading{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+        values: 1x80
+      - series: key_oldest_waiting_seconds{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="moving"}
+        values: 0+60x40 600+60x39
+      - series: key_oldest_waiting_seconds{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="stuck"}
+        values: 0+60x80
+      - series: key_oldest_waiting_seconds{namespace="hippocampus",pod="other-1",instance="10.2.0.3:8080",exported_namespace="shop",key="other"}
+        values: 0+60x80
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertstate="firing"}[64m])
+        eval_time: 64m
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 70m
+        exp_samples:
+          - labels: ALERTS{alertname="ExactlyOneQueueWaitTooLong",alertstate="firing",namespace="shop",key="stuck",severity="warning"}
+            value: 1

@@ -97,6 +97,25 @@ groups:
             kubectl -n {{ $labels.namespace }} get events --field-selector reason=FailedCreate
           runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#a-deployment-or-job-has-no-pod
 
+      - alert: AtLeastSemaphoreQueueWaitTooLong
+        # Raise the threshold if your Jobs normally wait for more than an hour.
+        expr: |
+          max by (namespace, key) (label_replace(
+            key_oldest_waiting_seconds > 3600 and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"},
+            "namespace", "$1", "exported_namespace", "(.*)"
+          ))
+          and on () (reaper_leading == 1 and on (instance) process_ready == 1 and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
+          unless on () ALERTS{alertname="AtLeastSemaphoreWebhookUnreachable"}
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A Job or Pod has waited for the key {{ $labels.key }} in {{ $labels.namespace }} for {{ $value | humanizeDuration }}
+          description: >-
+            It cannot start, or others hold all permits for too long. Events say why. Run:
+            kubectl -n {{ $labels.namespace }} events
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#a-job-waits-too-long
+
       - alert: AtLeastSemaphorePodsUnguarded
         expr: |
           max by (namespace, key) (label_replace(

@@ -104,6 +104,24 @@ spec:
         only {{ .name }} may end the wait of a Pod or a Job: to take it out of the queue, remove its label
         {{ $domain }}/queue
       reason: Forbidden
+    # The webhook would no longer find the Job or the Pod in any queue, and it would wait forever.
+    - expression: >-
+        request.operation == 'CREATE' || variables.kind != 'Job' || !(variables.queue in variables.labels) ||
+        object.spec.template.?metadata.?annotations[?variables.key].orValue('') != '' ||
+        oldObject.spec.template.?metadata.?annotations[?variables.key].orValue('') == ''
+      message: >-
+        a Job in the queue of {{ .name }} needs the annotation {{ $domain }}/key: to take it out of the queue,
+        remove its label {{ $domain }}/queue
+      reason: Forbidden
+    - expression: >-
+        request.operation == 'CREATE' || variables.kind != 'Pod' ||
+        !object.spec.?schedulingGates.orValue([]).exists(gate, gate.name == variables.queue) ||
+        ((variables.isGuarded || variables.oldAnnotations[?'{{ $domain }}/{{ .guard }}'].orValue('') != 'true') &&
+        (variables.annotations[?variables.key].orValue('') != '' || variables.oldAnnotations[?variables.key].orValue('') == ''))
+      message: >-
+        a Pod in the queue of {{ .name }} needs the annotations {{ .guard }} and key of {{ $domain }}: to take it
+        out of the queue, remove its label and its scheduling gate {{ $domain }}/queue
+      reason: Forbidden
     # The webhook sees only new Pods, and trusts these annotations in the store API and in its watch.
     - expression: >-
         request.operation == 'CREATE' || variables.kind != 'Pod' ||

@@ -37,7 +37,7 @@ rules:
   - apiGroups: [apps]
     resources: [daemonsets, replicasets, statefulsets]
     verbs: [get, list, patch]
-  # That policy also lets the webhook resume the Jobs that it has queued.
+  # That policy also lets the webhook resume the Jobs that it has queued, and suspend those that have not started.
   - apiGroups: [batch]
     resources: [jobs]
     verbs: [get, list, watch, patch]
@@ -62,6 +62,10 @@ rules:
   - apiGroups: [""]
     resources: [limitranges, resourcequotas]
     verbs: [list, watch]
+  # Warnings say why a resumed Job or its Pod cannot start.
+  - apiGroups: [""]
+    resources: [events]
+    verbs: [list]
   - apiGroups: [events.k8s.io]
     resources: [events]
     verbs: [create, patch]

@@ -29,15 +29,37 @@ spec:
       expression: "[object.metadata.?labels.orValue({}), oldObject.metadata.?labels.orValue({})]"
     - name: specs
       expression: "[dyn(object).spec, dyn(oldObject).spec]"
-    # A Job leaves the webhook's own queue, and only its label and `suspend` change.
-    - name: admitsJob
+    - name: queue
+      expression: "'{{ .name }}.kaidotio.github.io/queue'"
+    - name: state
+      expression: object.metadata.?labels[?'{{ .name }}.kaidotio.github.io/queue'].orValue('')
+    - name: oldState
+      expression: oldObject.metadata.?labels[?'{{ .name }}.kaidotio.github.io/queue'].orValue('')
+    - name: isSuspended
+      expression: dyn(object).spec.?suspend.orValue(false) == true
+    - name: wasSuspended
+      expression: dyn(oldObject).spec.?suspend.orValue(false) == true
+    # The Job stays suspended if another hook still holds it.
+    - name: admits
+      expression: variables.oldState == 'waiting' && variables.state == 'admitted' && variables.wasSuspended
+    - name: marksStarted
+      expression: >-
+        variables.oldState in ['waiting', 'admitted'] && variables.state == 'started' &&
+        !variables.wasSuspended && !variables.isSuspended
+    # A Job that its owner has suspended must not return to the queue, from where the webhook could resume it.
+    - name: suspendsAgain
+      expression: >-
+        variables.oldState in ['waiting', 'admitted'] && variables.state == 'waiting' && variables.isSuspended &&
+        (!variables.wasSuspended || (variables.oldState == 'admitted' && variables.labels[1].exists(name,
+        name.endsWith('-pod-hook.kaidotio.github.io/queue') && variables.labels[1][name] == 'waiting')))
+    # A Job takes one of those steps in the webhook's own queue, and only its label and `suspend` change.
+    - name: movesJob
       expression: >-
         request.resource.resource == 'jobs' &&
-        variables.labels.map(labels, labels[?'{{ .name }}.kaidotio.github.io/queue'].orValue('')) == ['admitted', 'waiting'] &&
-        variables.labels.all(fields, fields.all(name, name == '{{ .name }}.kaidotio.github.io/queue' ||
+        (variables.admits || variables.marksStarted || variables.suspendsAgain) &&
+        variables.labels.all(fields, fields.all(name, name == variables.queue ||
         (name in variables.labels[0] && name in variables.labels[1] &&
         variables.labels[0][name] == variables.labels[1][name]))) &&
-        dyn(oldObject).spec.?suspend.orValue(false) &&
         variables.specs.all(fields, fields.all(name, name == 'suspend' ||
         (name in variables.specs[0] && name in variables.specs[1] &&
         variables.specs[0][name] == variables.specs[1][name])))
@@ -47,15 +69,17 @@ spec:
       message: {{ .name }} may wake only the controllers of guarded Pods
       reason: Forbidden
     - expression: >-
-        (object.spec == oldObject.spec || variables.admitsJob) &&
+        (object.spec == oldObject.spec || variables.movesJob) &&
         variables.metadata.all(fields, fields.all(name, name in ['annotations', 'managedFields'] ||
-        (name in ['generation', 'labels'] && variables.admitsJob) ||
+        (name in ['generation', 'labels'] && variables.movesJob) ||
         (name in variables.metadata[0] && name in variables.metadata[1] &&
         variables.metadata[0][name] == variables.metadata[1][name]))) &&
         variables.annotations.all(fields, fields.all(name, name == 'hippocampus.kaidotio.github.io/woken-at' ||
         (name in variables.annotations[0] && name in variables.annotations[1] &&
         variables.annotations[0][name] == variables.annotations[1][name])))
-      message: {{ .name }} may change only the annotation hippocampus.kaidotio.github.io/woken-at, and resume the Jobs that it has queued
+      message: >-
+        {{ .name }} may change only the annotation hippocampus.kaidotio.github.io/woken-at, resume the Jobs that it
+        has queued, and suspend them again until it has marked them as started
       reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1

@@ -7,15 +7,21 @@ package struct LockNoticeBoard: NoticeBoard {
   package func post(_ notice: Notice, deadline: Duration) async throws(StoreError) {
     let key = notice.storageKey
     let holder = Holder(pod: notice.kind.rawValue, since: 0)
-    let result = try await store.acquire(key, as: holder, ttl: Notice.lifetime, deadline: deadline)
+    let ttl = Notice.lifetime
+    let result = try await store.acquire(key, as: holder, ttl: ttl, deadline: deadline)
     guard case .taken(let owner) = result else { return }
-    _ = try await store.extend(
-      key, .init(token: owner.record.token), as: holder, ttl: Notice.lifetime, deadline: deadline)
+    let grant = LockGrant.Reference(token: owner.record.token)
+    if case .notHeld = try await store.extend(key, grant, as: holder, ttl: ttl, deadline: deadline)
+    {
+      throw StoreError(.contended, key: notice.key, quorum: 1, members: 1)
+    }
   }
 
   package func isPosted(_ notice: Notice, deadline: Duration) async throws(StoreError) -> Bool {
     // Every sidecar asks, and most notices do not exist. That must not load the API server.
-    if let leases = store as? LeaseLockStore { return leases.isCachedAsHeld(notice.storageKey) }
+    if let leases = store as? LeaseLockStore, notice.kind != .withdrawn {
+      return leases.isCachedAsHeld(notice.storageKey)
+    }
     return try await store.inspect(notice.storageKey, deadline: deadline).owner != nil
   }
 }

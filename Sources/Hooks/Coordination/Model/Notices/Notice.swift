@@ -13,6 +13,11 @@ package struct Notice: Sendable, Hashable {
     case stranded
     /// The Pod is past its deletion deadline.
     case overdue
+    /// The Pod's Job is being suspended again.
+    ///
+    /// The webhook posts this and then reads the holders, and a sidecar acquires and then reads this.
+    /// At least one of them sees what the other has written, so no application starts unnoticed.
+    case withdrawn
   }
 
   package static let lifetime = Duration.seconds(20)
@@ -21,7 +26,7 @@ package struct Notice: Sendable, Hashable {
 
   package let kind: Kind
   package let key: NamespacedKey
-  let podUID: String
+  package let podUID: String
 
   /// - Parameter podUID: The Pod that the notice is for. ``Kind/refused`` ignores it.
   package init(_ kind: Kind, key: NamespacedKey, podUID: String = "") {

@@ -4,7 +4,8 @@ package protocol NoticeReader: Sendable {
   /// failed, or if this store tells only when it is asked.
   var lastReport: NoticeReport? { get }
 
-  /// Returns whether a notice has been posted and has not expired. It may be a few seconds late.
+  /// Returns whether a notice has been posted and has not expired. It may be a few seconds late,
+  /// unless it is ``Notice/Kind/withdrawn``.
   ///
   /// - Throws: ``StoreError`` if the store cannot tell before the deadline.
   func isPosted(_ notice: Notice, deadline: Duration) async throws(StoreError) -> Bool
@@ -16,8 +17,9 @@ extension NoticeReader {
 
 /// Keeps the webhook's notices in the store.
 package protocol NoticeBoard: NoticeReader {
-  /// Posts a notice, or restarts its lifetime. If it expires just then, the next call posts it.
+  /// Posts a notice, or restarts its lifetime.
   ///
-  /// - Throws: ``StoreError`` if the store does not respond before the deadline.
+  /// - Throws: ``StoreError`` if the store does not respond before the deadline, or if the notice
+  ///   expires just then.
   func post(_ notice: Notice, deadline: Duration) async throws(StoreError)
 }

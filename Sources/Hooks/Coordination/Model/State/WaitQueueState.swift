@@ -36,7 +36,8 @@ struct WaitQueueState: Sendable, Equatable, Codable {
       if isDue || context.rollCallTimeout == nil { entries[index].renewal = renewal }
       return QueuePosition(ahead: index, arrival: entries[index].arrival)
     }
-    let arrival = waiter.arrival ?? min(entries.last?.arrival ?? 0, .max - 1) + 1
+    let next = min(entries.last?.arrival ?? 0, .max - 1) + 1
+    let arrival = waiter.arrival ?? max(next, Waiter.firstOrdinaryArrival)
     guard entries.count < context.maximumWaiters else {
       return QueuePosition(ahead: entries.count, arrival: arrival)
     }

@@ -13,7 +13,7 @@ struct ConditionRule: KeyRule {
     // On a dead node, the status is outdated, and `EvictionRule` needs the label.
     let mislabeled = view.pods.filter {
       ($0.stage == .starting || $0.stage == .started) && !$0.isBeingDeleted
-        && $0.condition != .deferred && $0.condition != Self.condition(of: $0)
+        && ![.deferred, .withdrawn, Self.condition(of: $0)].contains($0.condition)
         && !view.isOnDeadNode($0)
     }
     dueAt = mislabeled.isEmpty ? nil : dueAt ?? view.now + Self.delay

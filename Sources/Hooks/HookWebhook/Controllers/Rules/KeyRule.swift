@@ -9,10 +9,15 @@ protocol KeyRule: Sendable {
 
   /// Notes that one of the rule's actions has succeeded.
   mutating func didPerform(_ action: KeyAction, now: Duration)
+
+  /// Notes that the API server has refused one of the rule's actions, and returns when to decide again.
+  mutating func wasRefused(_ action: KeyAction, because reason: String, _ view: KeyView)
+    -> Duration?
 }
 
 extension KeyRule {
   mutating func didPerform(_ action: KeyAction, now: Duration) {}
+  func wasRefused(_ action: KeyAction, because reason: String, _ view: KeyView) -> Duration? { nil }
 }
 
 /// What a ``KeyRule`` wants done, and when it must decide again although nothing has changed.

@@ -42,7 +42,7 @@ struct WakeRule: KeyRule {
     dueAt = view.now + Self.interval
     decision.decideAgain(at: dueAt)
     guard let record = try view.record(allowsCached: true) else { return decision }
-    let vacancies = record.vacancies(now: view.unixSeconds)
+    let vacancies = record.vacancies(now: view.unixMilliseconds / 1000)
     // One controller for each vacancy, or else one, and the oldest first.
     let due = waiting.filter { controller, wait in
       let known = progress[controller] ?? Progress()

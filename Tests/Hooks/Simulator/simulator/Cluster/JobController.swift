@@ -4,7 +4,8 @@ import PodContract
 
 /// Submits Jobs, creates the Pods of those that are not suspended, and ends their work.
 ///
-/// It checks that Jobs are resumed by priority, and then by submission.
+/// It checks that Jobs are resumed by priority, and then by submission, and that no suspension
+/// interrupts an application.
 // Confined to the scheduler's thread.
 final class JobController: @unchecked Sendable {
   /// What keeps a Job from ever running.
@@ -24,6 +25,8 @@ final class JobController: @unchecked Sendable {
     /// How long its application has yet to run.
     var work = Duration.random(seconds: 0.5...8)
     var isCreatingPod = false
+    /// Whether it has been resumed before. A Job that is suspended again goes behind the others.
+    var hasHadTurn = false
   }
 
   private static let interval = Duration.milliseconds(250)
@@ -108,6 +111,13 @@ final class JobController: @unchecked Sendable {
   }
 
   private func reportSuspension(of job: Job) {
+    guard !job.isCreatingPod else { return }
+    for pod in pods(of: job) where isSuspended(job) {
+      if cluster.invariants.running.contains(where: { $0 === pod }) {
+        world.fail("the suspension of \(job.name) interrupts \(pod.name)")
+      }
+      api.delete(pod: pod.name, isForced: false)
+    }
     let condition: JSONValue = ["type": "Suspended", "status": isSuspended(job) ? "True" : "False"]
     api.jobs.update(job.name) { $0[path: "status", "conditions"] = [condition] }
   }
@@ -157,6 +167,7 @@ final class JobController: @unchecked Sendable {
     world.timeline.record(name, "is resumed")
     world.timeline.onBranch(.jobResumed, api.host.process)
     guard let job = jobs.first(where: { $0.name == name }) else { return }
+    update(job) { $0.hasHadTurn = true }
     let resumed = jobs.filter { !isSuspended($0) && $0.defect == nil }.map(\.size).reduce(0, +)
     if isClusterHealthy, resumed > cluster.scenario.limit {
       world.fail("\(name) is resumed, although the Jobs then have \(resumed) Pods")
@@ -164,6 +175,7 @@ final class JobController: @unchecked Sendable {
     // An Indexed Job lets others pass while it cannot fit beside the ReplicaSet's Pods.
     let permanent = cluster.pods.count { $0.job == nil && !$0.isGone }
     for other in jobs where isSuspended(other) && (other.size == 1 || permanent == 0) {
+      if other.hasHadTurn, other.defect != nil || !isClusterHealthy { continue }
       let isKnown = isClusterHealthy && world.now - other.submittedAt > .seconds(1)
       let isAhead =
         other.submittedAt < job.submittedAt

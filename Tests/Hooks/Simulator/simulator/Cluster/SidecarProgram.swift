@@ -35,7 +35,8 @@ struct SidecarProgram {
     holder.issuer = settings.issuer
     let configuration = SidecarConfiguration(
       key: settings.key, token: settings.token, gracePeriod: .seconds(settings.gracePeriodSeconds),
-      sharedDirectory: settings.sharedDirectory, holder: holder)
+      sharedDirectory: settings.sharedDirectory, isWithdrawable: settings.isWithdrawable,
+      holder: holder)
     let client = usesLeases ? storeAPIClient(process) : nil
     var effects = SidecarEffects(
       supervisors: SharedVolume.Link(volume: volume, sidecar: process), notices: client,

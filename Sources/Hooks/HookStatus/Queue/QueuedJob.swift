@@ -1,0 +1,47 @@
+import JSON
+import PodContract
+
+/// What the queue needs of a Job's spec and status.
+package struct QueuedJob: Sendable, Equatable {
+  /// It is 0 while its owner has paused it.
+  package let parallelism: Int
+  package let completions: Int?
+  /// How many of ``completions`` need no further Pod.
+  package let finishedCount: Int
+  package let isIndexed: Bool
+  package let isSuspended: Bool
+  /// Whether the Job controller has acted on the last change of `suspend`.
+  package let isAcknowledged: Bool
+  /// Whether its label is ``QueueState/started``.
+  package let isStarted: Bool
+  package let hasEndedPods: Bool
+  /// False if its Pods name their node or are standbys.
+  package let hasGatedPods: Bool
+
+  /// The Pods of an Indexed Job may need each other, so they start together if they can.
+  var size: Int { min(parallelism, isIndexed ? max(completions ?? 1, 1) : 1) }
+
+  /// - Parameter isQueued: Whether a hook keeps it suspended.
+  init(_ job: JSONNode, isQueued: Bool, of identity: HookIdentity) throws(JSONError) {
+    func count(_ section: String, _ name: String) throws(JSONError) -> Int? {
+      try job.field(section, name)?.integer.map { min(max($0, 0), Int(Int32.max)) }
+    }
+    isSuspended = try job.field("spec", "suspend")?.bool == true
+    parallelism = isSuspended && !isQueued ? 0 : try count("spec", "parallelism") ?? 1
+    completions = try count("spec", "completions")
+    finishedCount = try count("status", "succeeded") ?? 0
+    isIndexed = try job.field("spec", "completionMode")?.string == "Indexed"
+    hasEndedPods = try finishedCount + (count("status", "failed") ?? 0) > 0
+    let state = try job.field("metadata", "labels", identity.queueLabel)?.string
+    isStarted = state == QueueState.started.rawValue
+    var isActive = try job.field("status", "startTime")?.string != nil
+    for condition in try job.field("status", "conditions")?.elements ?? []
+    where try condition.field("type")?.string == "Suspended" {
+      isActive = try condition.field("status")?.string != "True"
+    }
+    isAcknowledged = isActive != isSuspended
+    let pod = try job.field("spec", "template")
+    let standby = try pod?.field("metadata", "annotations", identity.standbyAnnotation)?.string
+    hasGatedPods = try pod?.field("spec", "nodeName")?.string ?? "" == "" && standby != "ready"
+  }
+}

@@ -1,0 +1,23 @@
+import Core
+
+/// Why an entry of the queue has been passed over, and when it may try again.
+struct QueueDelay: Sendable {
+  private static let backoff = Backoff(.seconds(10) ... .seconds(300))
+
+  /// Where it got stuck, or nil if the API server has refused to change it.
+  let stage: Contender.Stage?
+  /// A sentence or two for its owner.
+  let note: String
+  /// In Unix milliseconds.
+  let failedAt: Int
+  let retryAt: Duration
+  private let count: Int
+
+  init(at stage: Contender.Stage?, note: String, after last: QueueDelay?, _ view: KeyView) {
+    self.stage = stage
+    self.note = note
+    failedAt = view.unixMilliseconds
+    count = last.map { $0.count + 1 } ?? 0
+    retryAt = view.now + Self.backoff.baseDelay(forRetry: count)
+  }
+}

@@ -1,0 +1,29 @@
+import ServiceKit
+import Testing
+
+@Suite("Queue: random histories")
+struct QueueHistoryTests {
+  /// `make test` tries 22 histories, and `make test-all` 2,000.
+  private static let isThorough = ProcessEnvironment.current["ALL_TIERS"] != nil
+
+  private func expectNoViolation(_ mishaps: Set<QueueHistory.Mishap>, seeds: Range<UInt64>)
+    async throws
+  {
+    for seed in seeds {
+      let violation = try await QueueHistory(seed: seed, mishaps: mishaps).run()
+      #expect(violation == nil, "seed \(seed)")
+    }
+  }
+
+  @Test(arguments: QueueHistory.Mishap.allCases)
+  func thePromisesHoldWithEachMishap(mishap: QueueHistory.Mishap) async throws {
+    try await expectNoViolation([mishap], seeds: 0..<(Self.isThorough ? 50 : 1))
+  }
+
+  @Test(arguments: 0..<3 as Range<UInt64>)
+  func thePromisesHoldWithAllMishapsTogether(part: UInt64) async throws {
+    let count: UInt64 = Self.isThorough ? 500 : 4
+    try await expectNoViolation(
+      Set(QueueHistory.Mishap.allCases), seeds: part * count..<(part + 1) * count)
+  }
+}
