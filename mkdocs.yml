@@ -56,6 +56,7 @@ nav:
       - docs/how-to/verify.md
       - docs/how-to/adopt.md
       - docs/how-to/inspect.md
+      - docs/how-to/launchers.md
       - docs/how-to/turn-off.md
       - docs/how-to/upgrade.md
       - docs/how-to/migrate.md

@@ -383,6 +383,18 @@ class QueuedJobs(RightsCase):
                 self.assertEqual(self.move(target, *new, parallelism=1), 403)
                 self.assertEqual(self.move(target, *new, labels={"team": "a"}), 403)
 
+    def test_the_webhook_can_change_only_the_start_time_in_the_status_of_a_waiting_job(self):
+        started, reset = {"status": {"startTime": "2026-11-21T09:00:00Z"}}, {"status": {"startTime": None}}
+        for state, patch, expected in (
+                ("waiting", reset, 200), ("admitted", reset, 403), (None, reset, 403),
+                ("waiting", {"status": {"startTime": None, "failed": 1}}, 403),
+                ("waiting", {"status": {"startTime": "2026-11-21T08:00:00Z"}}, 403),
+                ("waiting", reset | {"metadata": {"labels": {self.QUEUE: "admitted"}}}, 403)):
+            status = self.stored_job(state, True).replace("?dryRun=All", "/status")
+            self.assertEqual(self.api.request("PATCH", status, started)[0], 200)
+            with self.subTest(state=state, patch=patch):
+                self.assertEqual(self.status(self.token, "PATCH", f"{status}?dryRun=All", patch), expected)
+
     def test_the_webhook_can_list_warnings(self):
         self.assertEqual(self.status(self.token, "GET", f"{path('events', 'default')}?fieldSelector=type=Warning"), 200)
 

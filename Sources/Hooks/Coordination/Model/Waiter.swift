@@ -2,9 +2,6 @@
 package struct Waiter: Sendable, Hashable, Codable {
   /// How long a waiter stays in the queue without renewing its entry.
   package static let lifetime = Duration.seconds(5)
-  /// Stores assign no earlier arrival, so one below this is ahead of all ordinary waiters. Only etcd
-  /// ignores a waiter's ``arrival``.
-  package static let firstOrdinaryArrival: UInt64 = 2
 
   /// An alphanumeric ID that is unique in the queue. It is stable across restarts, so a restarted
   /// waiter keeps its position.

@@ -31,11 +31,10 @@ package struct QueueEntry: Sendable, Equatable {
   private let requestedLength: Int
   /// What a Job has beyond a Pod.
   package let job: QueuedJob?
-  /// The UID of a Pod's controller.
+  /// The UID of a Pod's Job.
   package let ownerUID: String?
   /// Whether it counts towards the size of its namespace's queue. A Job counts for all its Pods.
-  var isCounted: Bool { isWaiting && !isOfJob }
-  private let isOfJob: Bool
+  var isCounted: Bool { isWaiting && ownerUID == nil }
   /// The ID under which a Pod's sidecar joins the store's wait queue.
   package let waiterID: String?
   /// Its `resourceVersion`.
@@ -90,8 +89,8 @@ package struct QueueEntry: Sendable, Equatable {
     let controller = try metadata.field("ownerReferences")?.elements.first {
       (try? $0.field("controller"))?.bool == true
     }
-    isOfJob = try controller?.field("kind")?.string == "Job"
-    ownerUID = try controller?.field("uid")?.string?.truncated(toBytes: 64)
+    let isOfJob = try controller?.field("kind")?.string == "Job" && kind == .pod
+    ownerUID = isOfJob ? try controller?.field("uid")?.string?.truncated(toBytes: 64) : nil
 
     let queues: [String]
     if kind == .job {

@@ -8,10 +8,14 @@ package struct QueuedJob: Sendable, Equatable {
   package let completions: Int?
   /// How many of ``completions`` need no further Pod.
   package let finishedCount: Int
-  package let isIndexed: Bool
+  package let activeCount: Int
+  private let isIndexed: Bool
   package let isSuspended: Bool
   /// Whether the Job controller has acted on the last change of `suspend`.
   package let isAcknowledged: Bool
+  /// Kubernetes 1.34 keeps this while the Job is suspended, and checks the deadline against it once more
+  /// when the Job is resumed.
+  package let hasStartTime: Bool
   /// Whether its label is ``QueueState/started``.
   package let isStarted: Bool
   package let hasEndedPods: Bool
@@ -29,12 +33,15 @@ package struct QueuedJob: Sendable, Equatable {
     isSuspended = try job.field("spec", "suspend")?.bool == true
     parallelism = isSuspended && !isQueued ? 0 : try count("spec", "parallelism") ?? 1
     completions = try count("spec", "completions")
-    finishedCount = try count("status", "succeeded") ?? 0
+    let failedIndexes = try job.field("status", "failedIndexes")?.string ?? ""
+    finishedCount = (try count("status", "succeeded") ?? 0) + Self.count(ofIndexes: failedIndexes)
+    activeCount = try count("status", "active") ?? 0
     isIndexed = try job.field("spec", "completionMode")?.string == "Indexed"
     hasEndedPods = try finishedCount + (count("status", "failed") ?? 0) > 0
     let state = try job.field("metadata", "labels", identity.queueLabel)?.string
     isStarted = state == QueueState.started.rawValue
-    var isActive = try job.field("status", "startTime")?.string != nil
+    hasStartTime = try job.field("status", "startTime")?.string != nil
+    var isActive = hasStartTime
     for condition in try job.field("status", "conditions")?.elements ?? []
     where try condition.field("type")?.string == "Suspended" {
       isActive = try condition.field("status")?.string != "True"
@@ -43,5 +50,13 @@ package struct QueuedJob: Sendable, Equatable {
     let pod = try job.field("spec", "template")
     let standby = try pod?.field("metadata", "annotations", identity.standbyAnnotation)?.string
     hasGatedPods = try pod?.field("spec", "nodeName")?.string ?? "" == "" && standby != "ready"
+  }
+
+  /// Counts the members of a list such as `1,3-5`.
+  private static func count(ofIndexes list: String) -> Int {
+    list.split(separator: ",").reduce(0) { sum, range in
+      let bounds = range.split(separator: "-").compactMap { UInt32($0).map(Int.init) }
+      return sum + max((bounds.last ?? 0) - (bounds.first ?? 1) + 1, 0)
+    }
   }
 }

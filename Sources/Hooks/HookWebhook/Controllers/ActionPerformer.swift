@@ -2,6 +2,7 @@ import Coordination
 import Core
 import CoreMetrics
 import HookStatus
+import JSON
 import Kubernetes
 import Logging
 import PodContract
@@ -79,6 +80,11 @@ struct ActionPerformer: Sendable {
       logger.info(
         "changed an entry of the queue",
         metadata: ["key": "\(key)", "name": "\(name)", "state": "\(state.rawValue)"])
+    case .clearStartTime(let job):
+      let patch: JSONValue = [
+        "metadata": ["resourceVersion": .string(job.version)], "status": ["startTime": .null],
+      ]
+      try await client.merge(patch, into: .job, job.reference)
     case .report(let pod, let kind): events.report(kind, pod, key: key)
     case .publish(let event): if !queueEvents.report(event) { throw TooManyEvents() }
     case .export(let name, let values): metrics.keys.replace(name, of: key, with: values)
@@ -115,7 +121,7 @@ struct ActionPerformer: Sendable {
     switch action {
     // `StoreMonitor` reports an outage, and the cache will show an entry's newer version.
     case .join, .leave, .setLength: return
-    case .setState where (error as? KubernetesError)?.kind == .conflict: return
+    case .setState, .clearStartTime: if (error as? KubernetesError)?.kind == .conflict { return }
     case .setHolderLabel, .setCondition: metrics.labelFailures.increment()
     default: break
     }
@@ -129,7 +135,7 @@ struct ActionPerformer: Sendable {
       case .evict(let pod, _), .orphan(let pod):
         ("could not evict a Pod from an unreachable node", pod.name)
       case .wake(let controller): ("a controller could not be woken", controller.name)
-      case .setState(let entry, _):
+      case .setState(let entry, _), .clearStartTime(let entry):
         ("could not change an entry of the queue", entry.holder.displayName)
       default: ("could not post a notice", "")
       }

@@ -27,6 +27,8 @@ enum KeyAction: Sendable, Equatable {
   case setLength(Int)
   /// Resumes, ungates, labels or suspends an entry of the queue, unless it has changed.
   case setState(QueueEntry, QueueState)
+  /// Makes the deadline of a suspended Job start over, unless the Job has changed.
+  case clearStartTime(QueueEntry)
   /// Publishes a Kubernetes Event.
   case report(PodReference, PodEventReporter.Kind)
   /// Publishes an Event of the queue. This fails while too many are pending.
@@ -56,7 +58,8 @@ enum KeyAction: Sendable, Equatable {
   var server: Server? {
     switch self {
     case .release, .post, .revokeCredentials, .join, .leave, .setLength: .store
-    case .setHolderLabel, .setCondition, .evict, .orphan, .wake, .setState: .apiServer
+    case .setHolderLabel, .setCondition, .evict, .orphan, .wake, .setState, .clearStartTime:
+      .apiServer
     case .forget, .report, .publish, .export: nil
     }
   }

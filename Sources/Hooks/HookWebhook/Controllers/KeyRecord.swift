@@ -61,6 +61,9 @@ struct KeyRecord: Sendable {
     }
   }
 
+  /// The grants that keep a waiter from acquiring.
+  var usedCount: Int { grants.count { !$0.isStale } }
+
   /// How many waiters could not acquire now.
   var shortfall: Int { min(waitingCount, waitingCount + grants.count - (length ?? 0)) }
 
@@ -84,7 +87,7 @@ struct KeyRecord: Sendable {
   ///
   /// - Parameter now: Unix time in seconds.
   func vacancies(now: Int) -> Int {
-    let free = (length ?? .max) - grants.count { !$0.isStale } - waitingCount
+    let free = (length ?? .max) - usedCount - waitingCount
     // An admission takes over a claim whose Pod was never created.
     return free > 0 ? free : holders.count { $0.podUID == nil && $0.since < now - Self.orphanAge }
   }

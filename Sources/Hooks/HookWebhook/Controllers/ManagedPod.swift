@@ -69,7 +69,7 @@ struct ManagedPod: Sendable, Hashable {
   /// Whether its status shows that the application cannot run.
   let isFailing: Bool
   let application: KubernetesPod.Application
-  /// Whether its sidecar obeys the condition `withdrawn`.
+  /// Whether its sidecar obeys the condition `withdrawn`, and no container runs ahead of that.
   let isWithdrawable: Bool
   /// The value of its condition label.
   let condition: PodCondition?
@@ -127,7 +127,9 @@ struct ManagedPod: Sendable, Hashable {
     isGuest = settings?.key.namespace ?? reference.namespace != reference.namespace
     isFailing = try pod.cannotRun(under: identity.supervisorPath)
     application = try pod.application(under: identity.supervisorPath)
-    isWithdrawable = settings?.isWithdrawable == true
+    isWithdrawable =
+      settings?.isWithdrawable == true
+      && (isSidecarRunning || !pod.containers.contains { $0.state == .running })
     isPermanent = pod.restartsAlways && !pod.isBeingDeleted && !pod.hasStopped && !isFailing
     condition = try pod.label(identity.conditionLabel).flatMap(PodCondition.init)
     eviction = try Self.eviction(of: pod, identity)

@@ -26,14 +26,18 @@ struct Contender {
   let stage: Stage
   /// The Pods that can still run, and that hold nothing. Those with nodes come first.
   let waitingPods: [Pod]
-  /// The Pods that hold the lock or a permit.
-  let holders: [ManagedPod]
+  /// How many permits it has, with those that its ending Pods will pass on to their successors.
+  let heldCount: Int
   /// How many permits it can use now.
   let demand: Int
   /// How many of those it needs together.
   let size: Int
   /// Whether its application has started, or may have.
   let hasRun: Bool
+  /// The Pods that can still run, and that hold the lock or a permit.
+  private let holders: [ManagedPod]
+  /// Whether it may have a Pod that is in neither list, such as one that its owner has taken out of the queue.
+  private let hasOtherPods: Bool
 
   var uid: String { entry.reference.uid }
   var pods: [ManagedPod] { holders + waitingPods.map(\.state) }
@@ -41,10 +45,10 @@ struct Contender {
 
   /// Whether it is a Job that can be suspended without harm, once its Pods are barred.
   var canBeSuspended: Bool {
-    guard let job = entry.job, !entry.isWaiting, job.isAcknowledged, !hasRun, holders.isEmpty
+    guard let job = entry.job, !entry.isWaiting, job.isAcknowledged, !hasRun, heldCount == 0
     else { return false }
     // A Pod that the watch has not shown yet is harmless only behind its gate.
-    return (job.hasGatedPods || waitingPods.count >= job.parallelism)
+    return !hasOtherPods && (job.hasGatedPods || waitingPods.count >= job.parallelism)
       && pods.allSatisfy { $0.isWithdrawable && $0.condition != .deferred }
   }
 
@@ -72,6 +76,9 @@ struct Contender {
     waitingPods = live.filter { !holds($0) }
       .compactMap { pod in view.queue?.entries[pod.reference.uid].map { ($0, pod) } }
       .sorted { (stage(of: $1), $0.entry.queuedAt) < (stage(of: $0), $1.entry.queuedAt) }
+    hasOtherPods =
+      !view.hasAllPods
+      || max(live.count, entry.job?.activeCount ?? 0) > holders.count + waitingPods.count
     hasRun =
       entry.job.map { $0.isStarted || $0.hasEndedPods } == true
       || kept.contains { $0.application >= (holds($0) ? .created : .hasRun) }
@@ -95,6 +102,8 @@ struct Contender {
     } else {
       demand = hasRun && holders.isEmpty ? 0 : live.count
     }
+    let lacking = demand - holders.count - waitingPods.count { stage(of: $0) > .gated }
+    heldCount = holders.count + max(min(all.count(where: holds) - holders.count, lacking), 0)
     size = min(demand, entry.size <= room ? entry.size : 1)
   }
 

@@ -10,9 +10,10 @@ import PodContract
 struct QueuePlan {
   typealias Place = (waiter: Waiter, holder: Holder)
 
-  /// A Pod's sidecar finds its place ahead of those that are kept for Pods that do not exist yet.
-  private static let podArrival = Waiter.firstOrdinaryArrival - 2
-  private static let turnArrival = Waiter.firstOrdinaryArrival - 1
+  /// These places are ahead of all other waiters, except in etcd, which ignores arrivals. A Pod's is also
+  /// ahead of those that are kept for Pods that do not exist yet.
+  private static let podArrival: UInt64 = 0
+  private static let turnArrival: UInt64 = 1
   /// The most places of either kind. A Lease can store twice as many.
   private static let maximumPlaces = 50
 
@@ -37,22 +38,22 @@ struct QueuePlan {
 
   /// Serves those that have their turn: first with what each needs together, and then with the rest.
   init(_ turns: [Contender], _ record: KeyRecord) {
-    used = record.grants.count { !$0.isStale }
+    used = record.usedCount
     for turn in turns {
-      let need = max(turn.size - turn.holders.count, 0)
+      let need = max(turn.size - turn.heldCount, 0)
       let share = take(need, of: turn.entry.length)
       // Half of its Pods could keep another Job from getting all of its own.
-      shares[turn.uid] = share == need || !turn.holders.isEmpty ? share : 0
+      shares[turn.uid] = share == need || turn.heldCount > 0 ? share : 0
     }
     for turn in turns {
-      let rest = max(turn.demand - max(turn.size, turn.holders.count), 0)
+      let rest = max(turn.demand - max(turn.size, turn.heldCount), 0)
       shares[turn.uid, default: 0] += take(rest, of: turn.entry.length)
       let share = turn.entry.job?.isSuspended == true ? 0 : shares[turn.uid] ?? 0
       let ready = turn.waitingPods.filter { $0.entry.obstacle != .earlierQueue }
       chosen += ready.prefix(share)
       let placed =
         min(share, ready.count) + ready.dropFirst(share).count(where: \.state.isSidecarRunning)
-      hold(turn.demand - turn.holders.count - placed, for: turn.entry)
+      hold(turn.demand - turn.heldCount - placed, for: turn.entry)
     }
     admissions = chosen.map(\.entry).filter(\.isWaiting)
   }
@@ -76,7 +77,8 @@ struct QueuePlan {
   /// a permit is free for those Pods, that would keep it from them too. Call this before adding anything.
   mutating func protect(_ turns: [Contender]) {
     for turn in turns where turn.entry.kind == .job && used >= turn.entry.length {
-      hold(turn.holders.count, for: turn.entry, from: turn.demand - turn.holders.count)
+      let count = min(turn.heldCount, turn.demand)
+      hold(count, for: turn.entry, from: turn.demand - count)
     }
   }
 

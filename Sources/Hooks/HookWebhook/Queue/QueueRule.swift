@@ -34,7 +34,7 @@ struct QueueRule: KeyRule {
   /// How often places are renewed, and the store is read.
   private static let interval = Duration.milliseconds(500)
   /// Each is a request to the API server, for which the key's other rules wait.
-  private static let lookupsPerDecision = 4
+  private static let lookupsPerDecision = 16
 
   /// The entries that have been passed over, by UID, like all other dictionaries here.
   private(set) var delays: [String: QueueDelay] = [:]
@@ -85,7 +85,7 @@ struct QueueRule: KeyRule {
     }
     // Its Pod stays pending, so that an autoscaler sees it.
     let hopeful = stuck.filter {
-      $0.holders.isEmpty && record.grants.count + $0.size <= $0.entry.length
+      $0.heldCount == 0 && record.usedCount + $0.size <= $0.entry.length
     }
     let survivor = hopeful.first { $0.stage == .noNode && $0.entry.job != nil } ?? hopeful.first
     for contender in contenders where !isRefused(contender.entry) {
@@ -94,6 +94,10 @@ struct QueueRule: KeyRule {
       decision.actions += try settle(contender, isOvertaken: isOvertaken, view)
     }
     decision.actions += renewBars(view)
+    for entry in queue.entries.values where entry.isWaiting && !isRefused(entry) {
+      guard let job = entry.job, job.hasStartTime, job.isAcknowledged else { continue }
+      decision.actions.append(.clearStartTime(entry))
+    }
     let isSettled = contenders.allSatisfy { $0.demand == 0 || $0.stage == .running }
     let isWanted =
       !waiting.isEmpty || !turns.isEmpty && view.pods.contains { $0.stage == .starting }
@@ -121,7 +125,7 @@ struct QueueRule: KeyRule {
   {
     let uid: String
     switch action {
-    case .setState(let entry, _): uid = entry.reference.uid
+    case .setState(let entry, _), .clearStartTime(let entry): uid = entry.reference.uid
     case .setCondition(let pod, _): uid = pod.uid
     default: return nil
     }
@@ -148,14 +152,14 @@ struct QueueRule: KeyRule {
       let job = ControllerReference(
         kind: "Job", namespace: entry.reference.namespace, name: entry.reference.name)
       let own = entry.kind == .job ? podsOfJobs[job] ?? [] : pods[uid].map { [$0] } ?? []
-      // Until the Job controller has deleted them, it could do so after they have started.
-      let hasOldPods =
-        entry.job?.isAcknowledged == false
+      // The Job controller could still delete the Pods of an earlier attempt after they have started.
+      let isBeingSuspended =
+        entry.job.map { !$0.isAcknowledged || $0.hasStartTime } == true
         || own.contains { $0.condition == .withdrawn && !$0.isBeingDeleted }
-      if !entry.isWaiting || admitted.contains(uid) || hasOldPods && delays[uid] == nil {
+      if !entry.isWaiting || admitted.contains(uid) || isBeingSuspended && delays[uid] == nil {
         let room = entry.length - permanentCount
         contenders.append(Contender(entry, pods: own, room: room, admitted: admitted, record, view))
-      } else if entry.size > 0, entry.obstacle != .earlierQueue, !hasOldPods {
+      } else if entry.size > 0, entry.obstacle != .earlierQueue, !isBeingSuspended {
         waiting.append(entry)
       }
     }
@@ -186,6 +190,7 @@ struct QueueRule: KeyRule {
       guard isLate, !next.isStuck, stage != .gated, stage != .running, now >= next.nextLookup
       else { continue }
       lookups += 1
+      if lookups > Self.lookupsPerDecision, stage == .noSidecar { continue }
       let warning = lookups <= Self.lookupsPerDecision ? try contender.warning(view) : nil
       next.nextLookup = now + Self.stageTimeout / 5
       // Only its Events tell a Pod that lacks a volume from one whose image is on its way.
@@ -205,7 +210,7 @@ struct QueueRule: KeyRule {
         && (!$0.isWithdrawn || $0.hasRun || $0.entry.isWaiting)
     }
     func rank(_ turn: Contender) -> Int {
-      progress[turn.uid]?.hasJustRun(now: now) == true ? turn.size - turn.holders.count : .max
+      progress[turn.uid]?.hasJustRun(now: now) == true ? turn.size - turn.heldCount : .max
     }
     return turns.sorted { rank($0) < rank($1) }
   }
@@ -214,9 +219,7 @@ struct QueueRule: KeyRule {
   private func fronts(
     among ready: [QueueEntry], of queue: KeyQueue, permanentCount: Int, _ record: KeyRecord
   ) -> [QueueEntry] {
-    func failedAt(_ entry: QueueEntry) -> Int? {
-      delays[entry.reference.uid].flatMap { $0.stage == nil ? nil : $0.failedAt }
-    }
+    func failedAt(_ entry: QueueEntry) -> Int? { delays[entry.reference.uid]?.failedAt }
     return Dictionary(grouping: ready, by: \.reference.namespace).values.compactMap { own in
       // One that does not fit keeps a place only while that keeps no permit from others.
       var candidates = own.filter { $0.size + permanentCount <= $0.length }
@@ -268,7 +271,7 @@ struct QueueRule: KeyRule {
   ) -> [KeyAction] {
     let isBehind = plan.chosen.contains { entry, pod in
       let ahead = record.waiters.firstIndex { $0.podUID == pod.reference.uid } ?? 0
-      return ahead > 0 && record.grants.count + ahead >= entry.length
+      return ahead > 0 && record.usedCount + ahead >= entry.length
     }
     isYielding = isBehind || isYielding && !plan.chosen.isEmpty
     let wanted = plan.podPlaces + (isYielding ? [] : plan.otherPlaces)

@@ -122,15 +122,19 @@ package final class KubernetesClient: Sendable {
 
   /// Applies a JSON merge patch (RFC 7396) to an object. Does nothing if that is gone.
   ///
+  /// A patch with a `status` goes to that subresource.
+  ///
   /// - Throws: `.conflict` if the patch names a `resourceVersion` that is no longer current, or
-  ///   another `KubernetesError` if it is refused or takes more than 10 seconds.
+  ///   another `KubernetesError` if it is refused or takes more than 12 seconds. By default, an
+  ///   admission webhook that hangs becomes a refusal after 10.
   package func merge(
     _ patch: JSONValue, into kind: BuiltInKind, _ object: PodReference
   ) async throws(KubernetesError) {
+    let path = kind.path(of: object.name, in: object.namespace)
     try await change(
       Request(
-        method: .PATCH, target: kind.path(of: object.name, in: object.namespace),
-        body: patch.encoded, contentType: "application/merge-patch+json", timeout: .seconds(10)))
+        method: .PATCH, target: patch["status"] == nil ? path : path + "/status",
+        body: patch.encoded, contentType: "application/merge-patch+json", timeout: .seconds(12)))
   }
 
   /// Sets the condition `DisruptionTarget` of the Pod with this UID, which tells its controller that

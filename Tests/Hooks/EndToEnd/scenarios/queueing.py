@@ -228,7 +228,7 @@ def broken_jobs_delay_the_next_briefly_and_are_suspended_again(case):
 def jobs_wait_in_order_for_a_late_node(case):
     resource, annotations = "example.com/late-gpu", readme_annotations(1)
     gpu, names = {"resources": {"limits": {resource: 1}}}, ["first", "second", "third", "fourth"]
-    started = case.note("submit")
+    case.note("submit")
     # The first Job keeps its pending Pod, so a deadline of its own would run meanwhile.
     case.apply(lasting_job(case, "first", annotations, **gpu),
                *(named_job(case, name, 1, annotations, {"activeDeadlineSeconds": 40}, **gpu) for name in names[1:]))
@@ -246,8 +246,8 @@ def jobs_wait_in_order_for_a_late_node(case):
     require(trying != set(names[1:]), f"the queue has emptied onto the node: {sorted(trying)}")
     case.wait("the first Job to run", lambda: "first" in jobs_that_ran(case))
     case.wait("the other Jobs to be suspended, without Pods", lambda: is_only_active_job(case, "first"))
-    # By then the second Job's deadline would have passed, had it run since that Job's first turn.
-    case.sleep(max(started + 55 - time.time(), 0))
+    # By then every deadline would have passed, had it run since an earlier attempt.
+    case.sleep(41)
     require(is_only_active_job(case, "first"), "another Job was resumed while the key was held")
     finish(case)
     wait_for_completion(case, timeout=120)

@@ -3,8 +3,8 @@ import Testing
 
 @Suite("Queue: random histories")
 struct QueueHistoryTests {
-  /// `make test` tries 22 histories, and `make test-all` 2,000.
-  private static let isThorough = ProcessEnvironment.current["ALL_TIERS"] != nil
+  /// By default, 22 histories are tried. With `SOAK` set, as in `make soak`, there are 2,000.
+  private static let isThorough = ProcessEnvironment.current["SOAK"] != nil
 
   private func expectNoViolation(_ mishaps: Set<QueueHistory.Mishap>, seeds: Range<UInt64>)
     async throws

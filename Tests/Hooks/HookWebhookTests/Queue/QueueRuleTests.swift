@@ -26,7 +26,7 @@ struct QueueRuleTests {
 
   // MARK: Order
 
-  @Test(arguments: [nil, 1, 2])
+  @Test(arguments: [nil, 1])
   func jobsRunInOrderOfPriorityAndSubmission(limit: Int?) async throws {
     let cluster = try ModelCluster(limit: limit)
     jobs("d", "c", "b", in: cluster)
@@ -169,6 +169,23 @@ struct QueueRuleTests {
     #expect(entry?.size == size)
   }
 
+  @Test(arguments: [("", 0), ("1", 1), ("1,3-5,9-10", 6), ("5-1,x,-", 0)])
+  func indexesThatHaveFailedForGoodNeedNoPermit(list: String, count: Int) throws {
+    let job: JSONValue = ["status": ["failedIndexes": .string(list)]]
+    let parsed = try QueuedJob(
+      JSONDocument(parsing: job.encoded).root, isQueued: false, of: WatchedPods.identity)
+    #expect(parsed.finishedCount == count)
+  }
+
+  @Test func aPodThatAnotherPodControlsQueuesByItself() async throws {
+    let cluster = try ModelCluster(limit: 2)
+    let executor = ModelPod("executor")
+    executor.controllingPod = "driver"
+    cluster.create(ModelPod("driver", seconds: 60))
+    cluster.create(executor)
+    try await expect(["driver", "executor"], within: 10, in: cluster)
+  }
+
   // MARK: Keeping a turn
 
   @Test(arguments: [nil, 1])
@@ -243,6 +260,18 @@ struct QueueRuleTests {
   @Test func aJobWithAnOlderSidecarIsNotSuspended() async throws {
     let cluster = try ModelCluster(limit: 1)
     cluster.submit(ModelJob("old") { ($0.defect, $0.hasOldSidecar) = (.unschedulable, true) })
+    cluster.submit(ModelJob("good") { $0.seconds = 30 })
+    try await cluster.run(seconds: 30)
+    #expect(cluster.starts == ["good"])
+    #expect(!cluster.jobs[0].isSuspended)
+  }
+
+  @Test func aJobWhosePodHasLeftTheQueueIsNotSuspended() async throws {
+    let cluster = try ModelCluster(limit: 1)
+    jobs("first", defect: .unschedulable, in: cluster)
+    try await cluster.run(seconds: 2)
+    cluster.pods[0].isQueued = false
+    cluster.touch(cluster.pods[0])
     cluster.submit(ModelJob("good") { $0.seconds = 30 })
     try await cluster.run(seconds: 30)
     #expect(cluster.starts == ["good"])

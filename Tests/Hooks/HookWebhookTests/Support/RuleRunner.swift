@@ -144,6 +144,7 @@ extension KeyAction {
     case .leave: "leave"
     case .setLength(let length): "length \(length)"
     case .setState(let entry, let state): "\(entry.reference.name) is \(state.rawValue)"
+    case .clearStartTime(let job): "clear \(job.reference.name)"
     case .publish(let event): "\(event.pod.name) \(event.reason)"
     case .export(_, let values):
       values.isEmpty

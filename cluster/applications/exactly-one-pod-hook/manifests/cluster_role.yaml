@@ -31,6 +31,10 @@ rules:
   - apiGroups: [batch]
     resources: [jobs]
     verbs: [get, list, watch, patch]
+  # It may also remove their start time, from which Kubernetes would count the deadline of the next attempt.
+  - apiGroups: [batch]
+    resources: [jobs/status]
+    verbs: [patch]
   # `helm uninstall` looks for guarded workloads with this account.
   - apiGroups: [apps]
     resources: [deployments]

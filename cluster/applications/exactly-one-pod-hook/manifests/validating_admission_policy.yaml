@@ -505,7 +505,7 @@ spec:
       - apiGroups: ["", apps, batch]
         apiVersions: [v1]
         operations: [UPDATE]
-        resources: [daemonsets, jobs, replicasets, replicationcontrollers, statefulsets]
+        resources: [daemonsets, jobs, jobs/status, replicasets, replicationcontrollers, statefulsets]
         scope: "*"
   matchConditions:
     # In any namespace, so that the policy still applies if an overlay moves the webhook.
@@ -520,6 +520,10 @@ spec:
       expression: "[object.metadata.?labels.orValue({}), oldObject.metadata.?labels.orValue({})]"
     - name: specs
       expression: "[dyn(object).spec, dyn(oldObject).spec]"
+    - name: statuses
+      expression: "[dyn(object).status, dyn(oldObject).status]"
+    - name: isStatus
+      expression: request.?subResource.orValue('') == 'status'
     - name: queue
       expression: "'exactly-one-pod-hook.kaidotio.github.io/queue'"
     - name: state
@@ -546,7 +550,7 @@ spec:
     # A Job takes one of those steps in the webhook's own queue, and only its label and `suspend` change.
     - name: movesJob
       expression: >-
-        request.resource.resource == 'jobs' &&
+        request.resource.resource == 'jobs' && !variables.isStatus &&
         (variables.admits || variables.marksStarted || variables.suspendsAgain) &&
         variables.labels.all(fields, fields.all(name, name == variables.queue ||
         (name in variables.labels[0] && name in variables.labels[1] &&
@@ -571,6 +575,14 @@ spec:
       message: >-
         exactly-one-pod-hook may change only the annotation hippocampus.kaidotio.github.io/woken-at, resume the Jobs that it
         has queued, and suspend them again until it has marked them as started
+      reason: Forbidden
+    - expression: >-
+        !variables.isStatus ||
+        (variables.oldState == 'waiting' && variables.wasSuspended && !has(dyn(object).status.startTime) &&
+        variables.statuses.all(fields, fields.all(name, name == 'startTime' ||
+        (name in variables.statuses[0] && name in variables.statuses[1] &&
+        variables.statuses[0][name] == variables.statuses[1][name]))))
+      message: exactly-one-pod-hook may only remove the start time from the status of a Job that waits in its queue
       reason: Forbidden
 ---
 # RBAC cannot limit `patch` to one field. Without this policy, the webhook's service account could

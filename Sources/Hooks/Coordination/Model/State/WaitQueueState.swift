@@ -36,12 +36,14 @@ struct WaitQueueState: Sendable, Equatable, Codable {
       if isDue || context.rollCallTimeout == nil { entries[index].renewal = renewal }
       return QueuePosition(ahead: index, arrival: entries[index].arrival)
     }
-    let next = min(entries.last?.arrival ?? 0, .max - 1) + 1
-    let arrival = waiter.arrival ?? max(next, Waiter.firstOrdinaryArrival)
+    let arrival = waiter.arrival ?? min(entries.last?.arrival ?? 0, .max - 1) + 1
     guard entries.count < context.maximumWaiters else {
       return QueuePosition(ahead: entries.count, arrival: arrival)
     }
-    let index = entries.firstIndex { $0.arrival > arrival } ?? entries.endIndex
+    // A waiter that brings the arrival 1 is ahead of all that have not brought one.
+    let index =
+      entries.firstIndex { $0.arrival > arrival || $0.arrival == waiter.arrival }
+      ?? entries.endIndex
     entries.insert(Entry(id: waiter.id, arrival: arrival, pod: pod, renewal: renewal), at: index)
     return QueuePosition(ahead: index, arrival: arrival)
   }

@@ -167,6 +167,7 @@ final class ModelCluster {
     }
     let labels = patch["metadata"]?["labels"]
     if let job {
+      if patch["status"] != nil { job.hasStartTime = false }
       job.state = labels?[identity.queueLabel]?.string ?? job.state
       if let isSuspended = patch["spec"]?["suspend"]?.bool, isSuspended != job.isSuspended {
         if isSuspended {
@@ -279,6 +280,7 @@ final class ModelCluster {
     let isActive = !job.isSeenAsSuspended
     if job.unseen.isEmpty, job.isActive != isActive || job.succeeded != succeeded {
       job.isActive = isActive
+      if isActive { job.hasStartTime = true }
       job.succeeded = succeeded
       touch(job)
     }

@@ -36,6 +36,7 @@ final class ModelJob {
   var queuedAt = 0
   /// What the Job controller has last reported, if anything.
   var isActive: Bool?
+  var hasStartTime = false
   var succeeded = 0
   var failed = 0
   var isComplete: Bool { succeeded >= completions }
@@ -74,6 +75,7 @@ final class ModelJob {
     if let isActive {
       conditions.append(["type": "Suspended", "status": isActive ? "False" : "True"])
     }
+    status["startTime"] = hasStartTime ? "2026-11-21T09:00:00Z" : nil
     status["conditions"] = .array(conditions)
     var template: JSONValue = ["metadata": ["annotations": annotations]]
     template["spec"] = priorityClass.map { ["priorityClassName": .string($0)] }

@@ -63,6 +63,10 @@ struct ModelLeader {
     case .setLength(let length): try await store.setLength(length, of: key, deadline: .zero)
     case .setState(let entry, let state):
       try cluster.merge(entry.patch(to: state, of: cluster.identity), into: entry.reference.name)
+    case .clearStartTime(let job):
+      try cluster.merge(
+        ["metadata": ["resourceVersion": .string(job.version)], "status": ["startTime": .null]],
+        into: job.reference.name)
     case .setCondition(let pod, let condition):
       let label = condition.map { JSONValue.string($0.rawValue) } ?? .null
       try cluster.merge(

@@ -27,6 +27,7 @@ final class ModelPod {
   /// How long its application has yet to work. A Deployment's works forever.
   var work: Double
   var defect: ModelJob.Defect?
+  var controllingPod: String?
   var version = 0
   var queuedAt = 0
   var condition: String?
@@ -60,6 +61,11 @@ final class ModelPod {
     metadata["annotations"]?[identity.queuedAtAnnotation] = .string(String(queuedAt))
     metadata["ownerReferences"] = job.map {
       [["kind": "Job", "name": .string($0.name), "uid": .string($0.name), "controller": true]]
+    }
+    if let controllingPod {
+      metadata["ownerReferences"] = [
+        ["kind": "Pod", "uid": .string(controllingPod), "controller": true]
+      ]
     }
     let sidecar = JSONValue.string(identity.containerName)
     var spec: JSONValue = [

@@ -21,6 +21,7 @@ struct QueueChecker {
   }
 
   mutating func checkResumption(of job: ModelJob, _ cluster: ModelCluster) {
+    if job.hasStartTime { fail("\(job.name) is resumed with the deadline of its last attempt") }
     let begun = cluster.jobs.filter { $0.ranAt.map { cluster.now - $0 < 25 } == true }
     let missing = begun.reduce(0) { $0 + Self.missingPermits(of: $1, cluster) }
     if missing > 0, cluster.holders.count + missing >= cluster.limit {
@@ -32,6 +33,8 @@ struct QueueChecker {
     where other.defect == nil && other.isSuspended && other.namespace == job.namespace
       && other.otherLabels.isEmpty && cluster.now - other.submittedAt > 3
     {
+      // One whose suspension is under way cannot be resumed yet, but a permit must be left for it.
+      if other.hasStartTime, cluster.holders.count + missing + 2 <= cluster.limit { continue }
       if Self.rank(other, at: index) < Self.rank(job, at: position) {
         fail("\(job.name) is resumed before \(other.name)")
       }
@@ -75,13 +78,15 @@ struct QueueChecker {
       cluster.pods.allSatisfy({ $0.job != nil || $0.phase == .succeeded })
     else { return }
     // A holder whose image cannot be pulled counts as idle, and a Job that keeps its turn does not.
-    let active = cluster.jobs.filter { canStart($0) && !$0.isSuspended }
+    let active = cluster.jobs.filter {
+      canStart($0) && !$0.isSuspended || $0.ranAt.map { now - $0 <= 31 } == true
+    }
     let used =
       cluster.holders.count { !$0.isFailing }
       + active.reduce(0) { $0 + Self.missingPermits(of: $1, cluster) }
     let size = first.isIndexed && first.parallelism <= cluster.limit ? first.parallelism : 1
     guard used + size <= cluster.limit else { return }
-    let defects = Double(cluster.jobs.count { $0.defect != nil })
+    let defects = Double(cluster.jobs.count { $0.defect != nil || !$0.otherLabels.isEmpty })
     let allowed =
       Self.delayPerDefect * defects + Self.handoverTime * (Double(cluster.jobs.count) - defects)
     for (_, job) in waiting {
@@ -94,7 +99,7 @@ struct QueueChecker {
 
   private static func missingPermits(of job: ModelJob, _ cluster: ModelCluster) -> Int {
     let wanted = min(job.parallelism, job.completions - job.finished, job.length ?? cluster.limit)
-    return max(wanted - cluster.pods(of: job).count { $0.token != nil && $0.phase < .exited }, 0)
+    return max(wanted - cluster.pods(of: job).count { $0.token != nil }, 0)
   }
 
   private static func rank(_ job: ModelJob, at index: Int) -> (Int, Int) {
