@@ -105,5 +105,6 @@ nav:
       - Benchmarks/PROFILES.md
   - Project:
       - CONTRIBUTING.md
+      - Tests/Hooks/Samples/README.md
       - CHANGELOG.md
       - SECURITY.md

@@ -8,6 +8,9 @@ package struct KeyQueue: Sendable {
   let priorities: [String: Int]
   let defaultClass: String?
 
+  /// Returns the Job of a Pod, if that is in the queue too.
+  package func job(of pod: QueueEntry) -> QueueEntry? { pod.ownerUID.flatMap { entries[$0] } }
+
   /// Whether `left` is ahead of `right`: by priority, and then by submission.
   package func isAhead(_ left: QueueEntry, of right: QueueEntry) -> Bool {
     let (first, second) = (rank(of: left), rank(of: right))
@@ -16,16 +19,10 @@ package struct KeyQueue: Sendable {
       < (right.arrival, right.queuedAt, right.reference.name)
   }
 
-  /// A Job's Pods count as submitted with it, so that a Job that has begun can finish. Those of a Job
-  /// that started its Pods together come before all others, because the running ones may wait for them.
-  private func rank(of entry: QueueEntry) -> (Int, Int, String, Int, Int) {
-    let job = entry.ownerUID.flatMap { entries[$0] }
-    let submitted = job ?? entry
+  /// The Pods of a Job that has had its turn come before all others.
+  private func rank(of entry: QueueEntry) -> (Int, Int, String) {
     let priority =
       entry.priority ?? (entry.priorityClass ?? defaultClass).flatMap { priorities[$0] } ?? 0
-    return (
-      job?.size ?? 0 > 1 ? 0 : 1, -priority, submitted.createdAt, submitted.arrival,
-      submitted.queuedAt
-    )
+    return (job(of: entry) == nil ? 1 : 0, -priority, entry.createdAt)
   }
 }

@@ -111,7 +111,7 @@ final class KeyReconciler: Sendable {
     await apply(&rules.adoption, &pass)
     await apply(&rules.condition, &pass)
     await apply(&rules.events, &pass)
-    pass.view.queueDelays = rules.queue.delays
+    pass.view.queueDelays = rules.queue.tracker.delays
     await apply(&rules.queueReport, &pass)
     pass.view.isServedUnguarded = rules.adoption.isServedUnguarded
     await apply(&rules.runningPods, &pass)

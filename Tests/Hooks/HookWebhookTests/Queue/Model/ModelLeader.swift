@@ -18,7 +18,7 @@ struct ModelLeader {
     var view = view
     view.unixMilliseconds = cluster.time.unixMilliseconds
     let first = try await Self.apply(&queue, &view, cluster)
-    view.queueDelays = queue.delays
+    view.queueDelays = queue.tracker.delays
     dueAt = [first, try await Self.apply(&report, &view, cluster)].compactMap(\.self).min()
   }
 
