@@ -10,6 +10,16 @@ import Testing
     return context
   }
 
+  @Test func theArrivalsZeroAndOneAreAheadOfAllOrdinaryWaiters() {
+    var queue = WaitQueueState()
+    for (id, arrival) in [("first", nil), ("second", nil), ("pod", 0), ("job", 1)]
+      as [(String, UInt64?)]
+    {
+      _ = queue.join(Waiter(id: id, arrival: arrival), Holder(pod: id, since: 0), context(at: 0))
+    }
+    #expect(queue.ids == ["pod", "job", "first", "second"])
+  }
+
   @Test(arguments: [9, 10])
   func aWaiterThatMissedTheRollCallDoesNotReturnWhenItEnds(end: Int) {
     var queue = WaitQueueState()

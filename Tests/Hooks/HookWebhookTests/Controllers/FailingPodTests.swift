@@ -1,4 +1,5 @@
 import JSON
+import Kubernetes
 import Testing
 
 @testable import HookWebhook
@@ -30,6 +31,21 @@ struct FailingPodTests {
     #expect(try isFailing(.waiting(reason)))
     #expect(try isFailing(.waiting(reason), ["unguarded": .running, "second": .terminated(0)]))
     #expect(try isFailing(initContainers: .terminated(0), .waiting(reason), .unstarted))
+  }
+
+  /// The two guarded containers, and how far the application has come.
+  @Test(
+    arguments: [
+      (.unstarted, .unstarted, .absent), (.running, .unstarted, .created),
+      (.terminated(0), .running, .hasRun), (.terminated(1), .terminated(0), .hasRun),
+      (.terminated(0), .terminated(0), .succeeded),
+    ] as [(WatchedPods.Report, WatchedPods.Report, KubernetesPod.Application)])
+  func onlyGuardedContainersShowTheApplicationsProgress(
+    first: WatchedPods.Report, second: WatchedPods.Report, expected: KubernetesPod.Application
+  ) throws {
+    let others = [second.status("second"), Report.terminated(0).status("unguarded")]
+    let pod = try WatchedPods.initialized(application: first, others: others)
+    #expect(try WatchedPods.managed(pod).application == expected)
   }
 
   @Test func aSlowImagePullIsNoFailure() throws {

@@ -201,7 +201,8 @@ final class ModelCluster {
 
   private func reconcile() async throws {
     for _ in 1...100 {
-      guard now >= electedAt, try updateCache() || leader.dueAt.map({ $0 <= time.now }) == true
+      // Every replica watches, also while none leads.
+      guard try updateCache() || leader.dueAt.map({ $0 <= time.now }) == true, now >= electedAt
       else { return }
       var view = KeyView(
         key: Self.key, resource: store.resource, now: time.now,
