@@ -130,10 +130,13 @@ import Testing
     var expected = before
     addMetadata(&expected, after.token)
     Self.supervise("batch", in: &expected)
-    expected["spec"]?["initContainers"] = [
-      try Self.sidecar(
-        after.token, key: "demo/nightly-batch", terms: ["--expiration-seconds", "86400"])
-    ]
+    var sidecar = try Self.sidecar(
+      after.token, key: "demo/nightly-batch", terms: ["--expiration-seconds", "86400"])
+    var arguments = try #require(sidecar["args"]?.array)
+    let index = try #require(arguments.firstIndex(of: "--shared-directory"))
+    arguments.insert(contentsOf: ["--withdrawable", "true"], at: index + 2)
+    sidecar["args"] = .array(arguments)
+    expected["spec"]?["initContainers"] = [sidecar]
     #expect(after.pod.differences(from: expected) == [])
   }
 

@@ -44,7 +44,7 @@ struct HolderLabelRule: KeyRule {
       decision.decideAgain(at: view.now + Self.retryInterval)
       return decision
     }
-    vacantSince = record.shortfall < record.waiters.count ? vacantSince ?? view.now : nil
+    vacantSince = max(record.shortfall, 0) < record.waiters.count ? vacantSince ?? view.now : nil
     if let vacantSince, !decision.hasReached(vacantSince + Self.handoverTime, now: view.now) {
       return decision
     }
