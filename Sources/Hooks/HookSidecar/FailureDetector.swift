@@ -30,6 +30,8 @@ struct FailureDetector: Sendable {
 
   /// How long no guarded container must have run. The kubelet's second restart delay is 10 s.
   static let failureTimeout = Duration.seconds(15)
+  /// The same for a Job's application that has not started yet, and so is not between two restarts.
+  private static let startTimeout = Duration.seconds(8)
   /// How long a Pod that has given way stays out of the wait queue.
   static let backoff = Backoff(.seconds(30) ... .seconds(300))
   /// The backoff starts over after a turn that lasted this long, like the kubelet's.
@@ -65,6 +67,7 @@ struct FailureDetector: Sendable {
     var noticesReadAt = time.now
     var steadySince = time.now
     var isOverdue = false
+    var timeout = configuration.isWithdrawable ? Self.startTimeout : Self.failureTimeout
     while true {
       let wasSteady = !isOverdue && time.now - steadySince >= Self.failureTimeout
       let untilRead = max(noticesReadAt + Self.noticeInterval - time.now, Self.interval)
@@ -81,10 +84,11 @@ struct FailureDetector: Sendable {
       if !isHeld { heldSince = now }
       let isRunning = effects.supervisors.hasRunningApplication
       if isRunning { wasStranded.update { $0 = false } }
+      if isRunning { timeout = Self.failureTimeout }
       if isHeld, !isRunning { steadySince = now }
       // After a long sleep, the application may have stopped only just now.
       if !isHeld || isRunning || wasSteady { idleSince = now }
-      let isIdle = now - idleSince >= Self.failureTimeout
+      let isIdle = now - idleSince >= timeout
       var isStranded = wasStranded.current
       if let report = effects.notices?.lastReport {
         if report.isPosted[.overdue] == true { isOverdue = true }

@@ -66,7 +66,11 @@ package struct QueueSnapshot: Sendable {
   /// Those who wait in the store for a key, followed by the other entries that wait for it. Namespaces
   /// take turns.
   func waiters(for key: NamespacedKey, after stored: [Holder]) -> [Holder] {
-    let waiting = (entries[key] ?? [:]).values.filter(\.isWaiting)
+    // A Job's places in the store stand for its gated Pods.
+    let placed = Set(stored.compactMap(\.podUID))
+    let waiting = (entries[key] ?? [:]).values.filter {
+      $0.isWaiting && !placed.contains($0.ownerUID ?? "")
+    }
     guard !waiting.isEmpty else { return stored }
     let queued = Dictionary(grouping: waiting, by: \.reference.namespace).flatMap {
       namespace, own in

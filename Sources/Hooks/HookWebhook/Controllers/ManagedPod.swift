@@ -59,6 +59,8 @@ struct ManagedPod: Sendable, Hashable {
   let gracePeriod: Duration
   let controller: ControllerReference?
   let fencedRuns: [FencedRun]
+  /// Whether a kubelet has reported its containers.
+  let hasStatus: Bool
   let isSidecarRunning: Bool
   /// Whether another hook's sidecar starts first, and so can keep this one out of the wait queue.
   let hasPrerequisite: Bool
@@ -116,6 +118,7 @@ struct ManagedPod: Sendable, Hashable {
     }.prefix(Self.maximumFencedRuns).map {
       FencedRun(startedAt: $0.startedAt, finishedAt: $0.finishedAt)
     }
+    hasStatus = !pod.containers.isEmpty
     isSidecarRunning = sidecar?.state == .running
     hasPrerequisite = settings?.prerequisiteDirectories.isEmpty == false
     lacksPrerequisite =

@@ -41,6 +41,11 @@ struct Contender {
 
   var uid: String { entry.reference.uid }
   var pods: [ManagedPod] { holders + waitingPods.map(\.state) }
+  var isInOtherQueue: Bool {
+    entry.kind == .job && !entry.isWaiting && entry.obstacle == .laterQueue
+  }
+  /// False if its Pod names a node that does not exist, or is down.
+  var hasKubelet: Bool { pods.first?.hasStatus == true }
   var isWithdrawn: Bool { pods.contains { $0.condition == .withdrawn } }
 
   /// Whether it is a Job that can be suspended without harm, once its Pods are barred.
@@ -113,8 +118,9 @@ struct Contender {
     case .unacknowledged: "The Job controller has not reacted."
     case .otherQueue: "It waits in the other hook's queue."
     case .noPod: "It has no Pod."
-    case .gated, .noNode: "Its Pod has no node."
-    case .noSidecar: "Its Pod has not started on its node."
+    case .gated, .noNode: "Its Pod has no node, or has another scheduling gate."
+    case .noSidecar:
+      hasKubelet ? "Its Pod has not started on its node." : "Its Pod's node does not respond."
     case .noGrant, .running: "Its Pod's sidecar has not acquired."
     case .failing: "Its application cannot run."
     }

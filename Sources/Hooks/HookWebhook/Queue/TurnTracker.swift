@@ -46,8 +46,18 @@ struct TurnTracker {
       var next =
         known[uid] ?? Progress(stage: stage, since: now, ranAt: contender.hasRun ? now : nil)
       if stage == .running || next.stage == .running { next.ranAt = now }
-      if stage != next.stage { next = Progress(stage: stage, since: now, ranAt: next.ranAt) }
       defer { progress[uid] = next }
+      if contender.isInOtherQueue, next.stage > .otherQueue {
+        // The other hook has suspended it again, so this attempt has failed.
+        let note = "Others go first. The other hook has suspended it again."
+        if !next.isStuck {
+          delays[uid] = QueueDelay(at: next.stage, note: note, after: delays[uid], view)
+        }
+        next = Progress(stage: stage, since: now, isStuck: true)
+      } else if stage != next.stage {
+        let isStuck = next.isStuck && contender.isInOtherQueue
+        next = Progress(stage: stage, since: now, ranAt: next.ranAt, isStuck: isStuck)
+      }
       if let delay = delays[uid], let obstacle = delay.stage, stage > obstacle {
         // What has let this one through, such as a new node, will probably let the others through.
         if contender.hasRun {
@@ -65,7 +75,8 @@ struct TurnTracker {
       let warning = lookups <= Self.lookupsPerDecision ? try contender.warning(view) : nil
       next.nextLookup = now + Self.stageTimeout / 5
       // Only its Events tell a Pod that lacks a volume from one whose image is on its way.
-      if stage == .noSidecar, warning == nil, now < next.since + Self.slowTimeout { continue }
+      let isStarting = stage == .noSidecar && contender.hasKubelet && warning == nil
+      if isStarting, now < next.since + Self.slowTimeout { continue }
       next.isStuck = true
       let note = "Others go first. \(contender.complaint)" + (warning.map { " \($0)" } ?? "")
       delays[uid] = QueueDelay(at: stage, note: note, after: delays[uid], view)
@@ -86,6 +97,11 @@ struct TurnTracker {
   }
 
   func isStuck(_ contender: Contender) -> Bool { progress[contender.uid]?.isStuck == true }
+
+  /// Whether it is still where it got stuck.
+  func isTrying(_ contender: Contender) -> Bool {
+    !contender.isInOtherQueue || delays[contender.uid]?.stage == .otherQueue
+  }
 
   func hasJustRun(_ contender: Contender) -> Bool {
     progress[contender.uid]?.hasJustRun(now: now) == true

@@ -252,9 +252,30 @@ struct QueueRuleTests {
     let cluster = try ModelCluster(limit: 1)
     jobs("wrong", defect: .wrongImage, in: cluster)
     jobs("good", in: cluster)
-    try await expect(["good"], within: 22, in: cluster)
+    try await expect(["good"], within: 15, in: cluster)
     try await cluster.run(seconds: 2)
     #expect(cluster.pods(of: cluster.jobs[0]).isEmpty)
+  }
+
+  @Test func onlyAKubeletThatRespondsGetsTimeToPullAnImage() async throws {
+    let cluster = try ModelCluster(limit: 1)
+    jobs("lost", defect: .noKubelet, in: cluster)
+    cluster.submit(ModelJob("slow") { $0.startSeconds = 60 }, ModelJob("last"))
+    try await expect(["slow", "last"], within: 85, in: cluster)
+  }
+
+  @Test(arguments: [5.0, 10.5])
+  func aJobThatTheOtherHookSuspendsAgainGetsNoSecondTurn(seconds: Double) async throws {
+    let cluster = try ModelCluster(limit: nil)
+    jobs("broken", defect: .unschedulable, in: cluster)
+    cluster.submit(ModelJob("good") { ($0.startSeconds, $0.seconds) = (3, 30) })
+    try await cluster.run(seconds: seconds + 1)
+    let broken = cluster.jobs[0]
+    broken.otherLabels = [HookIdentity.atLeastSemaphore(variant: nil).queueLabel: "waiting"]
+    try cluster.merge(["spec": ["suspend": true]], into: "broken")
+    try await expect(["good"], within: 7, in: cluster)
+    #expect(broken.state == "waiting")
+    #expect(cluster.jobs[1].resumptions == 1)
   }
 
   @Test func aJobWithAnOlderSidecarIsNotSuspended() async throws {

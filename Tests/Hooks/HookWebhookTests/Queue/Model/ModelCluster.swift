@@ -192,9 +192,8 @@ final class ModelCluster {
   }
 
   func warning(about name: String) -> String? {
-    (jobs.first { $0.name == name }?.defect ?? pods.first { $0.name == name }?.defect).map {
-      "\($0)"
-    }
+    let defect = jobs.first { $0.name == name }?.defect ?? pods.first { $0.name == name }?.defect
+    return defect == .noKubelet ? nil : defect.map { "\($0)" }
   }
 
   // MARK: The webhook
@@ -310,7 +309,8 @@ final class ModelCluster {
       if pod.defect == .unschedulable || pod.defect == .needsNode && !hasLateNode { return }
       set(pod, to: .creating)
     case .creating:
-      if pod.defect != .noVolume, now >= pod.since + 1 { set(pod, to: .waiting) }
+      if pod.defect == .noVolume || pod.defect == .noKubelet { return }
+      if now >= pod.since + (pod.job?.startSeconds ?? 1) { set(pod, to: .waiting) }
     case .waiting:
       // A sidecar that has seen its bar waits until that is lifted.
       if pod.hasGivenWay, pod.isFailing || isBarred(pod) { return }
@@ -340,7 +340,9 @@ final class ModelCluster {
         touch(pod)
       }
       let record = try await store.read(Self.key, allowsCached: false, time: time)
-      if now >= pod.since + 15, !record.waiters.isEmpty { try await giveWay(pod) }
+      if now >= pod.since + (pod.job?.hasOldSidecar == true ? 15 : 8), !record.waiters.isEmpty {
+        try await giveWay(pod)
+      }
       return
     }
     pod.job?.ranAt = now

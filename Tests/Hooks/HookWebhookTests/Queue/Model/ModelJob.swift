@@ -7,6 +7,7 @@ final class ModelJob {
   enum Defect: CaseIterable {
     case noServiceAccount
     case unschedulable
+    case noKubelet
     case noVolume
     case wrongImage
     /// An admission policy refuses every update of it and its Pods.
@@ -26,6 +27,8 @@ final class ModelJob {
   var hasOldSidecar = false
   /// How long each of its Pods works.
   var seconds = 3.0
+  /// How long a kubelet takes to start its sidecar.
+  var startSeconds = 1.0
   /// Its annotation `length`, if that is not the cluster's.
   var length: Int?
   var otherLabels: [String: String] = [:]

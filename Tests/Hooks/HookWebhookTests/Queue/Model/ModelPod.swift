@@ -79,6 +79,9 @@ final class ModelPod {
   }
 
   private func status(sidecar name: String) -> JSONValue {
+    if phase == .creating, defect != .noKubelet {
+      return ["initContainerStatuses": [WatchedPods.Report.unstarted.status(name)]]
+    }
     guard phase >= .waiting else {
       let isStuck = phase == .unscheduled && defect != nil
       return ["conditions": isStuck ? [["type": "PodScheduled", "reason": "Unschedulable"]] : []]

@@ -60,7 +60,9 @@ struct QueueHistory {
     // The bar must hold in the store, or the hook must not suspend it.
     job.hasOldSidecar = chance(.lag, oneIn: 10)
     let rarity = mishaps.count > 1 ? 4 : 1
-    let broken: [ModelJob.Defect] = [.noServiceAccount, .unschedulable, .noVolume, .wrongImage]
+    let broken: [ModelJob.Defect] = [
+      .noServiceAccount, .unschedulable, .noKubelet, .noVolume, .wrongImage,
+    ]
     if chance(.pausedJobs, oneIn: 3 * rarity) { job.defect = .paused }
     if chance(.refusedUpdates, oneIn: 2 * rarity) { job.defect = .immutable }
     if chance(.lateNode, oneIn: 1 + rarity) { job.defect = .needsNode }
