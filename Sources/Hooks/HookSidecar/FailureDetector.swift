@@ -30,7 +30,7 @@ struct FailureDetector: Sendable {
 
   /// How long no guarded container must have run. The kubelet's second restart delay is 10 s.
   static let failureTimeout = Duration.seconds(15)
-  /// The same for a Job's application that has not started yet, and so is not between two restarts.
+  /// The same for a Job's application that has not been seen running in this turn.
   private static let startTimeout = Duration.seconds(8)
   /// How long a Pod that has given way stays out of the wait queue.
   static let backoff = Backoff(.seconds(30) ... .seconds(300))

@@ -83,6 +83,7 @@ struct QueueRule: KeyRule {
     switch action {
     case .leave(let waiter): places[waiter.id] = nil
     case .post(let notice): suspender.didPost(notice)
+    case .clearStartTime(let job): tracker.didUpdate(job)
     case .setState(let entry, let state):
       tracker.didUpdate(entry)
       guard state == .admitted else { return }
@@ -124,7 +125,7 @@ struct QueueRule: KeyRule {
       // The Job controller could still delete the Pods of an earlier attempt after they have started.
       let isBeingSuspended =
         entry.job.map { !$0.isAcknowledged || $0.hasStartTime } == true
-        || own.contains { $0.condition == .withdrawn && !$0.isBeingDeleted }
+        || own.contains { $0.condition == .withdrawn && !$0.isBeingDeleted && !$0.hasEnded }
       if !entry.isWaiting || admitted.contains(uid)
         || isBeingSuspended && tracker.delays[uid] == nil
       {

@@ -51,14 +51,17 @@ struct TurnTracker {
         // The other hook has suspended it again, so this attempt has failed.
         let note = "Others go first. The other hook has suspended it again."
         if !next.isStuck {
-          delays[uid] = QueueDelay(at: next.stage, note: note, after: delays[uid], view)
+          delays[uid] = QueueDelay(
+            at: min(next.stage, .noGrant), note: note, after: delays[uid], view)
         }
         next = Progress(stage: stage, since: now, isStuck: true)
       } else if stage != next.stage {
         let isStuck = next.isStuck && contender.isInOtherQueue
         next = Progress(stage: stage, since: now, ranAt: next.ranAt, isStuck: isStuck)
       }
-      if let delay = delays[uid], let obstacle = delay.stage, stage > obstacle {
+      if let delay = delays[uid], let obstacle = delay.stage, stage > obstacle,
+        !contender.isInOtherQueue
+      {
         // What has let this one through, such as a new node, will probably let the others through.
         if contender.hasRun {
           delays[uid] = nil

@@ -278,6 +278,16 @@ struct QueueRuleTests {
     #expect(cluster.jobs[1].resumptions == 1)
   }
 
+  @Test func aWithdrawnPodThatHasEndedDoesNotKeepItsJobSuspended() async throws {
+    let cluster = try ModelCluster(limit: 1)
+    let job = ModelJob("job") { $0.completions = 2 }
+    let ended = ModelPod("ended", of: job, phase: .succeeded)
+    ended.condition = "withdrawn"
+    cluster.submit(job)
+    cluster.create(ended)
+    try await expect(["job"], within: 5, in: cluster)
+  }
+
   @Test func aJobWithAnOlderSidecarIsNotSuspended() async throws {
     let cluster = try ModelCluster(limit: 1)
     cluster.submit(ModelJob("old") { ($0.defect, $0.hasOldSidecar) = (.unschedulable, true) })
