@@ -98,7 +98,7 @@ def require_rights(rights: list):
         verbs.setdefault(f"{name} in the namespace {namespace}" if namespace else name, []).append(verb)
     if verbs:
         raise Failure("your Kubernetes user lacks these rights, so nothing was changed:"
-                      + bullets([f"{', '.join(names)} {target}" for target, names in sorted(verbs.items())], 50))
+                      + bullets([f"{', '.join(names)} {target}" for target, names in sorted(verbs.items())], len(verbs)))
 
 
 def installed() -> dict:
