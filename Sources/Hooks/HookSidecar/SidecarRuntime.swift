@@ -199,7 +199,7 @@ struct SidecarRuntime: Sendable {
       return false
     }
     if label == PodCondition.withdrawn.rawValue { return true }
-    let notice = Notice(.withdrawn, key: configuration.key, podUID: configuration.podUID)
+    let notice = Notice(.stranded, key: configuration.key, podUID: configuration.podUID)
     let isPosted = try await retrier.retry(
       "the webhook's notices could not be read", until: time.now + HedgedRequest.timeout
     ) { try await effects.notices?.isPosted(notice, deadline: $0) == true }

@@ -6,7 +6,7 @@ import PodContract
 /// Suspends a Job again without interrupting its application. Each step needs a new view:
 ///
 /// 1. It labels the Pods `withdrawn`. A Pod that has no node yet starts with that label in place.
-/// 2. It posts the notice `withdrawn` for the others, because their kubelets show a label late.
+/// 2. It posts the notice `stranded` for the others, because their kubelets show a label late.
 /// 3. It reads that none of those has acquired, and suspends the Job.
 ///
 /// If a Pod was faster, the Job is labeled `started` instead, and the Pods lose their labels.
@@ -49,7 +49,7 @@ struct JobSuspender {
       .map(\.reference.uid).filter { view.queue?.entries[$0] != nil }
     postedAt = postedAt.filter { view.queue?.entries[$0.key] != nil }
     return barred.filter { postedAt[$0].map { view.now - $0 >= Notice.interval } ?? true }
-      .map { .post(Notice(.withdrawn, key: view.key, podUID: $0)) }
+      .map { .post(Notice(.stranded, key: view.key, podUID: $0)) }
   }
 
   mutating func didPost(_ notice: Notice) { postedAt[notice.podUID] = renewedAt }

@@ -208,12 +208,7 @@ def broken_jobs_delay_the_next_briefly_and_are_suspended_again(case):
                  volumes=[{"name": "settings", "configMap": {"name": "missing"}}]),
         job_with(case, "image", application(image="images.test/missing:1"), annotations),
         job_with(case, "huge", application(resources={"requests": {"cpu": 6400}}), annotations)]
-    started = case.note("submit")
-    case.apply(*broken, lasting_job(case, "good", annotations))
-    run = case.wait_for_heartbeat(since=started, timeout=150)
-    # The good Job gets the same time for its own start.
-    bound, seconds = (len(broken) + 1) * BROKEN_SECONDS, run.start - started
-    require(seconds <= bound, f"the good Job started after {seconds:.0f} s, instead of at most {bound} s")
+    run, figures = expect_brief_delay(case, broken, annotations)
     wait_for_warnings(case, "CannotStart", {"account": 'serviceaccount "missing" not found', "image": "pull",
                                             "volume": 'configmap "missing" not found', "huge": "insufficient cpu"})
     case.wait("the broken Jobs to be suspended, without Pods", lambda: is_only_active_job(case, "good"))
@@ -221,7 +216,31 @@ def broken_jobs_delay_the_next_briefly_and_are_suspended_again(case):
     require(is_only_active_job(case, "good"), "a broken Job tried again while the key was held")
     require(not any(has_condition(each, "Failed") for each in case.list("jobs")), "a Job failed")
     case.require_undisturbed(run.pod)
-    return f"the good Job started after {seconds:.0f} s, behind {len(broken)} broken ones"
+    return figures
+
+
+def expect_brief_delay(case, broken, annotations):
+    """Submits a good Job behind broken ones. It gets the same time for its own start as each of them."""
+    started = case.note("submit")
+    case.apply(*broken, lasting_job(case, "good", annotations))
+    run = case.wait_for_heartbeat(since=started, timeout=150)
+    bound, seconds = (len(broken) + 1) * BROKEN_SECONDS, run.start - started
+    require(seconds <= bound, f"the good Job started after {seconds:.0f} s, instead of at most {bound} s")
+    return run, f"the good Job started after {seconds:.0f} s, behind {len(broken)} broken ones"
+
+
+@scenario(limit=240, alone=True)
+def broken_jobs_with_both_hooks_delay_the_next_briefly(case):
+    annotations, huge = lock() | readme_annotations(1), application(resources={"requests": {"cpu": 6400}})
+    return expect_brief_delay(case, [job_with(case, f"huge{number}", huge, annotations) for number in range(5)], annotations)[1]
+
+
+@scenario(limit=240, alone=True)
+def jobs_without_their_node_or_secret_delay_the_next_briefly(case):
+    secret = [{"name": "TOKEN", "valueFrom": {"secretKeyRef": {"name": "missing", "key": "token"}}}]
+    broken = [job_with(case, "node", application(), lock(), nodeName="missing"),
+              job_with(case, "secret", application(env=secret), lock())]
+    return expect_brief_delay(case, broken, lock())[1]
 
 
 @scenario(limit=300)

@@ -18,10 +18,13 @@ package struct LockNoticeBoard: NoticeBoard {
   }
 
   package func isPosted(_ notice: Notice, deadline: Duration) async throws(StoreError) -> Bool {
+    guard notice.kind == .stranded else { return try await wasPosted(notice, deadline: deadline) }
+    return try await store.inspect(notice.storageKey, deadline: deadline).owner != nil
+  }
+
+  package func wasPosted(_ notice: Notice, deadline: Duration) async throws(StoreError) -> Bool {
     // Every sidecar asks, and most notices do not exist. That must not load the API server.
-    if let leases = store as? LeaseLockStore, notice.kind != .withdrawn {
-      return leases.isCachedAsHeld(notice.storageKey)
-    }
+    if let leases = store as? LeaseLockStore { return leases.isCachedAsHeld(notice.storageKey) }
     return try await store.inspect(notice.storageKey, deadline: deadline).owner != nil
   }
 }

@@ -5,19 +5,17 @@ package import PodContract
 /// A notice lasts for ``lifetime`` after it was last posted. It frees nothing: it only lets a holder
 /// decide to stop and release.
 package struct Notice: Sendable, Hashable {
-  /// What a notice says.
+  /// What a notice says. Earlier webhooks refuse any other kind, and sidecars meet them after a rollback.
   package enum Kind: String, Sendable, Codable {
     /// The key is wanted for a Pod that does not exist, as after a refusal. This concerns all holders.
     case refused
-    /// The Pod's node is not ready, so no kubelet starts its containers.
+    /// No kubelet will run the Pod: its node is not ready, or its Job is being suspended again.
+    ///
+    /// For a Job, the webhook posts this and then reads the holders, and a sidecar acquires and then reads
+    /// this. At least one of them sees what the other has written, so no application starts unnoticed.
     case stranded
     /// The Pod is past its deletion deadline.
     case overdue
-    /// The Pod's Job is being suspended again.
-    ///
-    /// The webhook posts this and then reads the holders, and a sidecar acquires and then reads this.
-    /// At least one of them sees what the other has written, so no application starts unnoticed.
-    case withdrawn
   }
 
   package static let lifetime = Duration.seconds(20)

@@ -5,14 +5,21 @@ package protocol NoticeReader: Sendable {
   var lastReport: NoticeReport? { get }
 
   /// Returns whether a notice has been posted and has not expired. It may be a few seconds late,
-  /// unless it is ``Notice/Kind/withdrawn``.
+  /// unless it is ``Notice/Kind/stranded``.
   ///
   /// - Throws: ``StoreError`` if the store cannot tell before the deadline.
   func isPosted(_ notice: Notice, deadline: Duration) async throws(StoreError) -> Bool
+
+  /// Like ``isPosted(_:deadline:)``, but any notice may be late, so that a cache can tell.
+  func wasPosted(_ notice: Notice, deadline: Duration) async throws(StoreError) -> Bool
 }
 
 extension NoticeReader {
   package var lastReport: NoticeReport? { nil }
+
+  package func wasPosted(_ notice: Notice, deadline: Duration) async throws(StoreError) -> Bool {
+    try await isPosted(notice, deadline: deadline)
+  }
 }
 
 /// Keeps the webhook's notices in the store.

@@ -9,6 +9,10 @@ struct QueueChecker {
   private(set) var violation: String?
   /// For how long each Job has waited, although the first one that can start would have fitted.
   private var idleTimes: [String: Double] = [:]
+  /// The part of that time for which each entry that cannot start is to blame, by both names.
+  private var delays: [[String]: Double] = [:]
+  /// The Job that was resumed last, if it cannot start.
+  private var culprit: String?
   /// Since when each Job has been resumed in vain, although all permits are held.
   private var exposedSince: [String: Double] = [:]
   private var epoch = (electedAt: 0.0, hasLateNode: false)
@@ -21,6 +25,7 @@ struct QueueChecker {
   }
 
   mutating func checkResumption(of job: ModelJob, _ cluster: ModelCluster) {
+    culprit = job.defect == nil ? nil : job.name
     if job.hasStartTime { fail("\(job.name) is resumed with the deadline of its last attempt") }
     let begun = cluster.jobs.filter { $0.ranAt.map { cluster.now - $0 < 25 } == true }
     let missing = begun.reduce(0) { $0 + Self.missingPermits(of: $1, cluster) }
@@ -47,6 +52,7 @@ struct QueueChecker {
     if epoch != (cluster.electedAt, cluster.hasLateNode) || now < cluster.electedAt {
       epoch = (cluster.electedAt, cluster.hasLateNode)
       idleTimes = [:]
+      delays = [:]
       exposedSince = [:]
     }
     checkExposure(cluster)
@@ -93,6 +99,11 @@ struct QueueChecker {
       idleTimes[job.name, default: 0] += ModelCluster.tick
       if idleTimes[job.name, default: 0] > allowed {
         fail("\(job.name) has waited for a free key for over \(allowed) s")
+      }
+      guard let culprit else { continue }
+      delays[[culprit, job.name], default: 0] += ModelCluster.tick
+      if delays[[culprit, job.name], default: 0] > Self.delayPerDefect {
+        fail("\(culprit) has delayed \(job.name) for over \(Self.delayPerDefect) s")
       }
     }
   }
