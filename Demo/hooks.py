@@ -30,12 +30,13 @@ class Demo:
 
     def run(self):
         self.deployments()
+        self.release()
         self.standby()
         self.jobs()
         self.semaphore()
         self.outage()
         title("Summary")
-        for key in "writer", "standby", "ledger":
+        for key in "writer", "release", "standby", "ledger":
             tokens = self.tokens.get(key, [])
             self.check(not self.timeline.overlaps(key) and len(tokens) >= 2 and tokens == sorted(set(tokens)),
                        f'the Pods of "{key}" never overlapped, and their fencing tokens rose: {tokens}')
@@ -65,6 +66,20 @@ class Demo:
         self.next_holder("runs, once the lock has expired and its ReplicaSet has retried", since=failed)
         time.sleep(1)
         self.kubectl("delete", "deployment", "blue", "green")
+
+    def release(self):
+        title('The Deployment blue, with the key "release", gets a wrong image and then a good one')
+        self.apply(LOCK, "deployment", "blue", {"key: writer": "key: release"})
+        old = self.next_holder("gets the lock and runs")
+        self.kubectl("set", "image", "deployment/blue", "*=busybox:missing")
+        broken = eventually(lambda: (pod := self.cluster.kubelet.pods[-1]) is not old and pod, "the release has a Pod")
+        broken.wait_until(lambda: "ErrImagePull" in str(broken.object["status"]), "its pull has failed")
+        time.sleep(2)
+        self.check(old.containers[-1].runs_application, f"{broken.name} cannot pull its image, so {old.name} runs on")
+        self.kubectl("set", "image", "deployment/blue", "*=busybox:1.38")
+        self.next_holder(f"has its image, so {old.name} is ended, and the new Pod runs")
+        time.sleep(1)
+        self.kubectl("delete", "deployment", "blue")
 
     def standby(self):
         title('The same Deployments share the key "standby", with policy: wait')

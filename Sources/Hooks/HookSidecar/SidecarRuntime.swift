@@ -355,9 +355,13 @@ struct SidecarRuntime: Sendable {
         ? .text("open")
         : Self.unavailable("the \(resource) is held; the application starts shortly")
     }
-    routes.add("/held/\(id)") { _ in
-      status.grant(at: time.now) != nil
-        ? .text("held") : Self.unavailable(status.waitReason ?? "the \(resource) is not held")
+    routes.add("/held/\(id)") { request in
+      guard status.grant(at: time.now) != nil else {
+        return Self.unavailable(status.waitReason ?? "the \(resource) is not held")
+      }
+      return request.query != "running" || effects.supervisors.hasRunningApplication
+        ? .text("held")
+        : Self.unavailable("the \(resource) is held, but the application does not run")
     }
     routes.add("/lock") { _ in .json(statusJSON()) }
     routes.addMetrics(registry, readiness: nil)

@@ -21,8 +21,11 @@ package final class HookIdentity: Sendable {
 
   /// The name of the injected container.
   package let containerName: String
-  /// The init container that installs the supervisor if the sidecar is an ordinary container.
+  /// The init container that installs the supervisor if that is needed before the sidecar runs.
   package let installerName: String
+  /// With a number, the name of an init container that only makes the kubelet fetch an image and its
+  /// variables.
+  package let preparerPrefix: String
   /// Where the sidecar and the supervised containers mount the grant volume.
   package let grantDirectory: String
   /// The supervisor's path in a supervised container.
@@ -49,6 +52,8 @@ package final class HookIdentity: Sendable {
   package let standbyAnnotation: String
   /// Lets the webhook force-delete the Pod when its node is unreachable and its lock has expired.
   package let forceDeleteAnnotation: String
+  /// Contains the owner's strategy of a Deployment, while the webhook has replaced that.
+  package let savedStrategyAnnotation: String
   /// Contains a ``PodCondition``, if the Pod has one.
   package let conditionLabel: String
   /// Is `true` on a Pod with `standby: ready` while it holds its lock or permit.
@@ -90,6 +95,7 @@ package final class HookIdentity: Sendable {
     fencingTokenAnnotation = prefix + "fencing-token"
     standbyAnnotation = prefix + "standby"
     forceDeleteAnnotation = prefix + "force-delete"
+    savedStrategyAnnotation = prefix + "saved-strategy"
     conditionLabel = prefix + "condition"
     holderLabel = prefix + "holder"
     managedLabel = prefix + "managed"
@@ -98,6 +104,7 @@ package final class HookIdentity: Sendable {
     queuedAtAnnotation = prefix + "queued-at"
     containerName = variant.map { "\(sidecarName)-\($0)" } ?? sidecarName
     installerName = "\(guardName)-install" + (variant.map { "-\($0)" } ?? "")
+    preparerPrefix = "\(guardName)-prepare-" + (variant.map { "\($0)-" } ?? "")
     grantDirectory = Self.grantRoot + containerName
     supervisorPath = Self.supervisorPath(ofSidecar: containerName)
   }
@@ -169,5 +176,10 @@ package final class HookIdentity: Sendable {
   /// Whether a container has the name of either hook's installer, in any variant.
   package static func isInstallerName(_ name: String) -> Bool {
     hooks.contains { name == $0.installerName || name.hasPrefix($0.installerName + "-") }
+  }
+
+  /// Whether a container has the name of either hook's preparers, in any variant.
+  package static func isPreparerName(_ name: String) -> Bool {
+    hooks.contains { name.hasPrefix($0.preparerPrefix) }
   }
 }

@@ -1,7 +1,8 @@
 /// What the webhook has found out about a Pod from Kubernetes. The raw value is that of the label
 /// ``HookIdentity/conditionLabel``.
 package enum PodCondition: String, Sendable {
-  /// Its workload still has Pods without the sidecar, so its own sidecar requests nothing yet.
+  /// Its sidecar requests nothing yet, because its workload still has Pods without the sidecar, or because
+  /// it is not prepared to replace a Pod of another revision.
   case deferred
   /// The application cannot run, because it keeps crashing or its containers cannot be created.
   case failing

@@ -4,6 +4,7 @@ import GrantFile
 /// The parsed command line.
 enum Invocation {
   case install(SupervisorDirectory)
+  case prepare
   case terminating(SupervisorDirectory)
   case run(Options)
   case exec(Options)
@@ -13,6 +14,8 @@ enum Invocation {
 
     pod-supervisor install DIR
       Copies this program into the directory that the sidecar shares.
+    pod-supervisor prepare
+      Exits with 0. That shows that the kubelet has the container's image and variables.
     pod-supervisor terminating DIR
       Tells the sidecar that the Pod is terminating, so that it leaves the wait queue.
     pod-supervisor run --directory DIR --container NAME [OPTION VALUE]... -- COMMAND...
@@ -37,6 +40,9 @@ enum Invocation {
     case "install":
       guard arguments.count == 3 else { throw .usage("install takes one directory") }
       self = .install(SupervisorDirectory(path: arguments[arguments.endIndex - 1]))
+    case "prepare":
+      guard arguments.count == 2 else { throw .usage("prepare takes no argument") }
+      self = .prepare
     case "terminating":
       guard arguments.count == 3 else { throw .usage("terminating takes one directory") }
       self = .terminating(SupervisorDirectory(path: arguments[arguments.endIndex - 1]))
@@ -47,7 +53,8 @@ enum Invocation {
       let options = try Options(words.dropFirst(), Command(startingAt: start), isRun: isRun)
       self = isRun ? .run(options) : .exec(options)
     case let other?:
-      throw .usage("the subcommand must be install, terminating, run or exec, not '\(other)'")
+      throw .usage(
+        "the subcommand must be install, prepare, terminating, run or exec, not '\(other)'")
     }
   }
 }

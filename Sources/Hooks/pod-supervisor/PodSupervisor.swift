@@ -11,6 +11,7 @@ enum PodSupervisor {
     do {
       switch try Invocation(CommandLine.arguments[...]) {
       case .install(let directory): try Installer.install(into: directory)
+      case .prepare: break
       case .terminating(let directory): try beginTermination(directory)
       case .run(let options): try supervise(options)
       case .exec(let options): try executeUnlessWaiting(options)

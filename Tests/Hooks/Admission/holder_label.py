@@ -4,7 +4,7 @@ the service account to it.
 
 from cluster import path, poll
 from fixture import ChartCase, OverlayCase, wait_for_log
-from manifests import LOCK, guards, job, pod
+from manifests import LOCK, guards, job, pod, workload
 
 
 class HolderLabel(OverlayCase):
@@ -86,3 +86,18 @@ class LabelPolicy(ChartCase):
             for change in ({"spec": {"suspend": False}}, {"metadata": {"annotations": {"a": "b"}}},
                            {"metadata": {"labels": {"a": "b"}}}, {"metadata": {"finalizers": ["example.test/keep"]}}):
                 self.assertIn("may change only the annotation", patch(guarded, change).text, change)
+
+    def test_it_can_lower_only_a_guarded_replica_set_of_a_deployment_and_only_by_one(self):
+        for hook in self.hooks.values():
+            def status(annotations, spec, owner="Deployment"):
+                content = workload("ReplicaSet", self.unique("web"), annotations, replicas=2)
+                content["metadata"]["ownerReferences"] = [
+                    {"apiVersion": "example.test/v1", "kind": owner, "name": "web", "uid": "1"}]
+                target = path("replicasets", self.namespace_a, self.create(content)["metadata"]["name"])
+                return self.api.send("PATCH", target, {"spec": spec}, self.cluster.token(hook.name, hook.name)).status
+
+            guarded = guards([hook.name], self.unique("key"))
+            self.assertEqual([status(guarded, {"replicas": count}) for count in (1, 0, 3)], [200, 403, 403])
+            self.assertEqual(status(guarded, {"replicas": 1, "minReadySeconds": 9}), 403)
+            self.assertEqual(status(guarded, {"replicas": 1}, owner="Rollout"), 403)
+            self.assertEqual(status({}, {"replicas": 1}), 403)

@@ -151,13 +151,12 @@ class Marks(ChartCase):
             self.assertEqual(gated["spec"]["schedulingGates"], [gate])
 
     def test_a_restored_job_waits_unless_its_owner_has_paused_it(self):
-        off = {"hippocampus.kaidotio.github.io/guard": "off"}
         for hook in (LOCK, SEMAPHORE):
             waiting, queued_at = self.taken_key(hook), f"{hook}.kaidotio.github.io/queued-at"
             for state, is_suspended, expected in (("waiting", True, {"queue": "waiting"}), ("admitted", True, {}),
                                                   ("admitted", False, {"queue": "waiting"}), ("started", True, {}),
                                                   ("started", False, {"queue": "waiting"})):
-                content = labelled(job(self.unique("restored"), waiting), prefixed(hook, LABELS | {"queue": state}) | off)
+                content = labelled(job(self.unique("restored"), waiting), prefixed(hook, LABELS | {"queue": state}))
                 content["metadata"]["annotations"] = {queued_at: "1"}
                 content["spec"]["suspend"] = is_suspended
                 found = self.create(content, dry_run=True)

@@ -174,9 +174,10 @@ class OtherWebhooks(InjectorCase, ChartCase):
                 self.assertEqual(sidecar["env"][-1]["name"], "HTTPS_PROXY")
 
     def test_what_a_client_changes_in_a_sidecar_does_not_stay(self):
-        """A copy comes with the original's managedFields, which list no sidecar."""
+        """A restored Pod comes with the original's managedFields, which list no sidecar."""
         content = self.pair("mirror", "after")[1]
-        content["metadata"] = {"name": self.unique("copy"), **{
+        ids = {f"{hook}.kaidotio.github.io/lock-id": "gone" for hook in (LOCK, SEMAPHORE)}
+        content["metadata"] = {"name": self.unique("restored"), "labels": ids, **{
             name: content["metadata"][name] for name in ("annotations", "managedFields")}}
         for sidecar in self.sidecars(self.create(content)):
             self.assertNotIn("mirror.test", sidecar["image"])

@@ -13,6 +13,8 @@ from testbed import ROOT, TIMEOUT
 STOP_FIRST = {"maxSurge": 0, "maxUnavailable": 1}
 RECREATE = {"type": "Recreate"}
 CHANGED = "changed spec.strategy to type: Recreate"
+# Such a Pod cannot wait beside the old one.
+DENY = {"policy": "deny"}
 
 
 class WorkloadCase(ChartCase):
@@ -43,8 +45,8 @@ class WorkloadCase(ChartCase):
 
 
 class Rollouts(WorkloadCase):
-    def test_a_single_replica_with_the_default_strategy_rolls_out_and_back(self):
-        content = self.guarded()
+    def test_a_single_replica_that_cannot_wait_rolls_out_and_back(self):
+        content = self.guarded(annotations=DENY)
         name = content["metadata"]["name"]
         self.assertIn(CHANGED, self.apply(content))
         running = self.run_pod(self.pods(f"app={name}")[0])
@@ -63,7 +65,7 @@ class Rollouts(WorkloadCase):
         for flags in ((), ("--server-side",)):
             for spec in ({}, explicit):
                 with self.subTest(flags=flags, spec=spec):
-                    content = self.guarded(**spec)
+                    content = self.guarded(annotations=DENY, **spec)
                     self.assertIn(CHANGED, self.apply(content, *flags))
                     first = poll(lambda: (found := self.stored(content))["status"].get("observedGeneration") and found,
                                  "the controller has seen the Deployment")
@@ -74,7 +76,7 @@ class Rollouts(WorkloadCase):
                     self.kubectl("diff", *flags, "-f", "-", content=content)
 
     def test_a_deployment_that_was_scaled_up_is_changed_when_its_rollout_begins(self):
-        content = self.guarded(replicas=0)
+        content = self.guarded(replicas=0, annotations=DENY)
         self.assertEqual(self.dry_run(content)[1], "")
         self.create(content)
         self.patch(content, {"spec": {"replicas": 1}}, "scale")
@@ -88,7 +90,7 @@ class Rollouts(WorkloadCase):
         for replicas, length, is_changed in ((2, 3, False), (3, 3, True), (4, 4, False)):
             with self.subTest(replicas=replicas, length=length):
                 found, warnings = self.dry_run(
-                    self.guarded(hook=SEMAPHORE, replicas=replicas, annotations={"length": str(length)}))
+                    self.guarded(hook=SEMAPHORE, replicas=replicas, annotations={"length": str(length)} | DENY))
                 self.assertEqual(found["spec"]["strategy"]["rollingUpdate"] == STOP_FIRST, is_changed)
                 self.assertEqual(bool(warnings), is_changed, warnings)
 
@@ -134,6 +136,29 @@ class Rollouts(WorkloadCase):
             warnings = self.kubectl("apply", "--dry-run=server", "-f", "-", content=workload(kind, name, {}, replicas=2))
             self.assertIn("without the guard, all replicas run", warnings)
 
+    def test_a_removal_of_the_lock_stops_the_holder_first_even_without_the_webhook(self):
+        content = self.guarded()
+        self.assertEqual(self.apply(content), "")
+        poll(lambda: self.stored(content)["status"].get("replicas"), "the Deployment has a Pod")
+        target = path("deployments", self.namespace_a, content["metadata"]["name"]) + "?dryRun=All"
+        removal = {"template": {"metadata": {"annotations": None}}}
+        self.assertEqual(self.api.request("PATCH", target, {"spec": removal})[1]["spec"]["strategy"], RECREATE)
+        self.hooks[LOCK].stop()
+        self.addCleanup(self.hooks[LOCK].restart)
+        self.assertIn("would start beside the holder", self.api.request("PATCH", target, {"spec": removal})[1]["message"])
+        for spec in (removal | {"strategy": RECREATE | {"rollingUpdate": None}}, {"minReadySeconds": 1}):
+            self.assertEqual(self.api.request("PATCH", target, {"spec": spec})[0], 200)
+
+    def test_a_paused_adoption_cannot_add_unguarded_pods_later(self):
+        guarded = self.guarded(annotations={"standby": "ready"}, paused=True)
+        content = workload("Deployment", guarded["metadata"]["name"], {})
+        self.apply(content)
+        poll(lambda: self.stored(content)["status"].get("replicas"), "the Deployment has a Pod")
+        self.apply(guarded)
+        _, refusal = self.api.request("PATCH", path("deployments", self.namespace_a, content["metadata"]["name"]),
+                                      {"spec": {"replicas": 2}})
+        self.assertIn("would scale the unguarded Pods from 1 to 2", refusal["message"])
+
     def test_an_invalid_strategy_is_still_rejected(self):
         content = self.guarded(strategy={"rollingUpdate": {"maxSurge": 0, "maxUnavailable": 0}})
         self.assertIn("maxUnavailable", self.refusal(content, dry_run=True))
@@ -154,11 +179,22 @@ class Releases(WorkloadCase):
                 guarded = self.guarded(**after)
                 content = workload("Deployment", guarded["metadata"]["name"], {}, **before)
                 self.apply_on_the_server(content)
+                old = self.pods(f"app={content['metadata']['name']}")[0]["metadata"]["name"]
                 self.apply_on_the_server(guarded)
                 self.assertEqual(self.stored(content)["spec"]["strategy"], RECREATE)
-                self.apply_on_the_server(content)
-                if before:
-                    self.assertEqual(self.stored(content)["spec"]["strategy"]["rollingUpdate"], limits)
+                poll(lambda: "deletionTimestamp" in self.cluster.read("pods", self.namespace_a, old)["metadata"], "the old Pod ends")
+                self.cluster.delete("pods", self.namespace_a, old, force=True)
+                poll(lambda: self.has_rolled_out(content), "the rollout has replaced all Pods")
+                guarded["spec"]["template"]["metadata"]["annotations"]["revision"] = "2"
+                self.apply_on_the_server(guarded)
+                own = after.get("strategy", {"rollingUpdate": {"maxSurge": "25%", "maxUnavailable": "25%"}})
+                self.assertEqual(self.stored(content)["spec"]["strategy"], {"type": "RollingUpdate"} | own)
+
+    def has_rolled_out(self, content):
+        found = self.stored(content)
+        status = found["status"]
+        return (status.get("observedGeneration"), status.get("replicas"), status.get("updatedReplicas")) == (
+            found["metadata"]["generation"], 1, 1)
 
     def test_helm_rolls_back_a_release_whose_only_pod_does_not_run(self):
         chart = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))

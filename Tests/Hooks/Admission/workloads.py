@@ -48,6 +48,18 @@ class Workloads(ChartCase):
         finish(running)
         self.pods(selector, 1)
 
+    def test_the_first_guarded_run_waits_for_an_unguarded_job_that_was_started_by_hand(self):
+        name = self.unique("backup")
+        self.create(cron_job(name, {}))
+        self.cluster.kubectl("create", "job", f"{name}-early", f"--from=cronjob/{name}", "--namespace", self.namespace_a)
+        unguarded = self.job_pods(f"{name}-early")[0]["metadata"]["name"]
+        self.cluster.patch("cronjobs", self.namespace_a, name, {
+            "spec": {"jobTemplate": cron_job(name, hook_annotations(LOCK, self.unique("key")))["spec"]["jobTemplate"]}})
+        self.cluster.kubectl("create", "job", f"{name}-late", f"--from=cronjob/{name}", "--namespace", self.namespace_a)
+        guarded = self.job_pods(f"{name}-late")[0]["metadata"]
+        self.assertEqual(guarded["labels"][f"{LOCK}.kaidotio.github.io/condition"], "deferred")
+        self.event(guarded["name"], unguarded)
+
     def test_a_stateful_set_takes_as_many_permits_as_there_are(self):
         name = self.unique("shard")
         self.create(workload("StatefulSet", name, hook_annotations(SEMAPHORE, self.unique("key"), length="2"), replicas=3,

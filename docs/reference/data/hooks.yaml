@@ -12,12 +12,12 @@ tables:
       lock-id: "The `ID` in the sidecar's probe paths."
       queue: "`waiting` on a Job that the webhook has suspended or a Pod that it has gated, and `admitted` afterwards. A Job that has begun has `started`, and the webhook never suspends it again. The scheduling gate has the same name."
       holder: "`\"true\"` on a holder with `standby: ready`. Use it only in Service selectors."
-      condition: "`deferred` while the Pod waits for its workload's unguarded Pods, `failing` while the application cannot run, `withdrawn` before the Pod's Job is suspended again, or `unreachable` just before the Pod is evicted from a dead node."
+      condition: "`deferred` while the Pod waits for its workload's unguarded Pods or is being prepared for a rolling update, `failing` while the application cannot run, `withdrawn` before the Pod's Job is suspended again, or `unreachable` just before the Pod is evicted from a dead node."
   Endpoints:
     columns: [Path, Served by, Response]
     rows:
       /lock: [sidecar, "JSON with `key`, `held`, `fencingToken` and `expiresAt`."]
-      /held/ID: [sidecar, "200 while the Pod is a holder, otherwise 503."]
+      /held/ID: [sidecar, "200 while the Pod is a holder, otherwise 503. With `?running`, its application must also run."]
       /startupz/ID: [sidecar, "200 once the application may start, otherwise 503."]
       /metrics: ["sidecar, and webhook on port 8080", "Prometheus metrics."]
       /healthz: ["webhook on port 8081", "200 while the process runs."]
@@ -32,7 +32,7 @@ tables:
       126: "The command is not executable."
       127: "The command was not found."
 metrics:
-  admissions_total{outcome,allowed}: "Admission decisions. The allowed outcomes are `not_guarded`, `granted`, `waiting`, `reinvoked` and `dry_run`. Refusals are `taken` or `exhausted` (nothing is free), `throttled` (the namespace is over a limit), `store_unavailable`, `cannot_fence`, `windows`, `ambiguous` (unreadable Pod), `misconfigured` (both hooks share keys) and `invalid_…` (bad annotation)."
+  admissions_total{outcome,allowed}: "Admission decisions. The allowed outcomes are `not_guarded`, `granted`, `waiting`, `reinvoked` and `dry_run`. Refusals are `taken` or `exhausted` (nothing is free), `throttled` (the namespace is over a limit), `store_unavailable`, `cannot_fence`, `copied`, `windows`, `ambiguous` (unreadable Pod), `misconfigured` (both hooks share keys) and `invalid_…` (bad annotation)."
   admission_duration_seconds{outcome}: "Time taken by one admission decision."
   admission_malformed_requests_total: "Requests that were not a valid AdmissionReview."
   admission_unauthenticated_requests_total: "Requests that did not have the secret path. They come from other clients, or from the API server after a failed call."
@@ -41,16 +41,17 @@ metrics:
   store_api_requests_total{operation,outcome}: "Requests from sidecars to the webhook, with Leases. The outcome is `ok`, `invalid`, `unauthenticated`, `forbidden`, `throttled` or `unavailable` (the API server failed)."
   sidecar_tokens_available: "With Leases, 0 if sidecars get no tokens from the webhook, or none that the API server accepts."
   controller_wakes_total: "Times that the webhook made a controller try again to create its missing Pods."
-  key_running_pods{namespace,key}: "Running applications of each key that a Pod or a queued Job wants. Only the leader reports it."
+  key_running_pods{namespace,key}: "Running applications of each key that a Pod, a queued Job or a Deployment wants. Only the leader reports it."
   key_controllers_lacking_pods{namespace,key,outcome}: "Controllers that lack guarded Pods, by the outcome of their last admission. It is `not_called` if this replica has seen none."
   key_unguarded_pods{namespace,key}: "Pods that have the hook's annotations but no sidecar. Only the leader reports it."
+  key_guard_off{namespace,key}: "1 while `guard off` has given the key to an unguarded Pod. Only the leader reports it."
   key_waiting_entries{namespace,key}: "Jobs and gated Pods that wait in the queue of each key. Only the leader reports it, and only while something waits."
   key_oldest_waiting_seconds{namespace,key}: "How long the oldest of those has waited."
   webhook_replicas_share_node: "1 if all replicas are on one node, and another node could run one."
   reaper_leading: "1 on the webhook replica that is the controller's leader."
   reaper_pods: "Guarded Pods that the leader looks after."
   reaper_released_total{cause}: "Locks or permits that the controller released. The Pod was `stopped`, `unbound` (deleted before scheduling, or unschedulable), `refused` (by its kubelet) or `unclaimed` (never created)."
-  reaper_watch_failures_total: "Failed requests to list or watch Pods, Jobs, PriorityClasses and Nodes."
+  reaper_watch_failures_total: "Failed requests to list or watch Pods, Jobs, Deployments, PriorityClasses, admission policies and Nodes."
   reaper_label_failures_total: "Failed requests to change the label `holder` or `condition`."
   reaper_evicted_total: "Pods that were deleted from unreachable nodes after their locks had expired. Holders of permits are not evicted."
   image_lookups_total{outcome}: "Registry lookups. The outcome is `resolved`, `stale` (the last known digest was used), `invalid`, `blocked` (by the SSRF protection), `denied`, `not_found`, `unavailable` or `timeout`."

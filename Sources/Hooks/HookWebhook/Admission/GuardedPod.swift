@@ -1,5 +1,6 @@
 import Core
 import JSON
+import Kubernetes
 import PodContract
 import PodInjection
 
@@ -34,4 +35,14 @@ struct GuardedPod {
 
   var isOfJob: Bool { owner?.hasPrefix("Job/") == true }
   var displayName: String { isGeneratedName ? name + "…" : name }
+
+  /// Whether it belongs to a Deployment, and one of `others` to another revision of that.
+  func hasOtherRevision(among others: [ManagedPod], in namespace: String) -> Bool {
+    guard let owner, (try? object.field("metadata", "labels", "pod-template-hash")) != nil else {
+      return false
+    }
+    let replicaSet = ControllerReference(owner, in: namespace)
+    return Set(others.filter { !$0.hasEnded }.compactMap(\.controller))
+      .contains { $0 != replicaSet && $0.workload == replicaSet.workload }
+  }
 }

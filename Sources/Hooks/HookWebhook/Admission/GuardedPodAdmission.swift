@@ -17,7 +17,7 @@ struct GuardedPodAdmission {
   let annotations: PodAnnotations
   /// Set if the Pod becomes an entry of the queue. It then gets no claim.
   let queue: QueueAdmission?
-  /// Set if its workload has unguarded Pods. It then gets no claim, and this label defers it.
+  /// Set if it follows unguarded Pods, or a Pod of another revision. It then gets no claim, and this label defers it.
   let deferralLabel: String?
   /// The admission warnings if the Pod is admitted.
   let warnings: [String]

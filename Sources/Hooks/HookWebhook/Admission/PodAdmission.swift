@@ -21,6 +21,16 @@ struct PodAdmission: Sendable {
     var claim: Token?
   }
 
+  /// What the Pods of a workload would meet, whatever the store says. Only the workload's controller sees
+  /// that when it creates a Pod.
+  struct Preview {
+    /// They include the refusal.
+    var warnings: [String] = []
+    var refusal: String?
+    /// Why a new Pod cannot wait beside an old one.
+    var rolloutObstacle: String?
+  }
+
   /// The API server may cut longer warnings.
   static let maximumWarningBytes = 256
   /// How long a warning may wait for the store.
@@ -43,6 +53,8 @@ struct PodAdmission: Sendable {
   var storeRoutes: StoreRouteMonitor?
   /// Returns how many entries of a namespace wait in the queue; `nil` if the queue does not work.
   var queuedCount: @Sendable (_ namespace: String) -> Int? = { _ in nil }
+  /// Returns the Pods of a key, as far as the controller's cache has them.
+  var existingPods: @Sendable (NamespacedKey) -> [ManagedPod] = { _ in [] }
   /// Returns the LimitRanges and ResourceQuotas of a namespace.
   var resourcePolicies: @Sendable (_ namespace: String) -> [ResourcePolicy] = { _ in [] }
   /// Whether a controller's workload has Pods without the sidecar; `nil` without the controller. It throws
@@ -89,12 +101,17 @@ struct PodAdmission: Sendable {
         throw PodRefusal(.ambiguous, "the request has no namespace")
       }
       key = annotations.key
+      let others = existingPods(annotations.key)
+      try refuseCopy(guarded, ofAnyOf: others)
       var template = template
       if let storeRoutes { template.storeRoute = try storeRoutes.route() }
       let plan = try await plan(
-        guarded.manifest, annotations, namespace: request.namespace, isDryRun: request.isDryRun,
-        deadline: deadline)
-      let isDeferred = await isDeferred(guarded, in: request.namespace, deadline: deadline)
+        guarded.manifest, annotations, namespace: request.namespace,
+        hasOtherRevision: guarded.hasOtherRevision(among: others, in: request.namespace),
+        isDryRun: request.isDryRun, deadline: deadline)
+      let isDeferred =
+        plan.isSuccessor
+        ? true : await followsUnguardedPods(guarded, in: request.namespace, deadline: deadline)
       return try await GuardedPodAdmission(
         claims: claims, claimCollector: claimCollector,
         injection: SidecarInjection(
@@ -121,9 +138,24 @@ struct PodAdmission: Sendable {
     }
   }
 
+  /// A copy of a Pod has no controller that would end it, so it could keep the key from the original's
+  /// workload for good. Unlike a restored Pod, it lacks the original's ID, or shares it with that.
+  private func refuseCopy(_ pod: GuardedPod, ofAnyOf others: [ManagedPod]) throws {
+    guard pod.owner == nil, try pod.manifest.wasAdmitted(by: identity) else { return }
+    let id = try pod.object.field("metadata", "labels", identity.lockIDLabel)?.string
+    guard id == nil || others.contains(where: { $0.claimID == id && $0.reference.name != pod.name })
+    else { return }
+    throw PodRefusal(
+      .copied,
+      "this is a copy of a guarded Pod, and could take its key: run kubectl debug with "
+        + "--profile=general and a command, which drops the annotations, or use the original manifest"
+    )
+  }
+
   /// Whether the Pod has to wait for its workload's unguarded Pods, or they could not be listed.
-  /// ``AdoptionRule`` ends that wait.
-  private func isDeferred(_ pod: GuardedPod, in namespace: String, deadline: Duration) async -> Bool
+  /// ``DeferralRule`` ends that wait.
+  private func followsUnguardedPods(_ pod: GuardedPod, in namespace: String, deadline: Duration)
+    async -> Bool
   {
     guard let owner = pod.owner, let hasUnguardedPods else { return false }
     let controller = ControllerReference(owner, in: namespace)
@@ -137,35 +169,34 @@ struct PodAdmission: Sendable {
     }
   }
 
-  /// The warnings or the refusal that Pods of a workload would get, whatever the store says. Only
-  /// the workload's controller sees them when it creates a Pod.
-  ///
   /// - Parameter podTemplate: A Pod template, with `metadata` and `spec`.
   /// - Returns: Nothing if the template does not opt in to this hook.
-  func warnings(
-    forTemplate podTemplate: JSONNode, namespace: String, deadline: Duration
-  ) async -> [String] {
+  func preview(_ podTemplate: JSONNode, namespace: String, deadline: Duration) async -> Preview {
     let webhook = identity.name("webhook")
     do {
-      guard let pod = try guardedPod(podTemplate, isTemplate: true) else { return [] }
+      guard let pod = try guardedPod(podTemplate, isTemplate: true) else { return Preview() }
       let annotations = try PodAnnotations(
         reading: pod.annotations, in: namespace, of: identity, by: claims.annotationRules)
       let plan = try await plan(
-        pod.manifest, annotations, namespace: namespace, isDryRun: true, deadline: deadline)
+        pod.manifest, annotations, namespace: namespace, hasOtherRevision: false, isDryRun: true,
+        deadline: deadline)
       let disagreements = await claims.disagreements(
         annotations.key, annotations, deadline: min(time.now + Self.warningTimeout, deadline))
-      return warnings(plan, annotations) + disagreements
-    } catch let error as PodRefusal {
-      // The API server drops a warning that contains a line break.
-      return "\(webhook) \(error.isTemporary ? "may" : "will") refuse the Pods: \(error.message)"
-        .split(separator: "\n").map(String.init)
+      return Preview(
+        warnings: warnings(plan, annotations) + disagreements, rolloutObstacle: plan.rolloutObstacle
+      )
     } catch {
-      return ["\(webhook) will refuse the Pods: the Pod cannot be read: \(error)"]
+      let refusal = error as? PodRefusal ?? .init(.ambiguous, "the Pod cannot be read: \(error)")
+      let text =
+        "\(webhook) \(refusal.isTemporary ? "may" : "will") refuse the Pods: \(refusal.message)"
+      // The API server drops a warning that contains a line break.
+      return Preview(warnings: text.split(separator: "\n").map(String.init), refusal: text)
     }
   }
 
   private func plan(
-    _ pod: PodManifest, _ annotations: PodAnnotations, namespace: String, isDryRun: Bool,
+    _ pod: PodManifest, _ annotations: PodAnnotations, namespace: String, hasOtherRevision: Bool,
+    isDryRun: Bool,
     deadline: Duration
   ) async throws -> PodPlan {
     var template = template
@@ -175,7 +206,7 @@ struct PodAdmission: Sendable {
       annotations: annotations)
     let account = try pod.serviceAccount()
     let deadline = deadline - Self.storeReserve
-    return try await planner.plan { references, pullSecrets in
+    return try await planner.plan(hasOtherRevision: hasOtherRevision) { references, pullSecrets in
       guard let images else { return [:] }
       var pullSecrets = pullSecrets
       // The API server does this for a Pod.

@@ -63,6 +63,11 @@ struct ActionPerformer: Sendable {
       try await client.setLabel(identity.conditionLabel, to: condition?.rawValue, of: pod)
     case .evict(let pod, let isForced): try await evict(pod, isForced: isForced, key)
     case .orphan(let pod): try await client.orphan(pod)
+    case .scaleDown(let revision):
+      try await ControllerClient(client).scaleDown(revision)
+      logger.notice(
+        "ended an old Pod for its successor",
+        metadata: ["key": "\(key)", "replicaSet": "\(revision.reference.name)"])
     case .wake(let controller):
       try await ControllerClient(client).wake(controller, at: time.unixMilliseconds)
       metrics.wakes.increment()
@@ -121,7 +126,8 @@ struct ActionPerformer: Sendable {
     switch action {
     // `StoreMonitor` reports an outage, and the cache will show an entry's newer version.
     case .join, .leave, .setLength: return
-    case .setState, .clearStartTime: if (error as? KubernetesError)?.kind == .conflict { return }
+    case .setState, .clearStartTime, .scaleDown:
+      if (error as? KubernetesError)?.kind == .conflict { return }
     case .setHolderLabel, .setCondition: metrics.labelFailures.increment()
     default: break
     }
@@ -134,6 +140,7 @@ struct ActionPerformer: Sendable {
       case .setCondition(let pod, _): ("could not update the condition label", pod.name)
       case .evict(let pod, _), .orphan(let pod):
         ("could not evict a Pod from an unreachable node", pod.name)
+      case .scaleDown(let revision): ("could not scale a ReplicaSet down", revision.reference.name)
       case .wake(let controller): ("a controller could not be woken", controller.name)
       case .setState(let entry, _), .clearStartTime(let entry):
         ("could not change an entry of the queue", entry.holder.displayName)

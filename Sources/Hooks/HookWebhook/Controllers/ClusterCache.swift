@@ -16,7 +16,7 @@ import Synchronization
 /// Each replica runs them, because admission needs the queue of Jobs.
 final class ClusterCache: Service {
   /// The watches of ``run()`` and ``lead()``, which each need a connection.
-  static let watchCount = 4
+  static let watchCount = 6
 
   /// The keys that have changed, as far as this replica looks after them.
   let changedKeys: WorkQueue<NamespacedKey>
@@ -27,11 +27,13 @@ final class ClusterCache: Service {
   private let jobs: Informer<QueueEntry>
   private let priorityClasses: Informer<PriorityClass>
   private let nodes: Informer<KubernetesNode>
-  private let makeUnmanagedPods: @Sendable () -> Informer<PodWithoutSidecar>
+  private let client: KubernetesClient
+  private let identity: HookIdentity
   private let store: HookStore
   private let limits: PermitLimits?
   private let metrics: ControllerMetrics
   private let time: any TimeSource
+  private let logger: Logger
   private let state = Mutex(ClusterState())
 
   /// - Parameters:
@@ -61,15 +63,10 @@ final class ClusterCache: Service {
       try QueueEntry($0, kind: .job, of: identity, maximumLength: maximumLength)
     }
     priorityClasses = informer(.priorityClasses) { try PriorityClass($0) }
-    // No selector finds an annotation, so this watch has the metadata of all other Pods.
-    makeUnmanagedPods = {
-      Informer(
-        client, .unfinishedPods(label: "!\(identity.managedLabel)"), time: time, logger: logger
-      ) {
-        try PodWithoutSidecar(KubernetesPod($0), of: identity)
-      }
-    }
     changedKeys = WorkQueue(time: time, namespace: \.namespace)
+    self.client = client
+    self.identity = identity
+    self.logger = logger
     self.nodes = nodes
     self.store = store
     self.limits = limits
@@ -88,6 +85,9 @@ final class ClusterCache: Service {
   func waitingCount(in namespace: String) -> Int? {
     isQueueKnown ? state.withLock { $0.queue.waitingCount(in: namespace) } : nil
   }
+
+  /// The Pods that have the sidecar for a key.
+  func pods(of key: NamespacedKey) -> [ManagedPod] { state.withLock { $0.pods[key] } }
 
   /// Keeps a new replica from admitting Jobs past the queue. Without the rights to list, it is ready
   /// after a few seconds all the same, and Pods wait on their nodes.
@@ -159,9 +159,38 @@ final class ClusterCache: Service {
       metrics.pods.record(state.pods.count)
     }
     gaps.update { $0 += 1 }
-    let unmanagedPods = makeUnmanagedPods()
-    unmanagedPods.subscribe { [self] change in update { $0.apply(change) } }
-    try await unmanagedPods.run()
+    // No selector finds an annotation, so the first two watches have all other Pods' metadata, and all
+    // Deployments.
+    async let unguarded: Void = follow(.unfinishedPods(label: "!\(identity.managedLabel)")) {
+      try PodWithoutSidecar(KubernetesPod($0), of: $1)
+    } apply: {
+      $0.apply($1)
+    }
+    async let deployments: Void = follow(BuiltInKind.deployment.all) {
+      try GuardedDeployment($0, of: $1)
+    } apply: {
+      $0.apply($1)
+    }
+    async let offSwitches: Void = follow(.admissionPolicies(label: OffSwitch.selector)) {
+      try OffSwitch($0, of: $1)
+    } apply: {
+      $0.apply($1)
+    }
+    _ = try await (unguarded, deployments, offSwitches)
+  }
+
+  /// Runs an informer that only the leader needs.
+  private func follow<Object>(
+    _ selector: ObjectSelector,
+    decode: @escaping @Sendable (JSONNode, HookIdentity) throws -> Object?,
+    apply: @escaping @Sendable (inout ClusterState, Informer<Object>.Change) -> Void
+  ) async throws {
+    let informer = Informer(
+      client, selector, time: time, logger: logger,
+      onFailure: { [metrics] in metrics.watchFailures.increment() },
+      decode: { [identity] in try decode($0, identity) })
+    informer.subscribe { [self] change in update { apply(&$0, change) } }
+    try await informer.run()
   }
 
   /// Neither a new limit nor a watch that falls silent is an event.

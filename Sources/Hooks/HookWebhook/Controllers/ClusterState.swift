@@ -13,6 +13,8 @@ struct ClusterState: Sendable {
   private(set) var queue = QueueSnapshot()
   var suspects = SuspectList()
   private var podsWithoutSidecar = KeyIndex<PodWithoutSidecar>()
+  private var deployments = KeyIndex<GuardedDeployment>()
+  private var offSwitches = KeyIndex<OffSwitch>()
   /// Kept until a view has shown them.
   private var deletedPods: [NamespacedKey: [ManagedPod]] = [:]
   private var podsChangedAt: [NamespacedKey: Duration] = [:]
@@ -33,6 +35,8 @@ struct ClusterState: Sendable {
     var view = KeyView(key: key, resource: resource, now: now, leaderSince: leaderSince)
     view.suspects = suspects.byKey[key] ?? [:]
     guard leaderSince != nil else { return view }
+    view.deployments = deployments[key]
+    view.isGuardOff = offSwitches.byKey[key] != nil
     view.pods = pods[key]
     view.deletedPods = deletedPods.removeValue(forKey: key) ?? []
     view.podsChangedAt = podsChangedAt[key]
@@ -50,6 +54,8 @@ struct ClusterState: Sendable {
     leaderSince = since
     deletedPods = [:]
     podsWithoutSidecar = KeyIndex()
+    deployments = KeyIndex()
+    offSwitches = KeyIndex()
     markAllKeys()
   }
 
@@ -61,6 +67,8 @@ struct ClusterState: Sendable {
     for key in pods.byKey.keys { mark(key) }
     for key in queue.entries.keys { mark(key) }
     for key in podsWithoutSidecar.byKey.keys { mark(key) }
+    for key in deployments.byKey.keys { mark(key) }
+    for key in offSwitches.byKey.keys { mark(key) }
   }
 
   /// Replaces the limits, which say what a shared key stands for.
@@ -73,6 +81,10 @@ struct ClusterState: Sendable {
       pod.apply(new)
       pods.set(pod, uid: uid, key: pod.key)
     }
+    for (_, deployment) in deployments.byKey.values.joined() {
+      apply(.updated(deployment, old: nil))
+    }
+    for (_, offSwitch) in offSwitches.byKey.values.joined() { apply(.updated(offSwitch, old: nil)) }
     markAllKeys()
   }
 
@@ -130,6 +142,28 @@ struct ClusterState: Sendable {
       mark(podsWithoutSidecar.set(pod, uid: pod.reference.uid, key: pod.key))
       mark(pod.key)
     case .deleted(let pod): mark(podsWithoutSidecar.remove(pod.reference.uid))
+    case .listed: break
+    }
+  }
+
+  mutating func apply(_ change: Informer<GuardedDeployment>.Change) {
+    switch change {
+    case .updated(let deployment, _):
+      let key = limits.aliases[deployment.key] ?? deployment.key
+      mark(deployments.set(deployment, uid: deployment.reference.uid, key: key))
+      mark(key)
+    case .deleted(let deployment): mark(deployments.remove(deployment.reference.uid))
+    case .listed: break
+    }
+  }
+
+  mutating func apply(_ change: Informer<OffSwitch>.Change) {
+    switch change {
+    case .updated(let offSwitch, _):
+      let key = limits.aliases[offSwitch.key] ?? offSwitch.key
+      mark(offSwitches.set(offSwitch, uid: offSwitch.uid, key: key))
+      mark(key)
+    case .deleted(let offSwitch): mark(offSwitches.remove(offSwitch.uid))
     case .listed: break
     }
   }

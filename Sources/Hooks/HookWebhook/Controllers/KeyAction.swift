@@ -16,6 +16,8 @@ enum KeyAction: Sendable, Equatable {
   case evict(PodReference, isForced: Bool)
   /// Removes a terminating Pod from its ReplicaSet.
   case orphan(PodReference)
+  /// Lowers the replicas of an older ReplicaSet by one, unless that has changed.
+  case scaleDown(Rollout.Revision)
   /// Makes a controller try at once to create its Pods.
   case wake(ControllerReference)
   /// Stops following a controller, unless there has been news of it since `seenAt`.
@@ -31,7 +33,7 @@ enum KeyAction: Sendable, Equatable {
   case clearStartTime(QueueEntry)
   /// Publishes a Kubernetes Event.
   case report(PodReference, PodEventReporter.Kind)
-  /// Publishes an Event of the queue. This fails while too many are pending.
+  /// Publishes an Event of the queue or a rollout. This fails while too many are pending.
   case publish(PodEvent)
   /// Replaces the key's series of a gauge.
   case export(KeyGauges.Name, [KeyGauges.Series: Int])
@@ -58,7 +60,8 @@ enum KeyAction: Sendable, Equatable {
   var server: Server? {
     switch self {
     case .release, .post, .revokeCredentials, .join, .leave, .setLength: .store
-    case .setHolderLabel, .setCondition, .evict, .orphan, .wake, .setState, .clearStartTime:
+    case .setHolderLabel, .setCondition, .evict, .orphan, .scaleDown, .wake, .setState,
+      .clearStartTime:
       .apiServer
     case .forget, .report, .publish, .export: nil
     }

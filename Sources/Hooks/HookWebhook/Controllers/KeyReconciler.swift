@@ -35,7 +35,8 @@ final class KeyReconciler: Sendable {
     var queue = QueueRule()
     var notices = NoticeRule()
     var eviction = EvictionRule()
-    var adoption = AdoptionRule()
+    var deferral = DeferralRule()
+    var rollout = RolloutRule()
     var condition = ConditionRule()
     var events = EventRule()
     var queueReport = QueueReportRule()
@@ -84,7 +85,9 @@ final class KeyReconciler: Sendable {
     var memory = memories.withLock { $0.removeValue(forKey: key) } ?? Memory()
     if memory.leader.since != pass.view.leaderSince {
       memory.leader = LeaderRules(since: pass.view.leaderSince)
-      let gauges: [KeyGauges.Name] = [.runningPods, .unguardedPods, .waitingEntries, .oldestWait]
+      let gauges: [KeyGauges.Name] = [
+        .runningPods, .unguardedPods, .guardOff, .waitingEntries, .oldestWait,
+      ]
       await actions.perform(gauges.map { .export($0, [:]) }, for: &pass.view)
     }
     if pass.view.leaderSince != nil { await applyLeaderRules(&memory.leader, &pass) }
@@ -93,8 +96,12 @@ final class KeyReconciler: Sendable {
     await apply(&memory.lackingPods, &pass)
 
     let view = pass.view
-    let size = view.pods.count + view.podsWithoutSidecar.count + (view.queue?.entries.count ?? 0)
-    if size > 0 || pass.next.dueAt != nil { memories.withLock { [memory] in $0[key] = memory } }
+    let size =
+      view.pods.count + view.podsWithoutSidecar.count + view.deployments.count
+      + (view.queue?.entries.count ?? 0)
+    if size > 0 || view.isGuardOff || pass.next.dueAt != nil {
+      memories.withLock { [memory] in $0[key] = memory }
+    }
     let pause = Self.pausePerObject * (size + view.suspects.count)
     if pause >= Self.shortestPause { try? await time.sleep(for: pause) }
     return cache.leaderSince == view.leaderSince ? pass.next.dueAt : time.now
@@ -108,12 +115,13 @@ final class KeyReconciler: Sendable {
     await apply(&rules.queue, &pass)
     await apply(&rules.notices, &pass)
     await apply(&rules.eviction, &pass)
-    await apply(&rules.adoption, &pass)
+    await apply(&rules.deferral, &pass)
+    await apply(&rules.rollout, &pass)
     await apply(&rules.condition, &pass)
     await apply(&rules.events, &pass)
     pass.view.queueDelays = rules.queue.tracker.delays
     await apply(&rules.queueReport, &pass)
-    pass.view.isServedUnguarded = rules.adoption.isServedUnguarded
+    pass.view.isServedUnguarded = rules.deferral.isServedUnguarded
     await apply(&rules.runningPods, &pass)
     await apply(&rules.noSidecar, &pass)
   }

@@ -17,6 +17,7 @@ struct KeyView: Sendable {
     case hasObsoleteCA(PodReference)
     case unguardedPods(ControllerReference)
     case controller(ControllerReference)
+    case rollout(ControllerReference)
     case warning(PodReference, filter: String)
   }
 
@@ -48,6 +49,7 @@ struct KeyView: Sendable {
     var hasObsoleteCA: [PodReference: Bool?] = [:]
     var unguardedPods: [ControllerReference: UnguardedPods?] = [:]
     var controllers: [ControllerReference: ControllerState?] = [:]
+    var rollouts: [ControllerReference: Rollout?] = [:]
     var warnings: [PodReference: String?] = [:]
     /// Whether a request to the API server has timed out. No further one is sent for this view, so that
     /// an outage does not hold up what needs only the store.
@@ -71,6 +73,9 @@ struct KeyView: Sendable {
   var hasAllPods = true
   /// The Pods that have the key's annotations but no sidecar.
   var podsWithoutSidecar: [PodWithoutSidecar] = []
+  var deployments: [GuardedDeployment] = []
+  /// Whether `guard off` has given the key to an unguarded Pod.
+  var isGuardOff = false
   /// The nodes whose kubelets do not report, or cannot run containers.
   var unreadyNodes: Set<String> = []
   /// The unreachable nodes. None if they are the majority, because the control plane is then more
@@ -86,7 +91,7 @@ struct KeyView: Sendable {
   var issuer: String?
   /// The holder, if it can renew its lock in a Lease without the webhook.
   var directRenewer: PodReference?
-  /// Whether ``AdoptionRule`` has found the application running in an unguarded Pod.
+  /// Whether ``DeferralRule`` has found the application running in an unguarded Pod.
   var isServedUnguarded = false
   /// The entries that ``QueueRule`` has passed over, by UID.
   var queueDelays: [String: QueueDelay] = [:]
@@ -120,7 +125,21 @@ struct KeyView: Sendable {
     try require(answers.controllers[controller], .controller(controller))
   }
 
-  /// The message of the last Warning Event about a Job or Pod that matches a field selector, if any.
+  /// Nil also if the Deployment is gone.
+  func rollout(of deployment: ControllerReference) throws(Query) -> Rollout? {
+    try require(answers.rollouts[deployment], .rollout(deployment))
+  }
+
+  /// What the scheduler or, once the Pod has a node, Kubernetes has last said against starting it.
+  func warning(about pod: ManagedPod) throws(Query) -> String? {
+    // The sidecar's own probe fails whenever it waits.
+    let onNode = ["FailedScheduling", "CannotStart", "HolderNeverEnds", "Unhealthy"]
+      .map { "reason!=\($0)" }.joined(separator: ",")
+    return try warning(
+      about: pod.reference, filter: pod.node == nil ? "reason=FailedScheduling" : onNode)
+  }
+
+  /// The message of the last Warning Event about an object that matches a field selector, if any.
   func warning(about object: PodReference, filter: String) throws(Query) -> String? {
     try require(answers.warnings[object], .warning(object, filter: filter))
   }

@@ -67,7 +67,10 @@ struct ManagedPod: Sendable, Hashable {
   /// Whether such a sidecar is not ready yet.
   let lacksPrerequisite: Bool
   /// How many Pods of its key may run.
-  let capacity: Int
+  private(set) var capacity: Int
+  /// Whether nothing but its key keeps its application from starting.
+  let isPrepared: Bool
+  let isReady: Bool
   /// Whether its status shows that the application cannot run.
   let isFailing: Bool
   let application: KubernetesPod.Application
@@ -129,6 +132,9 @@ struct ManagedPod: Sendable, Hashable {
     capacity = if case .permit(let terms) = settings?.terms { terms.length } else { 1 }
     isGuest = settings?.key.namespace ?? reference.namespace != reference.namespace
     isFailing = try pod.cannotRun(under: identity.supervisorPath)
+    isPrepared = try pod.isPrepared(
+      under: identity.supervisorPath, isSidecar: HookIdentity.isSidecarName)
+    isReady = pod.isReady
     application = try pod.application(under: identity.supervisorPath)
     isWithdrawable =
       settings?.isWithdrawable == true
@@ -145,6 +151,7 @@ struct ManagedPod: Sendable, Hashable {
   ///
   /// - Parameter earlier: The Pod's previous version.
   mutating func apply(_ limits: KeyLimits, after earlier: ManagedPod? = nil) {
+    defer { capacity = limits.lengths[key] ?? capacity }
     guard isGuest else { return }
     if let shared = earlier?.key, shared.namespace != reference.namespace { key = shared }
     if key.namespace == reference.namespace { key = limits.aliases[key] ?? key }

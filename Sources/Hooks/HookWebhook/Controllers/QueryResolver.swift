@@ -8,7 +8,7 @@ import PodInjection
 
 /// Answers the queries of a ``KeyView`` from the store and the API server.
 struct QueryResolver: Sendable {
-  /// A list of Pods must not hold up the key's other rules for long.
+  /// A list must not hold up the key's other rules for long.
   private static let listTimeout = Duration.seconds(10)
 
   let client: KubernetesClient
@@ -53,6 +53,13 @@ struct QueryResolver: Sendable {
         try await ControllerClient(client).get(controller).map(self.state) ?? .unknown
       }
       view.answers.controllers.updateValue(state, forKey: controller)
+    case .rollout(let deployment):
+      let rollout = await attempt("a rollout", &view) {
+        try await time.withDeadline(time.now + Self.listTimeout) {
+          try await ControllerClient(client).rollout(of: deployment, key: identity.guardedKey)
+        }
+      }
+      view.answers.rollouts.updateValue(rollout ?? nil, forKey: deployment)
     case .warning(let object, let filter):
       let message = await attempt("Events", &view) {
         try await client.lastWarning(about: object, filter: filter)

@@ -131,10 +131,6 @@ struct Contender {
     guard let pod = pods.first, stage > .noPod else {
       return try view.warning(about: entry.reference, filter: "reason=FailedCreate")
     }
-    // The sidecar's own probe fails whenever it waits.
-    let fromKubelet = ["FailedScheduling", "CannotStart", "HolderNeverEnds", "Unhealthy"]
-      .map { "reason!=\($0)" }.joined(separator: ",")
-    return try view.warning(
-      about: pod.reference, filter: pod.node == nil ? "reason=FailedScheduling" : fromKubelet)
+    return try view.warning(about: pod)
   }
 }

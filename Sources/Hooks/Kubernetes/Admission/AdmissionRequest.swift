@@ -21,6 +21,8 @@ package struct AdmissionRequest: Sendable {
   package let operation: String
   /// Whether the call must have no side effects.
   package let isDryRun: Bool
+  /// The name under which `managedFields` records the client, if that has chosen one.
+  package let fieldManager: String?
   /// The object as it was sent, unknown fields included; nil for a deletion.
   package let object: JSONNode?
   /// The stored object that an update replaces; nil for any other operation.
@@ -70,6 +72,7 @@ package struct AdmissionRequest: Sendable {
     name = try request.field("name")?.string ?? ""
     namespace = try request.field("namespace")?.string ?? ""
     isDryRun = try request.field("dryRun")?.bool ?? false
+    fieldManager = try request.field("options", "fieldManager")?.string
     let object = try request.field("object")
     self.object = object?.isObject == true ? object : nil
     oldObject = operation == "UPDATE" ? try request.field("oldObject") : nil

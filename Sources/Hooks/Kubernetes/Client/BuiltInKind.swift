@@ -37,5 +37,11 @@ package enum BuiltInKind: String, CaseIterable, Sendable {
   var resource: String { rawValue.lowercased() + "s" }
 
   /// Selects all objects of this kind in the cluster.
-  var all: ObjectSelector { ObjectSelector(path: "\(group)/\(resource)", label: "") }
+  package var all: ObjectSelector { ObjectSelector(path: "\(group)/\(resource)", label: "") }
+
+  /// Selects objects of this kind in one namespace.
+  func all(in namespace: String, label: String = "") -> ObjectSelector {
+    ObjectSelector(
+      path: "\(group)/namespaces/\(PercentEncoding.encode(namespace))/\(resource)", label: label)
+  }
 }

@@ -30,6 +30,13 @@ package struct ObjectSelector: Sendable {
     Self(path: BuiltInKind.job.all.path, label: label)
   }
 
+  /// Selects the metadata of ValidatingAdmissionPolicies.
+  package static func admissionPolicies(label: String) -> Self {
+    Self(
+      path: "/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicies", label: label,
+      isMetadataOnly: true)
+  }
+
   /// Selects all PriorityClasses.
   package static let priorityClasses = Self(
     path: "/apis/scheduling.k8s.io/v1/priorityclasses", label: "")

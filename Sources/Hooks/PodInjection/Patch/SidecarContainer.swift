@@ -4,7 +4,7 @@ import PodContract
 import ServiceKit
 
 /// Writes the JSON of the injected container that holds one Pod's lock or semaphore permit, and of
-/// the init container that installs the supervisor if the sidecar is not native.
+/// the init containers that some Pods need before it.
 struct SidecarContainer {
   let identity: HookIdentity
   let template: SidecarTemplate
@@ -42,14 +42,43 @@ struct SidecarContainer {
     }
   }
 
-  /// Writes the installer. Ordinary containers start together, so the supervisor must be in place
-  /// before any of them does.
+  /// Writes the installer. The supervisor must be in place before the preparers, and before ordinary
+  /// containers, which start together.
   func writeInstaller(to writer: inout JSONWriter) {
     writer.object { container in
       writeCommonFields(
         name: identity.installerName, mounts: [volumes.writableGrantMount], to: &container)
       container.array("command") { $0.strings(installCommand) }
     }
+  }
+
+  /// Returns an init container that ends at once, if the kubelet can create `original`.
+  ///
+  /// It has none of the original's mounts. The kubelet provides all volumes before the first container,
+  /// and would create a directory for a `subPath` that a later init container is to write.
+  func preparer(_ number: Int, for original: ContainerPlan) throws(JSONError) -> JSONValue {
+    var resources = JSONWriter()
+    resources.object(plan.resources.write)
+    var preparer: JSONValue = [
+      "name": .string("\(identity.preparerPrefix)\(number)"),
+      "image": .string(original.command.image),
+      "command": [.string(identity.supervisorPath), "prepare"],
+      "resources": try JSONValue(parsing: resources.bytes),
+      "volumeMounts": [SidecarVolumes.grantMount(ofSidecar: identity.containerName)],
+    ]
+    let node = original.container.node
+    for name in ["imagePullPolicy", "securityContext", "envFrom"] {
+      if let value = try node.field(name) { preparer[name] = try JSONValue(value) }
+    }
+    var variables: [JSONValue] = []
+    for variable in try node.field("env")?.elements ?? [] {
+      let source = try variable.field("valueFrom")?.members.first?.key
+      if source == "secretKeyRef" || source == "configMapKeyRef" {
+        variables.append(try JSONValue(variable))
+      }
+    }
+    if !variables.isEmpty { preparer["env"] = .array(variables) }
+    return preparer
   }
 
   private func writeCommonFields(name: String, mounts: [JSONValue], to container: inout JSONWriter)
@@ -98,7 +127,8 @@ struct SidecarContainer {
     container.object("readinessProbe") { probe in
       // An exec probe starts a process each time.
       let seconds = port == nil ? 2 : 1
-      writeProbe("/held", to: &probe)
+      writeProbe("/held", query: plan.awaitsApplication ? "?running" : "", to: &probe)
+      if plan.awaitsApplication { probe.field("successThreshold", 2) }
       probe.field("periodSeconds", seconds)
       probe.field("timeoutSeconds", seconds)
       probe.field("failureThreshold", 3)

@@ -66,6 +66,7 @@ package struct SidecarInjection {
 
   /// All containers except this hook's own.
   private var others: [PodManifest.Container] { plan.containers.map(\.container) }
+  private var preparers: [PodManifest.Container] { pod.preparers(of: identity) }
   private var volumes: SidecarVolumes { SidecarVolumes(identity: identity) }
 
   /// Returns the patch that gives the Pod a new sidecar, in place of any that it has. It also takes
@@ -88,6 +89,7 @@ package struct SidecarInjection {
     // Patch the other containers first, because inserting the sidecar can shift their indexes.
     try writeSurroundings(probePort: port, to: &patch)
     try place(sidecar, in: &patch)
+    try placePreparers(before: sidecar, in: &patch)
     // The webhook entry `fail-closed` refuses a Pod whose sidecar is recorded as the client's.
     for record in try pod.requestRecords(ofContainer: identity.containerName) ?? [] {
       patch.remove(record)
@@ -121,6 +123,7 @@ package struct SidecarInjection {
     for container in [existing] + pod.containers(named: identity.installerName) {
       try refit(container, in: &patch)
     }
+    for preparer in preparers { try refitResources(of: preparer, in: &patch) }
     let preStop = try existing.node.field("lifecycle", "preStop", "exec")?.strings("command") ?? []
     var stale = preStop.contains("terminating") == plan.announcesTermination ? [] : ["lifecycle"]
     if try !hasPlannedGate(existing, hasClaim: grant.hasClaim) { stale.append("startupProbe") }
@@ -140,9 +143,7 @@ package struct SidecarInjection {
 
   /// Follows the resources and the user that other webhooks have given to the application.
   private func refit(_ own: PodManifest.Container, in patch: inout JSONPatch) throws(JSONError) {
-    if try !plan.resources.accepts(own) {
-      patch.add(own.pointer(["resources"])) { $0.object(plan.resources.write) }
-    }
+    try refitResources(of: own, in: &patch)
     if let user = plan.security.user, let context = try own.node.field("securityContext"),
       try context.field("runAsUser") == nil
     {
@@ -151,13 +152,22 @@ package struct SidecarInjection {
     }
   }
 
-  /// Whether an existing sidecar has the place, the installer and the prerequisites that the plan
-  /// requires.
+  private func refitResources(
+    of own: PodManifest.Container, in patch: inout JSONPatch
+  ) throws(JSONError) {
+    guard try !plan.resources.accepts(own) else { return }
+    patch.add(own.pointer(["resources"])) { $0.object(plan.resources.write) }
+  }
+
+  /// Whether an existing sidecar has the place, the init containers and the prerequisites that the
+  /// plan requires.
   private func fitsPlan(_ sidecar: PodManifest.Container) -> Bool {
     let installers = pod.containers(named: identity.installerName).map(\.list)
     let prerequisites = sidecar.settings?.prerequisiteDirectories ?? []
+    let needsInstaller = !template.usesNativeSidecar || !plan.prepared.isEmpty
     return sidecar.list == template.list
-      && installers == (template.usesNativeSidecar ? [] : [.initContainers])
+      && installers == (needsInstaller ? [.initContainers] : [])
+      && preparers.map { try? $0.node.field("image")?.string } == plan.prepared.map(\.command.image)
       && Set(prerequisites) == Set(plan.prerequisiteDirectories)
   }
 
@@ -263,7 +273,7 @@ package struct SidecarInjection {
         Addition(name: identity.installerName, list: .initContainers, write: sidecar.writeInstaller)
       )
     }
-    var staleNames: Set = [identity.containerName, identity.installerName]
+    var staleNames = Set([identity.containerName, identity.installerName] + preparers.map(\.name))
     for addition in additions {
       let old = pod.containers(named: addition.name)
       guard old.map(\.list) == [addition.list] else { continue }
@@ -286,6 +296,18 @@ package struct SidecarInjection {
         }
       }
     }
+  }
+
+  /// Inserts the installer and the preparers directly before a native sidecar that has its place.
+  private func placePreparers(
+    before sidecar: SidecarContainer, in patch: inout JSONPatch
+  ) throws(JSONError) {
+    if plan.prepared.isEmpty { return }
+    let position = JSONPointer("spec", "initContainers", String(plan.earlierInitCount))
+    for (number, original) in plan.prepared.enumerated().reversed() {
+      patch.add(position, try sidecar.preparer(number, for: original).write)
+    }
+    patch.add(position, sidecar.writeInstaller)
   }
 
   /// Adds the sidecar's volumes. A volume with one of their names that came with a copied manifest

@@ -21,6 +21,8 @@ package enum AdmissionOutcome: String, CaseIterable, Sendable {
   case cannotFence = "cannot_fence"
   /// The Pod cannot be read unambiguously, or the request has no namespace.
   case ambiguous
+  /// The Pod is a copy of an admitted one, as from `kubectl debug`.
+  case copied
   /// Windows Pods are not supported.
   case windows
   /// Another Pod holds the lock.

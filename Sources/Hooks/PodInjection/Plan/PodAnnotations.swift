@@ -59,6 +59,8 @@ package struct PodAnnotations: Sendable, Hashable {
   /// A lock's outage tolerance in seconds; `nil` leaves the webhook's.
   package let tolerance: Int?
   package let policy: Policy
+  /// Whether the annotation says `deny`. By default, a Pod may still wait to replace another.
+  let forbidsWaiting: Bool
   package let standby: Standby
   /// The containers that may run without the lock or permit.
   let unguardedContainers: Set<String>
@@ -130,7 +132,9 @@ package struct PodAnnotations: Sendable, Hashable {
       throw PodRefusal(.invalidAnnotation, "force-delete must be \"true\" or \"false\"")
     }
     tolerance = try text(identity.toleranceAnnotation).map(Self.tolerance)
-    policy = try Self.policy(text(identity.policyAnnotation), standby: standby) ?? defaultPolicy
+    let stated = try Self.policy(text(identity.policyAnnotation), standby: standby)
+    policy = stated ?? defaultPolicy
+    forbidsWaiting = stated == .deny
     let names = try text(identity.unguardedContainersAnnotation) ?? ""
     unguardedContainers = Set(names.split { $0 == "," || $0.isWhitespace }.map(String.init))
     imageCommands = try text(identity.imageCommandsAnnotation).map(Self.imageCommands) ?? [:]

@@ -1,5 +1,5 @@
 package import JSON
-import PodContract
+package import PodContract
 import ServiceKit
 
 /// The fields of a Pod that sidecar injection needs, read in place from the API server's JSON.
@@ -35,9 +35,11 @@ package struct PodManifest {
       JSONPointer(tokens: ["spec", list.rawValue, String(index)] + path)
     }
 
-    /// Whether this is the init container with which either hook installs its supervisor.
-    func isHookInstaller() throws(JSONError) -> Bool {
-      guard list == .initContainers, HookIdentity.isInstallerName(name) else { return false }
+    /// Whether this is the installer or a preparer of either hook.
+    func isHookHelper() throws(JSONError) -> Bool {
+      guard list == .initContainers else { return false }
+      if HookIdentity.isPreparerName(name) { return true }
+      guard HookIdentity.isInstallerName(name) else { return false }
       return try node.strings("command").contains(SidecarContainer.supervisorProgram)
     }
 
@@ -104,6 +106,35 @@ package struct PodManifest {
 
   /// The containers called `name`. The API server rejects duplicates only after admission.
   func containers(named name: String) -> [Container] { containers.filter { $0.name == name } }
+
+  /// The preparers of one installation of a hook.
+  func preparers(of identity: HookIdentity) -> [Container] {
+    containers.filter {
+      $0.name.hasPrefix(identity.preparerPrefix)
+        && $0.name.dropFirst(identity.preparerPrefix.count).allSatisfy(\.isNumber)
+    }
+  }
+
+  /// Whether no second such Pod fits on its node. A template lacks the ports that `hostNetwork` implies.
+  func usesHostPort() throws(JSONError) -> Bool {
+    for container in containers {
+      for port in try container.node.field("ports")?.elements ?? [] {
+        let hostPort = try port.field("hostPort")?.integer
+        if isHostNetwork || hostPort ?? 0 > 0 { return true }
+      }
+    }
+    return false
+  }
+
+  /// Whether the hook has admitted this Pod before, or one that it was copied from.
+  ///
+  /// - Throws: `JSONError` if a field that it reads appears twice.
+  package func wasAdmitted(by identity: HookIdentity) throws(JSONError) -> Bool {
+    let name = SidecarVolumes(identity: identity).grantName
+    return try spec?.field("volumes")?.containsElement {
+      (try? $0.field("name"))?.isString(name) == true
+    } == true
+  }
 
   func restartPolicy() throws(JSONError) -> String {
     try spec?.field("restartPolicy")?.string ?? "Always"

@@ -2,7 +2,7 @@ import PodContract
 
 /// How one Pod is guarded. It is decided before the store is asked for a lock or permit.
 package struct PodPlan {
-  /// All containers except this hook's sidecar and installer.
+  /// All containers except this hook's own.
   var containers: [ContainerPlan]
   var standby: PodAnnotations.Standby
   /// Whether the Pod has to wait at the sidecar's startup probe instead of in its supervisors.
@@ -16,6 +16,17 @@ package struct PodPlan {
   var resolverConfiguration: String?
   var resources = SidecarResources()
   var security = SidecarSecurity()
+  /// Why such a Pod cannot wait beside one of another revision, as the end of a sentence about it.
+  package internal(set) var rolloutObstacle: String?
+  /// Whether the Pod waits beside one of another revision, and requests its key once it is prepared.
+  package internal(set) var isSuccessor = false
+  /// Whether the sidecar is ready only once the application has run for a second. A container without a
+  /// readiness probe counts as ready while its supervisor waits, and until the kubelet has noticed a crash.
+  var awaitsApplication = false
+  /// The containers that get a *preparer*: an init container with their image and their variables.
+  var prepared: [ContainerPlan] = []
+  /// How many of the other init containers come before the sidecar.
+  var earlierInitCount = 0
   /// Admission warnings for the user.
   package internal(set) var warnings: [String] = []
 

@@ -32,11 +32,13 @@ package struct PodPlanner {
 
   /// Plans the Pod.
   ///
-  /// - Parameter lookUp: Called at most once, and only for containers whose command is in neither
-  ///   the Pod nor its annotations.
+  /// - Parameters:
+  ///   - hasOtherRevision: Whether another revision of the Pod's Deployment has a Pod with its key.
+  ///   - lookUp: Called at most once, and only for containers whose command is in neither the Pod nor
+  ///     its annotations.
   /// - Throws: ``PodRefusal`` if the Pod cannot be supervised, or `JSONError` if a field appears
   ///   twice.
-  package func plan(lookUp: LookUp) async throws -> PodPlan {
+  package func plan(hasOtherRevision: Bool = false, lookUp: LookUp) async throws -> PodPlan {
     if try pod.spec?.field("os", "name")?.string == "windows" {
       throw PodRefusal(.windows, "windows pods are not supported")
     }
@@ -71,6 +73,15 @@ package struct PodPlanner {
     }
     try await resolveCommands(&plan, lookUp: lookUp)
     orderSidecars(&plan)
+    plan.rolloutObstacle = try rolloutObstacle(plan)
+    let mayWait = plan.rolloutObstacle == nil || annotations.policy == .wait
+    plan.isSuccessor = hasOtherRevision && mayWait && plan.standby == .unready
+    plan.awaitsApplication =
+      try plan.isSuccessor
+      && plan.containers.allSatisfy {
+        try !$0.isSupervised || $0.container.node.field("readinessProbe") == nil
+      }
+    if plan.isSuccessor, template.usesNativeSidecar { try planPreparers(&plan) }
     plan.warnings +=
       try checkStaleDigests(plan) + capabilityWarnings(plan) + completionWarnings(plan)
     try planDNS(&plan)
@@ -81,7 +92,8 @@ package struct PodPlanner {
   private func unsupervisedContainers() throws -> [ContainerPlan] {
     let text = try pod.annotations?.field(identity.resolvedCommandsAnnotation)?.string
     let records = text.flatMap { ImageCommands.parse($0, allowsImage: true) } ?? [:]
-    let own = [identity.containerName, identity.installerName]
+    let own =
+      [identity.containerName, identity.installerName] + pod.preparers(of: identity).map(\.name)
     return try pod.containers.filter { !own.contains($0.name) }.map {
       ContainerPlan(
         container: $0,
@@ -162,7 +174,7 @@ package struct PodPlanner {
     for (index, container) in plan.containers.map(\.container).enumerated() {
       if try annotations.unguardedContainers.contains(container.name)
         || InjectedContainers.contains(container.name) || container.isHookSidecar
-        || container.isHookInstaller()
+        || container.isHookHelper()
       {
         continue
       }
@@ -306,6 +318,41 @@ package struct PodPlanner {
       }
     }
     return nil
+  }
+
+  // MARK: - Rollouts
+
+  private func rolloutObstacle(_ plan: PodPlan) throws -> String? {
+    if annotations.forbidsWaiting { return "has policy: deny" }
+    if try pod.usesHostPort() { return "has a hostPort" }
+    if !canLabelHolders { return "needs a webhook with --enable-controller" }
+    if !template.usesNativeSidecar, unansweredRequest(plan) != nil {
+      return "needs a native sidecar for its probes or hooks"
+    }
+    return nil
+  }
+
+  /// The kubelet pulls an image only when it reaches its container. If the wait for the key would keep it
+  /// from some containers, preparers ahead of the sidecar take their place.
+  private func planPreparers(_ plan: inout PodPlan) throws {
+    let earlier = plan.containers.map(\.container).filter(precedesSidecar)
+    plan.earlierInitCount = earlier.count
+    if earlier.contains(where: { HookIdentity.isPreparerName($0.name) }) { return }
+    let later = try plan.containers.filter {
+      try !precedesSidecar($0.container) && !$0.container.isHookSidecar
+        && !$0.container.isHookHelper() && !InjectedContainers.contains($0.container.name)
+    }
+    // The kubelet also waits for an unguarded container's hook, which may wait for the application.
+    if plan.startupGate == .never,
+      try later.contains(where: { try $0.container.node.field("lifecycle", "postStart") != nil })
+    {
+      plan.startupGate = .whenWaiting
+    }
+    if plan.startupGate != .never
+      || later.contains(where: { $0.isSupervised && $0.container.list == .initContainers })
+    {
+      plan.prepared = later
+    }
   }
 
   // MARK: - Warnings

@@ -33,7 +33,7 @@ struct ResourceUsage {
       var own = try Self.amounts(of: resource, in: container.node)
       own.request = own.request ?? own.limit ?? amounts(.defaultRequest).max()
       own.limit = own.limit ?? amounts(.defaultLimit).max()
-      if !container.isHookSidecar, try !container.isHookInstaller() { applications.append(own) }
+      if !container.isHookSidecar, try !container.isHookHelper() { applications.append(own) }
       let sum = Self.combine(running, own, +)
       total = Self.combine(total, sum, max)
       if try !container.runsToCompletion() { running = sum }

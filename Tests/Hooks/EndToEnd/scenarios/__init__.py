@@ -6,7 +6,7 @@ Scenarios observe only what a user can: heartbeats, kubectl and the processes on
 # isort: off
 from . import cut_off, lifecycle, jobs, dns, entrypoints, processes, semaphore, rollouts, operations  # noqa: F401
 from . import giving_way, documents, timing, ordinary_sidecar, nodes, evictions, http_kvs, leases  # noqa: F401
-from . import adoption, on_call, availability, off_switch  # noqa: F401
+from . import adoption, releases, on_call, availability, off_switch  # noqa: F401
 from . import queueing, idle_keys, witness, hostile_load, outages, slow_writes  # noqa: F401
 from . import chaos, cortex_api, stores, install  # noqa: F401
 # isort: on
@@ -18,5 +18,6 @@ FAILURES = {
     "A kubelet dies, and the application runs on": "idle-keys/dead-kubelet",
     "The control plane is down": "witness/api-server-down-for-ten-minutes",
     "The webhook is down": "availability/webhooks-gone",
-    "A rollout": "rollouts/default-deployment-under-deny",
+    "A rollout": "rollouts/default-deployment",
+    "A release with a wrong image": "releases/plain-pod",
 }

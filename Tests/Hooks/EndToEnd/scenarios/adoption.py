@@ -4,7 +4,7 @@ import json
 import time
 
 from case import require, scenario
-from workloads import LOCK_DOMAIN, application, beat_script, container, cron_job, deployment, lock, shell, stateful_set
+from workloads import LOCK_DOMAIN, application, beat_arguments, beat_script, container, cron_job, deployment, lock, shell, stateful_set
 
 from .documents import run_command
 from .rollouts import wait_for_rollout
@@ -78,6 +78,20 @@ def more_replicas_at_once(case):
     workload["spec"]["replicas"] = 2
     done = case.kubectl("apply", "--filename=-", stdin=json.dumps(workload), check=False)
     require("would scale the unguarded Pods from 1 to 2" in done.stderr, f"it was not refused: {done.stderr}")
+    case.require_undisturbed(first)
+    return "refused"
+
+
+@scenario()
+def command_that_cannot_be_looked_up(case):
+    """The image is only on the node."""
+    case.create("puller", application(key="other"), annotations={}, node=case.holder_node)
+    case.wait_for_heartbeat(key="other")
+    app = container(args=["/beat", *beat_arguments("app")], imagePullPolicy="Never")
+    case.apply(deployment(case.template(app, annotations={}, node=case.holder_node), replicas=1))
+    first = case.wait_for_heartbeat().pod
+    done = run_command(case, PAGE, "kubectl patch deployment/writer", {"deployment/writer": "deployment/workload"})
+    require("would stop the application" in done.stderr, f"it was not refused: {done.stderr}")
     case.require_undisturbed(first)
     return "refused"
 

@@ -77,6 +77,9 @@ def two_broken_pods(case):
 def debugging_copy(case):
     case.apply(deployment(case.template(), replicas=1))
     first = case.wait_for_heartbeat().pod
+    for options in (["--profile=legacy"], ["--profile=general", "--keep-annotations", "--keep-labels"]):
+        done = case.kubectl("debug", first, "--copy-to=copy", *options, "--container=app", "--", "sleep", "999", check=False)
+        require("a copy of a guarded Pod" in done.stderr, f"the copy with {options} was not refused: {done.stderr}")
     case.kubectl("debug", first, "--copy-to=copy", "--profile=general", "--container=app", "--", "sleep", "999")
     case.wait_for_pod("copy", "to run", lambda pod: is_running(pod, LOCK_SIDECAR) and is_running(pod, "app"))
     case.sleep(3)

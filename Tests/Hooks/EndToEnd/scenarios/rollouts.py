@@ -64,8 +64,13 @@ def standby_template(case, *containers):
 
 
 @scenario()
-def default_deployment_under_deny(case):
+def default_deployment(case):
     return roll(case, deployment(case.template(application("--linger 1"), annotations=lock(policy=None)), replicas=1))
+
+
+@scenario()
+def deployment_that_may_not_wait(case):
+    return roll(case, deployment(case.template(application("--linger 1"), annotations=lock(policy="deny")), replicas=1))
 
 
 @scenario()
@@ -154,11 +159,11 @@ def warnings(case):
     for workload in never_rolling:
         found = warnings_for(workload)
         require("standby" in found, f"a {workload['kind']} that can never roll got no advice: {found!r}")
-    found = warnings_for(deployment(case.template(), replicas=1))
+    found = warnings_for(deployment(case.template(annotations=lock(policy="deny")), replicas=1))
     require("Recreate" in found, f"no warning says that the strategy was changed: {found!r}")
     # With Leases, a shorter expiration can cause a warning of its own.
     waiting, ready = lock(expiration=60), lock(policy=None, expiration=60, standby="ready")
-    for workload in [deployment(case.template(annotations=waiting), replicas=1, strategy={"type": "Recreate"}),
+    for workload in [deployment(case.template(annotations=waiting), replicas=1),
                      deployment(case.template(annotations=ready), replicas=2)]:
         found = warnings_for(workload)
         require(not found, f"a Deployment that rolls got a warning: {found!r}")

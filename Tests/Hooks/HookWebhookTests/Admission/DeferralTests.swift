@@ -54,7 +54,7 @@ struct DeferralTests {
     ("ReplicaSet/web-5d4f", "ReplicaSet/web-77c9", true),
     ("ReplicaSet/web-5d4f", "ReplicaSet/web-canary-5d4f", false),
     ("StatefulSet/db-a", "StatefulSet/db-b", false),
-    ("Job/backup-29979370", "Job/backup-29979371", true), ("Job/shard-1", "Job/shard-2", false),
+    ("Job/shard-1", "Job/shard-2", false),
   ])
   func revisionsShareAWorkload(left: String, right: String, isSame: Bool) {
     let workloads = Set([left, right].map { ControllerReference($0, in: "demo").workload })

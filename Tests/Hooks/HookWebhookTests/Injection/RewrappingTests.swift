@@ -105,7 +105,7 @@ import Testing
       ["command": .words(stale + absent + stale + ["/app"]), "volumeMounts": mounts],
       spec: ["volumes": [["name": name, "configMap": ["name": "own"]]]])
     pod["metadata"]?["labels"] = [:]
-    for label in ["/managed", "/holder"] {
+    for label in ["/managed", "/lock-id", "/holder"] {
       pod["metadata"]?["labels"]?[Pods.domain + label] = "true"
     }
     let admitted = try await AdmissionFixture().admit(pod).pod

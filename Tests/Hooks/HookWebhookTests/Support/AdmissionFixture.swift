@@ -57,9 +57,10 @@ struct AdmissionFixture: WebhookFixture {
   }
 
   func warnings(forTemplate pod: JSONValue) async throws -> [String] {
-    await hook.warnings(
-      forTemplate: try JSONDocument(parsing: pod.encoded).root, namespace: "demo",
-      deadline: time.now + .seconds(9))
+    await hook.preview(
+      try JSONDocument(parsing: pod.encoded).root, namespace: "demo",
+      deadline: time.now + .seconds(9)
+    ).warnings
   }
 
   /// Makes another Pod hold the lock.

@@ -19,6 +19,8 @@ struct RuleRunner<Rule: KeyRule> {
   var hasObsoleteCA: Bool? = false
   var unguardedPods: KeyView.UnguardedPods? = .init()
   var controller: KeyView.ControllerState? = .complete
+  var rollout: Rollout?
+  var warning: String?
   /// The descriptions of the actions that fail.
   var failing: Set<String> = []
   private(set) var queries: [KeyView.Query] = []
@@ -75,7 +77,8 @@ struct RuleRunner<Rule: KeyRule> {
     case .unguardedPods(let owner):
       view.answers.unguardedPods.updateValue(unguardedPods, forKey: owner)
     case .controller(let owner): view.answers.controllers.updateValue(controller, forKey: owner)
-    case .warning(let object, _): view.answers.warnings.updateValue(nil, forKey: object)
+    case .rollout(let deployment): view.answers.rollouts.updateValue(rollout, forKey: deployment)
+    case .warning(let object, _): view.answers.warnings.updateValue(warning, forKey: object)
     }
   }
 }
@@ -126,6 +129,32 @@ extension ManagedPod {
   }
 }
 
+extension ManagedPod {
+  /// A Pod of the ReplicaSet `web-REVISION` whose application is guarded.
+  static func ofRevision(
+    _ revision: Int, _ name: String, isReady: Bool = false, capacity: Int = 1,
+    application: WatchedPods.Report = .running, condition: PodCondition? = nil
+  ) throws -> ManagedPod {
+    let identity = WatchedPods.identity
+    let settings = SidecarSettings(
+      key: NamespacedKey(namespace: "demo", key: "k"), token: Token(name),
+      terms: .permit(PermitTerms(length: capacity)))
+    return try running(
+      name, owner: "ReplicaSet/web-\(revision)", holds: isReady, condition: condition
+    ) {
+      $0["spec"]?["initContainers"] = [
+        ["name": .string(identity.containerName), "args": .words(settings.containerArguments)]
+      ]
+      $0["spec"]?["containers"] = [["name": "app", "command": [.string(identity.supervisorPath)]]]
+      $0["status"]?["containerStatuses"] = [application.status("app")]
+      $0["status"]?["conditions"] = [
+        ["type": "Initialized", "status": "True"],
+        ["type": "Ready", "status": isReady ? "True" : "False"],
+      ]
+    }
+  }
+}
+
 extension KeyAction {
   /// A few words that tests compare.
   var summary: String {
@@ -137,6 +166,7 @@ extension KeyAction {
     case .setCondition(let pod, let condition): "\(pod.name) is \(condition?.rawValue ?? "normal")"
     case .evict(let pod, let isForced): (isForced ? "force out " : "evict ") + pod.name
     case .orphan(let pod): "orphan \(pod.name)"
+    case .scaleDown(let revision): "lower \(revision.reference.name)"
     case .wake(let controller): "wake \(controller.name)"
     case .forget(let controller, _): "forget \(controller.name)"
     case .report(let pod, let kind): "\(pod.name) \("\(kind)".prefix { $0 != "(" })"

@@ -8,9 +8,6 @@ metadata:
     app.kubernetes.io/name: exporter
 spec:
   replicas: 1
-  # The old Pod stops before the new one starts.
-  strategy:
-    type: Recreate
   selector:
     matchLabels:
       app.kubernetes.io/name: exporter

@@ -5,11 +5,6 @@ metadata:
   name: solver
 spec:
   replicas: 2
-  # A new Pod gets a permit only after an old one has stopped.
-  strategy:
-    rollingUpdate:
-      maxSurge: 0
-      maxUnavailable: 1
   selector:
     matchLabels:
       app: solver

@@ -16,7 +16,8 @@ rules:
   - apiGroups: [""]
     resources: [nodes]
     verbs: [list, watch]
-  # Wakes controllers whose Pods were refused. A policy limits `patch` to one annotation of guarded ones.
+  # Wakes controllers whose Pods were refused. A policy limits `patch` to one annotation of guarded ones,
+  # and to lowering the replicas of a guarded ReplicaSet by one, which ends an old Pod in a rollout.
   - apiGroups: [apps]
     resources: [daemonsets, replicasets, statefulsets]
     verbs: [get, list, patch]
@@ -28,10 +29,11 @@ rules:
   - apiGroups: [batch]
     resources: [jobs/status]
     verbs: [patch]
-  # `helm uninstall` looks for guarded workloads with this account.
+  # Follows rollouts.
   - apiGroups: [apps]
     resources: [deployments]
-    verbs: [list]
+    verbs: [get, list, watch]
+  # `helm uninstall` looks for guarded workloads with this account.
   - apiGroups: [batch]
     resources: [cronjobs]
     verbs: [list]
@@ -61,3 +63,7 @@ rules:
     resources: [mutatingwebhookconfigurations]
     resourceNames: [at-least-semaphore-pod-hook]
     verbs: [get, patch]
+  # `guard off` holds a key with a policy.
+  - apiGroups: [admissionregistration.k8s.io]
+    resources: [validatingadmissionpolicies]
+    verbs: [list, watch]

@@ -28,51 +28,6 @@ spec:
       message: at-least-semaphore-pod-hook may write only the ConfigMaps at-least-semaphore-pod-hook-images.NAMESPACE, without finalizers
       reason: Forbidden
 ---
-# While `guard off` is in force, a GitOps tool must not put the old manifest back. Kubernetes would first scale the
-# unguarded Pods to its replicas, and then replace them with Pods that a broken hook refuses.
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicy
-metadata:
-  name: at-least-semaphore-pod-hook-guard-off
-  labels:
-    app.kubernetes.io/name: at-least-semaphore-pod-hook
-    app.kubernetes.io/component: webhook
-    app.kubernetes.io/part-of: hippocampus
-spec:
-  failurePolicy: Fail
-  matchConstraints:
-    objectSelector:
-      matchExpressions:
-        - {key: hippocampus.kaidotio.github.io/guard, operator: Exists}
-    resourceRules:
-      - apiGroups: [apps, batch]
-        apiVersions: [v1]
-        operations: [UPDATE]
-        resources: [cronjobs, deployments, statefulsets]
-        scope: "*"
-  variables:
-    - name: spec
-      expression: dyn(object).spec
-    - name: job
-      expression: "has(variables.spec.jobTemplate) ? variables.spec.jobTemplate.spec : variables.spec"
-    - name: position
-      expression: object.metadata.?labels[?'hippocampus.kaidotio.github.io/guard'].orValue('on')
-    - name: isStopped
-      expression: >-
-        [variables.spec, dyn(oldObject).spec].map(spec, spec.?replicas.orValue(1) == 0 || spec.?suspend.orValue(false))
-  validations:
-    # `guard on` first stops the workload, and then removes the label.
-    - expression: >-
-        variables.isStopped[0] || (variables.position == 'on' && variables.isStopped[1]) ||
-        (variables.position == 'off' && variables.spec.?replicas.orValue(1) == 1 &&
-        variables.spec.?strategy.?type.orValue('Recreate') == 'Recreate' &&
-        variables.spec.?concurrencyPolicy.orValue('Forbid') == 'Forbid' && variables.job.?parallelism.orValue(1) <= 1 &&
-        variables.job.template.?metadata.?annotations[?'at-least-semaphore-pod-hook.kaidotio.github.io/at-least-semaphore-pod'].orValue('') != 'true')
-      message: >-
-        the guard of this workload is turned off, so it can have only one Pod at a time, without the guard: to go back,
-        run `scripts/deploy/guard on`
-      reason: Forbidden
----
 # Only the webhook may set its marks: the labels, annotations and scheduling gate that its watches and the other
 # policies trust.
 apiVersion: admissionregistration.k8s.io/v1
@@ -284,7 +239,7 @@ spec:
         [has(object.spec.initContainers) ? object.spec.initContainers : []].all(inits,
         [(inits + object.spec.containers).map(c, c.name)].all(names,
         (inits + object.spec.containers).all(c,
-        c.name.matches('^(exactly-one|at-least-semaphore)-pod-(sidecar|install)(-|$)') ||
+        c.name.matches('^(exactly-one|at-least-semaphore)-pod-(sidecar|install|prepare)(-|$)') ||
         c.name.matches('^(istio-(proxy|init|validation)|enable-core-dump|linkerd-(proxy|init|network-validator|debug)|kuma-(sidecar|init|validation)|consul-(dataplane|connect-inject-init)(-.*)?|(vault|openbao)-agent(-init)?|copy-vault-env|copy-secret-init|azwi-proxy(-init)?|gke-gcsfuse-sidecar|dynatrace-operator|install-oneagent|elastic-java-agent|opentelemetry-auto-instrumentation.*|otel-agent-(attach-|source-container-clone).*|datadog-(init|lib)-.*|newrelic-instrumentation-.*)$') ||
         ('at-least-semaphore-pod-hook.kaidotio.github.io/unguarded-containers' in object.metadata.annotations &&
         object.metadata.annotations['at-least-semaphore-pod-hook.kaidotio.github.io/unguarded-containers']
@@ -385,6 +340,40 @@ spec:
       message: at-least-semaphore-pod-hook may change only the labels holder and condition of at-least-semaphore-pod-hook.kaidotio.github.io, and remove its own scheduling gate
       reason: Forbidden
 ---
+# The webhook makes an update that removes or changes a Deployment's key stop the holders first. The API server
+# ignores a failure of that call.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: at-least-semaphore-pod-hook-removal
+  labels:
+    app.kubernetes.io/name: at-least-semaphore-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [apps]
+        apiVersions: [v1]
+        operations: [UPDATE]
+        resources: [deployments]
+        scope: "*"
+  matchConditions:
+    - name: not-an-excluded-namespace
+      expression: "!(request.namespace in ['kube-system', 'at-least-semaphore-pod-hook'])"
+    - name: was-guarded
+      expression: oldObject.spec.template.?metadata.?annotations[?'at-least-semaphore-pod-hook.kaidotio.github.io/at-least-semaphore-pod'].orValue('') == 'true'
+  validations:
+    - expression: >-
+        object.spec.strategy.type == 'Recreate' || oldObject.status.?replicas.orValue(0) == 0 ||
+        ['at-least-semaphore-pod-hook.kaidotio.github.io/at-least-semaphore-pod', 'at-least-semaphore-pod-hook.kaidotio.github.io/key'].all(name,
+        object.spec.template.?metadata.?annotations[?name] == oldObject.spec.template.metadata.annotations[?name])
+      message: >-
+        at-least-semaphore-pod-hook did not respond, so the new Pod would start beside the holder: to remove or change the key
+        now, set spec.strategy to type Recreate in the same update
+      reason: Forbidden
+---
 # RBAC cannot limit `patch` to one annotation. Without this policy, the webhook's service account could
 # run anything in any namespace.
 apiVersion: admissionregistration.k8s.io/v1
@@ -455,23 +444,32 @@ spec:
         variables.specs.all(fields, fields.all(name, name == 'suspend' ||
         (name in variables.specs[0] && name in variables.specs[1] &&
         variables.specs[0][name] == variables.specs[1][name])))
+    # The Deployment controller restores the replicas of a current revision, so this lasts only for an older one.
+    - name: endsOldPod
+      expression: >-
+        request.resource.resource == 'replicasets' && variables.specs[0].replicas == variables.specs[1].replicas - 1 &&
+        variables.metadata[1].?ownerReferences.orValue([]).exists(owner, owner.kind == 'Deployment') &&
+        variables.specs.all(fields, fields.all(name, name == 'replicas' ||
+        (name in variables.specs[0] && name in variables.specs[1] &&
+        variables.specs[0][name] == variables.specs[1][name])))
   validations:
     - expression: >-
         oldObject.spec.template.?metadata.?annotations[?'at-least-semaphore-pod-hook.kaidotio.github.io/at-least-semaphore-pod'].orValue('') == 'true'
       message: at-least-semaphore-pod-hook may wake only the controllers of guarded Pods
       reason: Forbidden
     - expression: >-
-        (object.spec == oldObject.spec || variables.movesJob) &&
+        (object.spec == oldObject.spec || variables.movesJob || variables.endsOldPod) &&
         variables.metadata.all(fields, fields.all(name, name in ['annotations', 'managedFields'] ||
-        (name in ['generation', 'labels'] && variables.movesJob) ||
+        (name in ['generation', 'labels'] && variables.movesJob) || (name == 'generation' && variables.endsOldPod) ||
         (name in variables.metadata[0] && name in variables.metadata[1] &&
         variables.metadata[0][name] == variables.metadata[1][name]))) &&
         variables.annotations.all(fields, fields.all(name, name == 'hippocampus.kaidotio.github.io/woken-at' ||
         (name in variables.annotations[0] && name in variables.annotations[1] &&
         variables.annotations[0][name] == variables.annotations[1][name])))
       message: >-
-        at-least-semaphore-pod-hook may change only the annotation hippocampus.kaidotio.github.io/woken-at, resume the Jobs that it
-        has queued, and suspend them again until it has marked them as started
+        at-least-semaphore-pod-hook may change only the annotation hippocampus.kaidotio.github.io/woken-at, lower the replicas of a
+        Deployment's ReplicaSet by one, resume the Jobs that it has queued, and suspend them again until it has marked
+        them as started
       reason: Forbidden
     - expression: >-
         !variables.isStatus ||

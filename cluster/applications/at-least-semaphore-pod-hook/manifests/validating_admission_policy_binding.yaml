@@ -14,18 +14,6 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
-  name: at-least-semaphore-pod-hook-guard-off
-  labels:
-    app.kubernetes.io/name: at-least-semaphore-pod-hook
-    app.kubernetes.io/component: webhook
-    app.kubernetes.io/part-of: hippocampus
-spec:
-  policyName: at-least-semaphore-pod-hook-guard-off
-  validationActions: [Deny]
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicyBinding
-metadata:
   name: at-least-semaphore-pod-hook-marks
   labels:
     app.kubernetes.io/name: at-least-semaphore-pod-hook
@@ -60,6 +48,18 @@ spec:
   policyName: at-least-semaphore-pod-hook-holder-label
   validationActions:
     - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: at-least-semaphore-pod-hook-removal
+  labels:
+    app.kubernetes.io/name: at-least-semaphore-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  policyName: at-least-semaphore-pod-hook-removal
+  validationActions: [Deny]
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

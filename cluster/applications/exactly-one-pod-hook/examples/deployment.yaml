@@ -10,9 +10,6 @@ metadata:
     app.kubernetes.io/name: blue
 spec:
   replicas: 1
-  # A new Pod gets the lock only after the old one has stopped.
-  strategy:
-    type: Recreate
   selector:
     matchLabels:
       app.kubernetes.io/name: blue
@@ -61,9 +58,6 @@ metadata:
     app.kubernetes.io/name: green
 spec:
   replicas: 1
-  # A new Pod gets the lock only after the old one has stopped.
-  strategy:
-    type: Recreate
   selector:
     matchLabels:
       app.kubernetes.io/name: green

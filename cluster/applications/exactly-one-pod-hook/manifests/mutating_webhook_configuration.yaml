@@ -53,9 +53,9 @@ webhooks:
     reinvocationPolicy: IfNeeded
     sideEffects: NoneOnDryRun
     timeoutSeconds: 5
-  # Queues Jobs, changes a Deployment strategy that can never finish, and warns about workloads that
-  # cannot roll out or whose Pods will be refused. It rejects only a Job for which the queue has no room,
-  # and an update that adds both the guard and replicas, which Kubernetes would start unguarded.
+  # Queues Jobs, replaces a Deployment strategy that cannot work, and warns about workloads that cannot
+  # roll out or whose Pods will be refused. It rejects only a Job for which the queue has no room, and an
+  # adoption that would start unguarded Pods or stop the application for good.
   - name: workloads.exactly-one-pod-hook.kaidotio.github.io
     admissionReviewVersions:
       - v1
@@ -103,11 +103,6 @@ webhooks:
           (oldObject == null && has(object.kind) && object.kind == 'Job' && has(object.metadata.labels) &&
           ['managed', 'lock-id', 'queue', 'condition'].map(name, 'exactly-one-pod-hook.kaidotio.github.io/' + name).exists(name,
           name in object.metadata.labels))
-      # The policy for the off switch has the better advice for these. It does not apply to Jobs.
-      - name: guard-not-off
-        expression: >-
-          !has(object.metadata.labels) || !('hippocampus.kaidotio.github.io/guard' in object.metadata.labels) ||
-          object.kind == 'Job'
       # Controllers update metadata, such as finalizers. That matters only if it adds our annotations.
       - name: changed
         expression: >-

@@ -41,18 +41,6 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
-  name: exactly-one-pod-hook-guard-off
-  labels:
-    app.kubernetes.io/name: exactly-one-pod-hook
-    app.kubernetes.io/component: webhook
-    app.kubernetes.io/part-of: hippocampus
-spec:
-  policyName: exactly-one-pod-hook-guard-off
-  validationActions: [Deny]
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicyBinding
-metadata:
   name: exactly-one-pod-hook-marks
   labels:
     app.kubernetes.io/name: exactly-one-pod-hook
@@ -87,6 +75,18 @@ spec:
   policyName: exactly-one-pod-hook-holder-label
   validationActions:
     - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: exactly-one-pod-hook-removal
+  labels:
+    app.kubernetes.io/name: exactly-one-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  policyName: exactly-one-pod-hook-removal
+  validationActions: [Deny]
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -153,6 +153,23 @@ groups:
             kubectl -n {{ $labels.namespace }} get events --field-selector reason=NotGuarded
           runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#an-annotated-pod-has-no-sidecar
 
+      - alert: ExactlyOneGuardOff
+        expr: |
+          max by (namespace, key) (label_replace(
+            key_guard_off and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"},
+            "namespace", "$1", "exported_namespace", "(.*)"
+          ))
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: The guard of the key {{ $labels.key }} in {{ $labels.namespace }} is turned off
+          description: >-
+            One unguarded Pod has the key, and all others are refused. Once the hook works, run `scripts/deploy/guard on`
+            for the workload. To find it, run:
+            kubectl get validatingadmissionpolicies --selector hippocampus.kaidotio.github.io/guard=off --output yaml
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#the-guard-is-off
+
       - alert: ExactlyOnePodsCutOff
         # With Leases, sidecars also fail while the API server is too slow for the webhook.
         expr: |

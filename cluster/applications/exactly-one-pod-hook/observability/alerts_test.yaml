@@ -359,6 +359,8 @@ tests:
         values: 1x20
       - series: key_running_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="crash"}
         values: 0x20
+      - series: key_guard_off{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="off"}
+        values: 1x20
       - series: key_unguarded_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="restored"}
         values: 2x20
     promql_expr_test:
@@ -370,6 +372,8 @@ tests:
           - labels: ALERTS{alertname="ExactlyOneNothingRuns",alertstate="firing",namespace="shop",key="crash",severity="critical"}
             value: 1
           - labels: ALERTS{alertname="ExactlyOnePodsRefused",alertstate="firing",namespace="shop",key="update",severity="warning"}
+            value: 1
+          - labels: ALERTS{alertname="ExactlyOneGuardOff",alertstate="firing",namespace="shop",key="off",severity="warning"}
             value: 1
           - labels: ALERTS{alertname="ExactlyOnePodsUnguarded",alertstate="firing",namespace="shop",key="restored",severity="critical"}
             value: 1

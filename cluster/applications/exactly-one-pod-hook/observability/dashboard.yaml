@@ -6,12 +6,13 @@ rows:
   - title: Webhooks in the selected namespaces
     panels:
       - title: Idle keys, missing Pods and unguarded Pods
-        about: Keys for which nothing runs, controllers that lack Pods, and annotated Pods without a sidecar.
+        about: Keys for which nothing runs, controllers that lack Pods, annotated Pods without a sidecar, and guards that are off.
         unit: short
         queries:
           "nothing runs: {{exported_namespace}}/{{key}}": count by (exported_namespace, key) (key_running_pods{namespace=~"$namespace"} == 0 and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
           "{{outcome}}: {{exported_namespace}}/{{key}}": max by (exported_namespace, key, outcome) (key_controllers_lacking_pods{namespace=~"$namespace"} and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
           "no sidecar: {{exported_namespace}}/{{key}}": max by (exported_namespace, key) (key_unguarded_pods{namespace=~"$namespace"} and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
+          "guard off: {{exported_namespace}}/{{key}}": max by (exported_namespace, key) (key_guard_off{namespace=~"$namespace"} and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
       - title: Queue length
         about: Suspended Jobs and gated Pods that wait for each key.
         unit: short

@@ -71,7 +71,7 @@ spec:
         [has(object.spec.initContainers) ? object.spec.initContainers : []].all(inits,
         [(inits + object.spec.containers).map(c, c.name)].all(names,
         (inits + object.spec.containers).all(c,
-        c.name.matches('^(exactly-one|at-least-semaphore)-pod-(sidecar|install)(-|$)') ||
+        c.name.matches('^(exactly-one|at-least-semaphore)-pod-(sidecar|install|prepare)(-|$)') ||
         c.name.matches('^({{ include "hippocampus.injectedContainers" . }})$') ||
         ('{{ .name }}.kaidotio.github.io/unguarded-containers' in object.metadata.annotations &&
         object.metadata.annotations['{{ .name }}.kaidotio.github.io/unguarded-containers']

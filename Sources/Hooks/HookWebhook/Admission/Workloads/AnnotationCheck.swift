@@ -36,7 +36,9 @@ struct AnnotationCheck {
     case "false": break
     case "true":
       // A workload's status omits terminating Pods, so it cannot show that none is left.
-      if old != nil, oldKey != guardedKey(of: workload), oldKey != nil || !canDefer {
+      if old != nil, oldKey != guardedKey(of: workload),
+        oldKey == nil ? !canDefer : kind != .deployment
+      {
         warnings.append(
           "existing Pods are not guarded by this key, and can overlap with new Pods until they "
             + "have terminated; ignore this warning if the workload has no Pods left")
@@ -48,7 +50,8 @@ struct AnnotationCheck {
       ]
       if !own.isEmpty {
         warnings.append("the Pods will not be guarded: \(advice)")
-      } else if outer.contains(where: { !ownNames(in: $0).isEmpty }) {
+      } else if outer.flatMap(ownNames).contains(where: { $0 != identity.savedStrategyAnnotation })
+      {
         warnings.append(
           "the Pods will not be guarded: move the annotations of \(identity.hookName) "
             + "to the Pod template")
@@ -57,7 +60,7 @@ struct AnnotationCheck {
     return warnings.map { $0.truncated(toBytes: PodAdmission.maximumWarningBytes) }
   }
 
-  /// Returns why an update that adds the guard must be refused, if it would start unguarded Pods.
+  /// Returns why an update of a workload with unguarded Pods must be refused, if it would start more.
   ///
   /// The Deployment controller scales before it rolls out, so the old ReplicaSet gets the new replicas.
   ///
@@ -65,18 +68,18 @@ struct AnnotationCheck {
   func refusal(of workload: JSONNode, replacing old: JSONNode, capacity: Int) -> String? {
     let before = replicas(of: old)
     let after = replicas(of: workload)
-    guard kind == .deployment, guardedKey(of: old) == nil, before > 0, after > max(before, capacity)
+    guard kind == .deployment, before > 0, after > max(before, capacity)
     else { return nil }
     return
       "Kubernetes would scale the unguarded Pods from \(before) to \(after) before it replaces "
-      + "them: add the annotations with replicas: \(before), and raise that in a second update"
+      + "them: keep replicas: \(before), and raise that once all Pods are guarded"
   }
 
   private func replicas(of workload: JSONNode) -> Int {
     (try? workload.field("spec", "replicas"))?.integer ?? 1
   }
 
-  private func templateAnnotations(of workload: JSONNode) -> JSONNode? {
+  func templateAnnotations(of workload: JSONNode) -> JSONNode? {
     guard let spec = try? workload.field("spec") else { return nil }
     return try? kind.template(in: spec)?.field("metadata", "annotations")
   }
@@ -92,9 +95,7 @@ struct AnnotationCheck {
   }
 
   /// Returns `nil` if the workload's Pods are not guarded.
-  private func guardedKey(of workload: JSONNode) -> String? {
-    let annotations = templateAnnotations(of: workload)
-    guard value(identity.guardAnnotation, in: annotations) == "true" else { return nil }
-    return value(identity.keyAnnotation, in: annotations)
+  func guardedKey(of workload: JSONNode) -> String? {
+    identity.guardedKey(in: templateAnnotations(of: workload))
   }
 }

@@ -1,3 +1,4 @@
+import Core
 import HookStatus
 import JSON
 import Kubernetes
@@ -7,11 +8,19 @@ import PodInjection
 /// Reviews a Deployment or other workload that has the hook's annotations, so that its owner
 /// learns of problems from `kubectl apply` instead of from a rollout that hangs.
 ///
-/// It queues Jobs, and refuses a workload only if the queue is full or unguarded Pods would be
-/// added. It also changes a Deployment strategy that cannot work. Every rollout begins with an
-/// update of the Deployment, so this also covers a Deployment that was scaled through its `scale`
-/// subresource in the meantime.
+/// It queues Jobs. It refuses a workload only if the queue is full, or if adding the guard would start
+/// unguarded Pods or stop the application for good. It replaces a Deployment's strategy where
+/// ``RolloutRule`` cannot end the old Pods. Every rollout begins with an update of the Deployment, so this
+/// also covers one that was scaled through its `scale` subresource in the meantime.
 struct WorkloadAdmission: Sendable {
+  /// How an update relates to the workload's present Pods.
+  private enum Transition {
+    /// The new Pods are guarded, and some present ones are not.
+    case adoption
+    /// It removes the guard, or changes the key.
+    case departure
+  }
+
   let pods: PodAdmission
 
   private var identity: HookIdentity { pods.identity }
@@ -20,43 +29,88 @@ struct WorkloadAdmission: Sendable {
   func review(
     _ request: AdmissionRequest, kind: WorkloadKind, deadline: Duration
   ) async -> AdmissionResponse {
-    guard let workload = request.object else { return .allowed }
-    if kind == .job, let old = request.oldObject,
+    guard let workload = request.object, let spec = try? workload.field("spec"),
+      let template = try? kind.template(in: spec)
+    else { return .allowed }
+    let old = request.oldObject
+    if kind == .job, let old,
       let response = try? QueueAdmission.reviewUpdate(of: old, to: workload, identity)
     {
       return response
     }
     let check = AnnotationCheck(
       identity: identity, kind: kind, canDefer: pods.hasUnguardedPods != nil)
-    let mistakes = check.warnings(for: workload, replacing: request.oldObject)
-    let merged = kind == .deployment ? try? Self.mergedStrategy(of: request) : nil
-    let isNewJob = kind == .job && request.oldObject == nil
-    let patch =
-      isNewJob
-      ? try? CopiedMarks(of: identity).removal(fromJob: workload)?.bytes : merged.map(Self.patch)
-    guard let spec = try? workload.field("spec"),
-      let template = try? kind.template(in: spec),
-      let annotations = try? template.field("metadata", "annotations"),
-      (try? annotations.field(identity.guardAnnotation))?.string == "true"
-    else { return AdmissionResponse(patch: patch, warnings: mistakes) }
-    // Invalid annotations are reported as a refusal below.
-    let capacity = try? PodAnnotations(
-      reading: annotations, in: request.namespace, of: identity, by: pods.claims.annotationRules
-    ).length
-    if let capacity, let old = request.oldObject,
+    // Invalid annotations are the preview's refusal.
+    let annotations = annotations(of: workload, check, in: request.namespace)
+    let transition = await transition(request, check, deadline: deadline)
+    let preview = await preview(template, of: request, deadline: deadline)
+    if let old, transition == .adoption, let capacity = annotations?.length,
       let message = check.refusal(of: workload, replacing: old, capacity: capacity)
     {
       return .denied(message)
     }
-    var response =
-      (try? reviewRollout(
-        kind, in: request.namespace, spec: spec, annotations: annotations, merged: merged))
-      ?? AdmissionResponse(patch: patch)
-    if isNewJob {
-      response =
-        queue(workload, in: request.namespace, annotations: annotations) ?? .init(patch: patch)
+    if let old, transition != nil, let refusal = preview.refusal,
+      Self.replacesPods(of: old, with: workload, kind)
+    {
+      return .denied("this would stop the application, because \(refusal)")
     }
-    let replicas = (try? spec.field("replicas"))?.integer ?? 1
+    var response = AdmissionResponse.allowed
+    if kind == .job, old == nil {
+      response =
+        queue(workload, check, in: request.namespace)
+        ?? .init(patch: try? CopiedMarks(of: identity).removal(fromJob: workload)?.bytes)
+    } else if let rollout = try? reviewRollout(
+      request, kind, annotations, transition, obstacle: preview.rolloutObstacle)
+    {
+      response = rollout
+    }
+    response.warnings.insert(
+      contentsOf: check.warnings(for: workload, replacing: old) + preview.warnings, at: 0)
+    return response
+  }
+
+  /// Returns nil if the workload is not guarded, or its annotations are invalid.
+  private func annotations(
+    of workload: JSONNode, _ check: AnnotationCheck, in namespace: String,
+    defaultPolicy: PodAnnotations.Policy = .deny
+  ) -> PodAnnotations? {
+    guard check.guardedKey(of: workload) != nil, let node = check.templateAnnotations(of: workload)
+    else { return nil }
+    return try? PodAnnotations(
+      reading: node, in: namespace, of: identity, by: pods.claims.annotationRules,
+      defaultPolicy: defaultPolicy)
+  }
+
+  /// False for an update that only pauses a rollout, and for a workload without replicas.
+  private static func replacesPods(of old: JSONNode, with new: JSONNode, _ kind: WorkloadKind)
+    -> Bool
+  {
+    let specs = [old, new].compactMap { try? $0.field("spec") }
+    let templates = Set(specs.map { try? kind.template(in: $0)?.rawBytes })
+    return !specs.contains { (try? $0.field("replicas"))?.integer == 0 }
+      && (templates.count > 1 || (try? new.field("spec", "paused"))?.bool != true)
+  }
+
+  private func transition(
+    _ request: AdmissionRequest, _ check: AnnotationCheck, deadline: Duration
+  ) async -> Transition? {
+    guard let old = request.oldObject else { return nil }
+    let key = request.object.flatMap(check.guardedKey)
+    guard let oldKey = check.guardedKey(of: old) else { return key == nil ? nil : .adoption }
+    guard key == oldKey else { return .departure }
+    guard check.kind == .deployment, !DeploymentStrategy.hasRolledOut(old) else { return nil }
+    // The guard may have been added while the Deployment was paused, or the webhook was down.
+    let deployment = ControllerReference(
+      kind: "Deployment", namespace: request.namespace, name: request.name)
+    let hasUnguardedPods = try? await pods.hasUnguardedPods?(
+      deployment, (pods.time.now + deadline) / 2)
+    return hasUnguardedPods == true ? .adoption : nil
+  }
+
+  private func preview(
+    _ template: JSONNode, of request: AdmissionRequest, deadline: Duration
+  ) async -> PodAdmission.Preview {
+    let replicas = (try? request.object?.field("spec", "replicas"))?.integer ?? 1
     let isUpdate = request.operation == "UPDATE"
     var pods = pods
     pods.resourcePolicies = { namespace in
@@ -65,25 +119,16 @@ struct WorkloadAdmission: Sendable {
         (isUpdate ? $0.ignoringUsage() : $0).divided(among: replicas)
       }
     }
-    let podWarnings = await pods.warnings(
-      forTemplate: template, namespace: request.namespace, deadline: deadline)
-    response.warnings.insert(contentsOf: mistakes + podWarnings, at: 0)
-    if replicas > 1, merged == nil, (try? Self.keepsSingleReplicaStrategy(request)) == true {
-      response.warnings.append(
-        "spec.strategy is still type: Recreate, which this webhook sets for one replica, so a "
-          + "rollout stops all \(replicas) Pods at once; set type: RollingUpdate to avoid that")
-    }
-    return response
+    return await pods.preview(template, namespace: request.namespace, deadline: deadline)
   }
 
   /// Returns nil if the Job does not join the queue.
   private func queue(
-    _ job: JSONNode, in namespace: String, annotations: JSONNode
+    _ job: JSONNode, _ check: AnnotationCheck, in namespace: String
   ) -> AdmissionResponse? {
-    let annotations = try? PodAnnotations(
-      reading: annotations, in: namespace, of: identity, by: pods.claims.annotationRules,
-      defaultPolicy: .wait)
-    guard annotations?.policy == .wait else { return nil }
+    guard annotations(of: job, check, in: namespace, defaultPolicy: .wait)?.policy == .wait else {
+      return nil
+    }
     guard let queue = pods.queue(in: namespace) else {
       // Without its label, a restored Job would stay suspended once the queue works.
       let isWaiting = try? QueueEntry.queues(ofJob: job).contains(identity.queueLabel)
@@ -96,76 +141,64 @@ struct WorkloadAdmission: Sendable {
     }
   }
 
-  /// - Parameter merged: The result of ``mergedStrategy(of:)``.
-  /// - Returns: `nil` if the workload can roll out.
-  private func reviewRollout(
-    _ kind: WorkloadKind, in namespace: String, spec: JSONNode, annotations: JSONNode,
-    merged: JSONValue?
-  ) throws -> AdmissionResponse? {
-    let annotations = try PodAnnotations(
-      reading: annotations, in: namespace, of: identity, by: pods.claims.annotationRules)
-    let capacity = annotations.length
-    guard annotations.standby != .ready,
-      let problem = try RolloutCheck(capacity: capacity)
-        .problem(of: kind, spec: spec, strategyType: merged?["type"]?.string)
-    else { return nil }
-    var strategy = merged
-    if problem == .blockedStrategy || problem == .singleReplica {
-      strategy = capacity == 1 ? Self.recreate : Self.stopFirst
-    }
-    return AdmissionResponse(
-      patch: strategy.map(Self.patch), warnings: [warning(problem, capacity: capacity)])
-  }
-
-  /// A Deployment is available with `replicas` minus `maxUnavailable` Pods, and Helm 3 waits for no
-  /// more. So only this strategy both stops a single Pod first and requires its replacement.
-  private static let recreate: JSONValue = ["type": "Recreate"]
-  /// Stops one old Pod before it creates a new one.
-  private static let stopFirst: JSONValue = [
-    "type": "RollingUpdate", "rollingUpdate": ["maxSurge": 0, "maxUnavailable": 1],
-  ]
-
-  /// Server-side apply merges a manifest with what this webhook wrote. That can give `Recreate`
-  /// with `rollingUpdate`, which is invalid. The part that the update adds is the one that is meant.
+  /// Warns about a rollout that cannot finish, and replaces or restores a Deployment's strategy.
   ///
-  /// - Returns: The strategy that is meant, or `nil` if there is no such contradiction.
-  private static func mergedStrategy(of request: AdmissionRequest) throws -> JSONValue? {
-    guard let strategy = try request.object?.field("spec", "strategy"),
-      try strategy.field("type")?.string == "Recreate",
-      let limits = try strategy.field("rollingUpdate"),
-      let oldType = try request.oldObject?.field("spec", "strategy", "type")?.string
-    else { return nil }
-    guard oldType == "Recreate" else { return recreate }
-    return ["type": "RollingUpdate", "rollingUpdate": try JSONValue(limits)]
+  /// - Parameter obstacle: Why a new Pod cannot wait beside an old one.
+  private func reviewRollout(
+    _ request: AdmissionRequest, _ kind: WorkloadKind, _ annotations: PodAnnotations?,
+    _ transition: Transition?, obstacle: String?
+  ) throws(JSONError) -> AdmissionResponse {
+    let strategy = kind == .deployment ? try DeploymentStrategy(request, identity) : nil
+    let capacity = annotations?.length ?? 1
+    var problem: RolloutCheck.Problem?
+    if annotations?.standby == .unready, let spec = try request.object?.field("spec") {
+      problem = try RolloutCheck(capacity: capacity).problem(
+        of: kind, spec: spec, strategy: strategy?.wanted)
+    }
+    var warnings = problem.flatMap { warning($0, capacity: capacity, obstacle) }.map { [$0] } ?? []
+    guard let strategy else { return AdmissionResponse(warnings: warnings) }
+
+    let stopsFirst = capacity == 1 ? DeploymentStrategy.recreate : DeploymentStrategy.stopFirst
+    var change: (strategy: JSONValue, reason: String)?
+    if transition == .departure {
+      // No other strategy waits for terminating Pods.
+      change = (DeploymentStrategy.recreate, "for one rollout, so that the holders stop first")
+    } else if transition == .adoption, problem == .blockedStrategy {
+      change = (stopsFirst, "for one rollout, because the hook may not end unguarded Pods")
+    } else if let obstacle, problem == .blockedStrategy || problem == .singleReplica {
+      change = (stopsFirst, "because a Pod that \(obstacle) cannot wait beside the old one")
+    } else if let unfinished = strategy.unfinished {
+      change = (unfinished, "until its rollout has finished")
+    }
+    if strategy.wanted == change?.strategy || strategy.wanted["type"] != "RollingUpdate" {
+      change = nil
+    }
+    let patch = strategy.patch(setting: change?.strategy)
+    if let change, !patch.isEmpty {
+      let values =
+        change.strategy == DeploymentStrategy.recreate
+        ? "type: Recreate" : "maxSurge: 0, maxUnavailable: 1"
+      warnings.append(
+        "changed spec.strategy to \(values) \(change.reason); a later update restores it")
+    } else if change == nil, strategy.isSaved {
+      warnings.append(
+        "restored the spec.strategy that this webhook had changed; if you want the changed one, set it again"
+      )
+    }
+    return AdmissionResponse(patch: patch.isEmpty ? nil : patch.bytes, warnings: warnings)
   }
 
-  /// Whether a Deployment had one replica and `Recreate`, and the update keeps that strategy.
-  private static func keepsSingleReplicaStrategy(_ request: AdmissionRequest) throws -> Bool {
-    guard let old = try request.oldObject?.field("spec"), try old.field("replicas")?.integer == 1,
-      try old.field("strategy", "type")?.string == "Recreate"
-    else { return false }
-    return try request.object?.field("spec", "strategy", "type")?.string == "Recreate"
-  }
-
-  private static func patch(strategy: JSONValue) -> [UInt8] {
-    var patch = JSONPatch()
-    patch.replace(JSONPointer("spec", "strategy"), strategy.write)
-    return patch.bytes
-  }
-
-  private func warning(_ problem: RolloutCheck.Problem, capacity: Int) -> String {
+  /// Returns nil for a problem that the hook solves, or that an unguarded Deployment has too.
+  private func warning(_ problem: RolloutCheck.Problem, capacity: Int, _ obstacle: String?)
+    -> String?
+  {
     let resource = pods.claims.annotationRules.length == nil ? "the lock" : "a permit"
     let standby = "annotate the Pod template with \(identity.standbyAnnotation): ready"
     return switch problem {
-    case .blockedStrategy where capacity == 1, .singleReplica:
-      "changed spec.strategy to type: Recreate, because a new Pod gets \(resource) only after the "
-        + "old one stops; set this value to avoid this warning"
-    case .surgingSingleReplica:
+    case .surgingSingleReplica where obstacle != nil:
       "with this maxUnavailable the Deployment counts as available without any Pod, so Helm 3's "
         + "--wait and --atomic accept a broken release; set spec.strategy to type: Recreate"
-    case .blockedStrategy:
-      "changed spec.strategy.rollingUpdate to maxSurge: 0, maxUnavailable: 1, because a new Pod "
-        + "gets \(resource) only after an old one stops; set these values to avoid this warning"
+    case .blockedStrategy, .singleReplica, .surgingSingleReplica: nil
     case .tooManyReplicas(let replicas):
       "rollouts will never finish, because only \(capacity) of \(replicas) replicas can hold "
         + "\(resource) and be Ready; set replicas: \(capacity), or \(standby)"

@@ -82,6 +82,9 @@ struct EventRule: KeyRule {
     if pod.stage == .started {
       history.hasCrashed =
         pod.fencedRuns.isEmpty && (pod.isFailing || history.hasCrashed && oldStage == .started)
+    } else if pod.isFailing, pod.application == .hasRun, pod.fencedRuns.isEmpty {
+      // The sidecar of a successor is not ready while the application crashes.
+      history.hasCrashed = true
     }
     // One loss stops several containers, which the kubelet may report one by one. Only a run that
     // started after the previous loss shows a new one.

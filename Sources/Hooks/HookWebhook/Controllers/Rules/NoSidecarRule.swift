@@ -4,7 +4,7 @@ import Kubernetes
 import PodContract
 
 /// Reports the Pods that have the hook's annotations but no sidecar. They were created while the hook
-/// was not installed, as in a cluster's restore.
+/// was not installed, as in a cluster's restore. It also reports a key whose guard is off.
 struct NoSidecarRule: KeyRule {
   /// When each Pod last had its Event, by UID.
   private var reportedAt: [String: Duration] = [:]
@@ -23,6 +23,7 @@ struct NoSidecarRule: KeyRule {
     }
     let count = view.podsWithoutSidecar.count { !$0.isExempt }
     decision.actions.append(.export(.unguardedPods, count > 0 ? [.init(view.key): count] : [:]))
+    decision.actions.append(.export(.guardOff, view.isGuardOff ? [.init(view.key): 1] : [:]))
     return decision
   }
 }

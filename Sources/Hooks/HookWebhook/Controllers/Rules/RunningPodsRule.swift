@@ -1,7 +1,7 @@
 import HookStatus
 import Kubernetes
 
-/// Counts the running applications of a key that a Pod or a Job wants, so that 0 can alert.
+/// Counts the running applications of a key that a Pod, a Job or a Deployment wants, so that 0 can alert.
 struct RunningPodsRule: KeyRule {
   /// How often a count that depends on the store is repeated. A Pod that has ended counts for as long,
   /// because a short Job can run between two scrapes.
@@ -14,6 +14,7 @@ struct RunningPodsRule: KeyRule {
     var decision = Decision()
     let entries = view.queue?.entries ?? [:]
     var isWanted = entries.values.contains { $0.isWaiting && !Self.isBlocked($0) }
+    if view.deployments.contains(where: \.hasNoPod) { isWanted = true }
     var count = 0
     for pod in view.pods where !pod.hasEnded {
       if try isRunning(pod, view, &decision) { count += 1 }
@@ -23,7 +24,9 @@ struct RunningPodsRule: KeyRule {
         pod.lacksPrerequisite || entries[pod.reference.uid].map(Self.isBlocked) == true
       if isStaying, !isBlocked { isWanted = true }
     }
-    if hasJustStopped(view, &decision) || view.isServedUnguarded { count = max(count, 1) }
+    if hasJustStopped(view, &decision) || view.isServedUnguarded || view.isGuardOff {
+      count = max(count, 1)
+    }
     if count == 0, isWanted, view.issuer != nil {
       if try view.isHeldElsewhere() { count = 1 }
       decision.decideAgain(at: view.now + Self.interval)

@@ -1,5 +1,5 @@
 import Core
-import JSON
+package import JSON
 import NIOHTTP1
 
 /// Reads and wakes the built-in controllers of Pods. Reads are consistent, and nothing is cached.
@@ -11,7 +11,7 @@ package struct ControllerClient: Sendable {
 
   package init(_ client: KubernetesClient) { self.client = client }
 
-  /// Returns a controller, or nil if it does not exist or its kind is not built in.
+  /// Returns a controller, or nil if it does not exist or its kind is not built in. A Deployment counts too.
   ///
   /// - Throws: `KubernetesError` if the request is refused or takes more than 5 seconds.
   package func get(_ reference: ControllerReference) async throws(KubernetesError) -> PodController?
@@ -42,17 +42,20 @@ package struct ControllerClient: Sendable {
   package func pods(
     ofWorkload reference: ControllerReference, lacking label: String
   ) async throws(KubernetesError) -> (count: Int, first: [PodReference]) {
-    guard reference.kind != "Job" || reference.mayBeScheduledJob,
-      let labels = try await get(reference)?.workloadLabels
+    guard let controller = try await get(reference),
+      reference.kind != "Job" || controller.owner?.kind == "CronJob"
     else { return (0, []) }
-    let selector = (labels + ["!\(label)"]).joined(separator: ",")
+    let jobs = reference.kind == "Job" ? try await jobs(beside: controller) : []
+    let selector = (controller.workloadLabels + ["!\(label)"]).joined(separator: ",")
     var count = 0
     var staying: [PodReference] = []
     var leaving: [PodReference] = []
     _ = try await client.list(.unfinishedPods(namespace: reference.namespace, label: selector)) {
       node throws(KubernetesError) in
       let pod = try KubernetesPod(decoding: node)
-      guard (try? pod.controller())?.workload == reference.workload else { return }
+      guard let owner = try? pod.controller(),
+        owner.workload == reference.workload || jobs.contains(owner)
+      else { return }
       count += 1
       if pod.isBeingDeleted {
         leaving = Array((leaving + [pod.reference]).prefix(3))
@@ -61,6 +64,60 @@ package struct ControllerClient: Sendable {
       }
     }
     return (count, Array((staying + leaving).prefix(3)))
+  }
+
+  /// Returns all Jobs of a Job's CronJob, including those that were started by hand.
+  private func jobs(beside job: PodController) async throws(KubernetesError)
+    -> Set<ControllerReference>
+  {
+    let namespace = job.reference.namespace
+    var selector = BuiltInKind.job.all(in: namespace)
+    selector.isMetadataOnly = true
+    var found: Set<ControllerReference> = []
+    _ = try await client.list(selector) { node in
+      guard (try? ControllerReference(ownerIn: node.field("metadata"))) == job.owner,
+        let name = try? node.field("metadata", "name")?.string
+      else { return }
+      found.insert(ControllerReference(kind: "Job", namespace: namespace, name: name))
+    }
+    return found
+  }
+
+  /// Reads a Deployment, and then its ReplicaSets.
+  ///
+  /// - Parameter key: Returns the key in the annotations of a Pod template.
+  /// - Returns: Nil if the Deployment does not exist.
+  /// - Throws: `KubernetesError` if a request fails.
+  package func rollout(
+    of deployment: ControllerReference, key: (_ annotations: JSONNode) -> String?
+  ) async throws(KubernetesError) -> Rollout? {
+    guard let path = deployment.path, let root = try await client.object(at: path) else {
+      return nil
+    }
+    var rollout = Rollout(root)
+    let labels = PodController.requirements(try? root.field("spec", "selector", "matchLabels"))
+    let selector = BuiltInKind.replicaSet.all(
+      in: deployment.namespace, label: labels.joined(separator: ","))
+    _ = try await client.list(selector) { node in
+      guard (try? ControllerReference(ownerIn: node.field("metadata"))) == deployment else {
+        return
+      }
+      let annotations = try? node.field("spec", "template", "metadata", "annotations")
+      rollout.add(node, key: annotations.flatMap(key))
+    }
+    return rollout
+  }
+
+  /// Lowers the replicas of a ReplicaSet by one. Does nothing if that is gone.
+  ///
+  /// - Throws: `.conflict` if it has changed since it was read, or another `KubernetesError` if the patch
+  ///   fails.
+  package func scaleDown(_ revision: Rollout.Revision) async throws(KubernetesError) {
+    let patch: JSONValue = [
+      "metadata": ["resourceVersion": .string(revision.version)],
+      "spec": ["replicas": .number(String(revision.replicas - 1))],
+    ]
+    try await client.merge(patch, into: .replicaSet, revision.reference)
   }
 
   /// Changes an annotation, so that the controller tries at once to create its Pods, whatever its

@@ -1,4 +1,5 @@
 import Core
+import JSON
 
 /// Names the object that controls a Pod, such as a ReplicaSet.
 package struct ControllerReference: Sendable, Hashable {
@@ -19,23 +20,29 @@ package struct ControllerReference: Sendable, Hashable {
     self.init(kind: parts.first ?? "", namespace: namespace, name: parts.dropFirst().first ?? "")
   }
 
-  /// A value that all ReplicaSets of a Deployment share, and all Jobs of a CronJob. Their names end in
-  /// a hash or a time. Other controllers stand for themselves.
-  package var workload: Self {
-    guard kind == "ReplicaSet" || mayBeScheduledJob, let end = name.lastIndex(of: "-") else {
-      return self
+  /// Reads the controller of an object from its `metadata`. Returns nil if it has none.
+  init?(ownerIn metadata: JSONNode?) throws(JSONError) {
+    let owner = try metadata?.field("ownerReferences")?.elements.first {
+      (try? $0.field("controller"))?.bool == true
     }
-    return Self(kind: kind, namespace: namespace, name: String(name[..<end]))
+    guard let owner else { return nil }
+    self.init(
+      kind: try owner.field("kind")?.string ?? "",
+      namespace: try metadata?.field("namespace")?.string ?? "",
+      name: try owner.field("name")?.string ?? "")
   }
 
-  /// Whether it has the name that a CronJob gives to a Job, which ends in minutes since 1970.
-  var mayBeScheduledJob: Bool {
-    kind == "Job" && name.reversed().prefix { $0.isASCII && $0.isNumber }.count == 8
+  /// The Deployment of a ReplicaSet, whose name is the Deployment's and a hash. Other controllers stand for
+  /// themselves.
+  package var workload: Self {
+    guard kind == "ReplicaSet", let end = name.lastIndex(of: "-") else { return self }
+    return Self(kind: "Deployment", namespace: namespace, name: String(name[..<end]))
   }
 
   /// The object's path, or nil if its kind is not built in.
   var path: String? {
-    guard let kind = BuiltInKind(rawValue: kind), BuiltInKind.podControllers.contains(kind),
+    guard let kind = BuiltInKind(rawValue: kind),
+      kind == .deployment || BuiltInKind.podControllers.contains(kind),
       !name.isEmpty
     else { return nil }
     return kind.path(of: name, in: namespace)

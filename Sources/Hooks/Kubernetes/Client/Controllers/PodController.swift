@@ -7,9 +7,10 @@ package struct PodController: Sendable {
   package let podAnnotations: JSONNode?
   /// Whether its status shows fewer Pods than it should create.
   package let lacksPods: Bool
-  /// Label requirements that the Pods of all revisions of its workload meet. Nil for a Job without a
-  /// CronJob, which has only one revision.
-  let workloadLabels: [String]?
+  /// Its own controller, such as a Job's CronJob.
+  let owner: ControllerReference?
+  /// Label requirements that the Pods of all revisions of its workload meet.
+  let workloadLabels: [String]
 
   init(kind: String, decoding node: JSONNode) throws(KubernetesError) {
     func field(_ section: String, _ name: String) -> JSONNode? { try? node.field(section, name) }
@@ -35,16 +36,19 @@ package struct PodController: Sendable {
     default: isShort = count("replicas") < field("spec", "replicas")?.integer ?? 1
     }
     lacksPods = isShort && field("metadata", "deletionTimestamp")?.string == nil
-    if kind == "Job" {
-      let isScheduled = (field("metadata", "ownerReferences")?.elements ?? []).contains {
-        (try? $0.field("kind"))?.string == "CronJob"
+    owner = try? ControllerReference(ownerIn: node.field("metadata"))
+    let selector = field("spec", "selector")
+    workloadLabels =
+      switch kind {
+      case "Job": ["batch.kubernetes.io/job-name"]
+      case "ReplicationController": Self.requirements(selector)
+      default: Self.requirements(try? selector?.field("matchLabels"))
       }
-      workloadLabels = isScheduled ? ["batch.kubernetes.io/job-name"] : nil
-    } else {
-      let selector = field("spec", "selector")
-      let labels = kind == "ReplicationController" ? selector : try? selector?.field("matchLabels")
-      workloadLabels = (labels?.members ?? []).filter { !$0.key.hasSuffix("pod-template-hash") }
-        .map { "\($0.key)=\($0.value.string ?? "")" }
-    }
+  }
+
+  /// Converts a map of labels to requirements that all revisions meet.
+  static func requirements(_ labels: JSONNode?) -> [String] {
+    (labels?.members ?? []).filter { !$0.key.hasSuffix("pod-template-hash") }
+      .map { "\($0.key)=\($0.value.string ?? "")" }
   }
 }

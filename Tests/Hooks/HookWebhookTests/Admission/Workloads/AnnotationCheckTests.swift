@@ -85,9 +85,12 @@ struct AnnotationCheckTests {
     for before in [[:], renamed, Self.guarded] {
       var old = Self.workload(before)
       old["status"] = status
-      let found = try warnings(Self.workload(Self.guarded), old: old)
+      // A Deployment stops its holder first.
+      #expect(try warnings(Self.workload(Self.guarded), old: old) == [])
+      let found = try warnings(Self.workload(Self.guarded), old: old, kind: .statefulSet)
       #expect(found.count == (before == renamed ? 1 : 0))
-      let withoutController = try warnings(Self.workload(Self.guarded), old: old, canDefer: false)
+      let withoutController = try warnings(
+        Self.workload(Self.guarded), old: old, kind: .statefulSet, canDefer: false)
       #expect(withoutController.count == (before != Self.guarded ? 1 : 0))
     }
   }
@@ -116,7 +119,6 @@ struct AnnotationCheckTests {
         capacity: capacity)
     }
     #expect((try refusal(.deployment, from: [:]) != nil) == isRefused)
-    #expect(try refusal(.deployment, from: Self.guarded) == nil)
     #expect(try refusal(.statefulSet, from: [:]) == nil)
   }
 }

@@ -1,6 +1,5 @@
 import Core
 import JSON
-import JSONPatchSupport
 import Kubernetes
 import PodContract
 import TestSupport
@@ -26,7 +25,7 @@ struct WorkloadAdmissionTests {
   }
 
   private func review(_ kind: WorkloadKind, _ spec: JSONValue) async throws -> AdmissionResponse {
-    let request = try Reviews.request(Reviews.creation(of: ["spec": spec]))
+    let request = try Reviews.request(Reviews.creation(of: ["metadata": [:], "spec": spec]))
     return await WorkloadAdmission(pods: fixture.hook)
       .review(request, kind: kind, deadline: fixture.time.now + .seconds(4))
   }
@@ -35,20 +34,18 @@ struct WorkloadAdmissionTests {
     _ kind: WorkloadKind, _ spec: JSONValue, capacity: Int
   ) throws -> RolloutCheck.Problem? {
     try RolloutCheck(capacity: capacity)
-      .problem(of: kind, spec: JSONDocument(parsing: spec.encoded).root)
+      .problem(of: kind, spec: JSONDocument(parsing: spec.encoded).root, strategy: spec["strategy"])
   }
 
-  @Test("The default strategy of a single replica is changed once, without using the store")
-  func defaultStrategy() async throws {
-    let response = try await review(.deployment, Self.spec())
-    let patch = try JSONValue(parsing: try #require(response.patch))
-    let changed = try JSONPatch.apply(patch, to: ["spec": Self.spec()])
-    let expected = Self.spec(strategy: ["type": "Recreate"])
-    #expect(changed == ["spec": expected])
-    #expect(response.warnings.count == 1)
-    #expect(response.warnings.first?.contains("type: Recreate") == true)
-    let again = try await review(.deployment, expected)
-    #expect(again.patch == nil && again.warnings.isEmpty)
+  @Test("The owner's strategy stays, without a warning or the store")
+  func ownStrategy() async throws {
+    for strategy in [
+      Self.rolling("25%", "25%"), Self.rolling(0, 1), Self.rolling(1, 1), ["type": "Recreate"],
+    ] {
+      let response = try await review(.deployment, Self.spec(strategy: strategy))
+      #expect(response.patch == nil)
+      #expect(response.warnings == [])
+    }
     #expect(fixture.store.script.calls.isEmpty)
   }
 
@@ -80,35 +77,20 @@ struct WorkloadAdmissionTests {
     #expect(try problem(.statefulSet, Self.spec(), capacity: 1) == nil)
   }
 
-  @Test("A single replica that may be unavailable is recreated, or gets a warning if it surges")
+  @Test(
+    "A single replica that cannot wait is recreated, or gets a warning if it may be unavailable")
   func singleReplica() async throws {
     let cases: [(strategy: JSONValue, isChanged: Bool)] = [
-      (Self.rolling(0, 1), true), (Self.rolling(0, "25%"), true), (Self.rolling(1, 1), false),
+      (Self.rolling(1, 0), true), (Self.rolling(0, 1), true), (Self.rolling(0, "25%"), true),
+      (Self.rolling(1, 1), false),
       (Self.rolling(1, "100%"), false),
     ]
     for (strategy, isChanged) in cases {
-      let response = try await review(.deployment, Self.spec(strategy: strategy))
+      let response = try await review(
+        .deployment, Self.spec(strategy: strategy, annotations: ["policy": "deny"]))
       #expect((response.patch != nil) == isChanged, "\(strategy)")
       #expect(response.warnings.map { $0.contains("type: Recreate") } == [true])
     }
-  }
-
-  @Test("Recreate gets a warning when one replica becomes several", arguments: [1, 2], [1, 3])
-  func keptRecreate(before: Int, after: Int) async throws {
-    func deployment(_ replicas: Int) -> JSONValue {
-      let spec = Self.spec(
-        replicas: replicas, strategy: ["type": "Recreate"], annotations: ["standby": "ready"])
-      return ["spec": spec]
-    }
-    let request = try Reviews.request(
-      Reviews.creation(
-        of: deployment(after), ["operation": "UPDATE", "oldObject": deployment(before)]))
-    let response = await WorkloadAdmission(pods: fixture.hook)
-      .review(request, kind: .deployment, deadline: fixture.time.now + .seconds(4))
-    let isWarned = response.warnings.contains { $0.contains("still type: Recreate") }
-    let isScaledUp = before == 1 && after == 3
-    #expect(isWarned == isScaledUp)
-    #expect(response.patch == nil)
   }
 
   @Test("A DaemonSet surges only in a rolling update")

@@ -47,6 +47,23 @@ import Testing
     #expect(runner.decide() == [expected])
   }
 
+  @Test(arguments: [(1, 0, "k 0"), (0, 0, "no series"), (1, 1, "no series")])
+  func aDeploymentWithoutAPodWantsItsKey(replicas: Int, pods: Int, expected: String) throws {
+    var runner = RuleRunner(RunningPodsRule())
+    runner.view.deployments = [try Deployments.watched(replicas: replicas, pods: pods)]
+    #expect(runner.decide() == [expected])
+  }
+
+  @Test func aKeyWhoseGuardIsOffIsReportedAndCountsAsRunning() throws {
+    var running = RuleRunner(RunningPodsRule())
+    running.view.deployments = [try Deployments.watched(replicas: 1, pods: 0)]
+    running.view.isGuardOff = true
+    #expect(running.decide() == ["k 1"])
+    var off = RuleRunner(NoSidecarRule())
+    off.view.isGuardOff = true
+    #expect(off.decide() == ["no series", "k 1"])
+  }
+
   @Test func aShortJobCountsUntilTheNextScrape() throws {
     var runner = RuleRunner(RunningPodsRule(), [try ManagedPod(WatchedPods.stopped())])
     #expect(runner.run(until: 60) == ["0: k 1", "15: no series"])
@@ -72,8 +89,8 @@ import Testing
     runner.view.podsWithoutSidecar = [
       try #require(try PodWithoutSidecar(pod, of: WatchedPods.identity))
     ]
-    #expect(runner.decide() == ["a noSidecar", series])
-    #expect(runner.decide(at: 60) == [series])
-    #expect(runner.decide(at: 1800) == ["a noSidecar", series])
+    #expect(runner.decide() == ["a noSidecar", series, "no series"])
+    #expect(runner.decide(at: 60) == [series, "no series"])
+    #expect(runner.decide(at: 1800) == ["a noSidecar", series, "no series"])
   }
 }

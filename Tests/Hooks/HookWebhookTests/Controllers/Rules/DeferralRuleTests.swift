@@ -6,16 +6,17 @@ import Testing
 
 @testable import HookWebhook
 
-@Suite struct AdoptionRuleTests {
+@Suite struct DeferralRuleTests {
   private func pod(
-    _ name: String, isDeferred: Bool = true, length: Int = 1, owner: String = "web-1",
+    _ name: String, isDeferred: Bool = true, length: Int = 1, kind: String = "ReplicaSet",
+    owner: String = "web-1",
     restartPolicy: String = "Always"
   ) throws -> ManagedPod {
     let settings = SidecarSettings(
-      key: RuleRunner<AdoptionRule>.key, token: Token("t"),
+      key: RuleRunner<DeferralRule>.key, token: Token("t"),
       terms: .permit(PermitTerms(length: length)))
     return try .running(
-      name, owner: "ReplicaSet/\(owner)", holds: !isDeferred,
+      name, owner: "\(kind)/\(owner)", holds: !isDeferred,
       condition: isDeferred ? .deferred : nil
     ) { pod in
       pod["spec"]?["restartPolicy"] = .string(restartPolicy)
@@ -35,14 +36,14 @@ import Testing
   @Test(arguments: cases)
   func eachUnguardedPodCountsAsAHolder(length: Int, unguarded: Int?, expected: [String]) throws {
     var runner = RuleRunner(
-      AdoptionRule(), try [pod("b", length: length), pod("a", length: length)])
+      DeferralRule(), try [pod("b", length: length), pod("a", length: length)])
     runner.unguardedPods = unguarded.map { .init(count: $0) }
     #expect(runner.decide() == expected)
     #expect(runner.dueAt == .seconds(1))
   }
 
   @Test func aLateWatchGivesTheRoomToNoOtherPod() throws {
-    var runner = RuleRunner(AdoptionRule(), [try pod("b", length: 3)])
+    var runner = RuleRunner(DeferralRule(), [try pod("b", length: 3)])
     runner.unguardedPods = .init(count: 2)
     #expect(runner.decide() == ["b is normal"])
     runner.view.pods = try [pod("a", length: 3), pod("b", length: 3)]
@@ -57,21 +58,47 @@ import Testing
   {
     let other = try pod(
       "other", isDeferred: false, length: 2, owner: "api-1", restartPolicy: restartPolicy)
-    var runner = RuleRunner(AdoptionRule(), [try pod("a", length: 2), other])
+    var runner = RuleRunner(DeferralRule(), [try pod("a", length: 2), other])
     runner.unguardedPods = .init(count: 1)
     #expect(runner.decide() == [expected])
   }
 
   @Test(arguments: [true, false])
   func aKeyIsServedOnlyWhileAnUnguardedApplicationRuns(isServing: Bool) throws {
-    var runner = RuleRunner(AdoptionRule(), [try pod("a")])
+    var runner = RuleRunner(DeferralRule(), [try pod("a")])
     runner.unguardedPods = .init(count: 1, isServing: isServing)
     runner.decide()
     #expect(runner.rule.isServedUnguarded == isServing)
   }
 
+  @Test(arguments: [
+    (true, true, ["new is normal"]), (false, true, []), (false, false, ["new is normal"]),
+  ])
+  func aSuccessorStaysDeferredUntilItIsPreparedOrAlone(
+    isPrepared: Bool, hasOtherRevision: Bool, expected: [String]
+  ) throws {
+    let new = try ManagedPod.ofRevision(
+      2, "new", application: isPrepared ? .running : .waiting("ErrImagePull"), condition: .deferred)
+    let old = try ManagedPod.ofRevision(hasOtherRevision ? 1 : 2, "old", isReady: true)
+    var runner = RuleRunner(DeferralRule(), [new, old])
+    #expect(runner.decide() == expected)
+  }
+
+  @Test func aDeferredPodSetsTheLengthAsItsAdmissionWouldHave() throws {
+    var runner = RuleRunner(DeferralRule(), [try pod("a", length: 5)], resource: .permit)
+    #expect(runner.decide() == ["length 5", "a is normal"])
+  }
+
+  @Test func jobsShareTheRoomBesideAnUnguardedOneWhateverTheirNames() throws {
+    var runner = RuleRunner(
+      DeferralRule(),
+      try ["backup-29979370", "by-hand"].map { try pod($0, length: 2, kind: "Job", owner: $0) })
+    runner.unguardedPods = .init(count: 1)
+    #expect(runner.decide().count { $0.hasSuffix("is normal") } == 1)
+  }
+
   @Test func aStuckRolloutIsListedEveryFifteenSeconds() throws {
-    var runner = RuleRunner(AdoptionRule(), [try pod("a")])
+    var runner = RuleRunner(DeferralRule(), [try pod("a")])
     runner.unguardedPods = .init(count: 1)
     _ = runner.run(until: 600)
     #expect(runner.run(until: 660).count == 4)
@@ -79,7 +106,7 @@ import Testing
 
   @Test func manyWorkloadsOfOneKeyTakeTurns() throws {
     var runner = RuleRunner(
-      AdoptionRule(), try (0..<20).map { try pod("p\($0)", owner: "w\($0)-1") })
+      DeferralRule(), try (0..<20).map { try pod("p\($0)", owner: "w\($0)-1") })
     #expect(runner.decide().count == 4)
     #expect(Set(runner.run(until: 0.5)).count == 16)
   }

@@ -1,0 +1,226 @@
+"""A release that cannot start leaves the old application running, with the README's annotations and no strategy."""
+
+import contextlib
+import json
+import secrets
+import time
+
+from case import require, scenario
+from commands import run
+from workloads import application, container, deployment, exec_action, lock, permit, probe
+
+from .availability import without_webhooks
+from .rollouts import start, wait_for_rollout
+
+MISSING_IMAGE = "images.test/missing:1"
+MISSING_SECRET = [{"name": "TOKEN", "valueFrom": {"secretKeyRef": {"name": "missing", "key": "token"}}}]
+PULL_SECONDS = 20
+
+
+def annotations():
+    return lock(policy=None, expiration=60)
+
+
+def web(case, *containers, **spec):
+    return deployment(case.template(*containers, annotations=annotations(), **spec), replicas=1)
+
+
+def replace(case, workload, text):
+    """Releases a template."""
+    changed = case.note(text)
+    patch = [{"op": "replace", "path": "/spec/template", "value": workload["spec"]["template"]}]
+    case.kubectl("patch", "deployment/workload", "--type=json", f"--patch={json.dumps(patch)}")
+    return changed
+
+
+def blockages(case):
+    """Returns the message of each report. A repeat only raises its Event's count."""
+    return {(event["message"].lower(), event.get("series", {}).get("count"))
+            for event in case.list("events") if event["reason"] == "RolloutBlocked"}
+
+
+def wait_until_blocked(case, *texts, known=frozenset()):
+    case.wait(f"an Event with {texts}", lambda: any(
+        all(text in message for text in texts) for message, _ in blockages(case) - known), timeout=90)
+
+
+def expect_successor(case, changed):
+    """Returns the seconds for which nothing ran."""
+    wait_for_rollout(case, "deployment")
+    case.wait("the new revision to run", lambda: any(each.start > changed for each in case.history().since(time.time() - 1, "app")))
+    case.history().require_no_overlap(pods=2)
+    return max(case.history().gaps())
+
+
+def survive_bad_releases(case, fields=None, **spec):
+    def release(*others, **changes):
+        return web(case, application(**(fields or {}), **changes), *others, **spec)
+
+    old = start(case, release())
+    second = container("second", image="images.test/second:1", command=["sleep", "999"])
+    for name, workload, reason in (
+            ("a wrong image", release(image=MISSING_IMAGE), "pull"), ("a missing Secret", release(env=MISSING_SECRET), "not found"),
+            ("no room", release(resources={"requests": {"cpu": 6400}}), "insufficient cpu"),
+            ("a wrong second image", release(second), "pull")):
+        known = blockages(case)
+        replace(case, workload, f"release {name}")
+        wait_until_blocked(case, reason, known=known)
+        case.require_undisturbed(old)
+    case.kubectl("rollout", "undo", "deployment/workload", "--to-revision=1")
+    wait_for_rollout(case, "deployment")
+    case.require_undisturbed(old)
+    replace(case, release(image=MISSING_IMAGE), "release a wrong image again")
+    gap = expect_successor(case, replace(case, release(env=[{"name": "FIXED", "value": "1"}]), "correct it"))
+    return f"the old Pod outlasted 5 bad releases and an undo; then overlap 0, gap {gap:.2f} s"
+
+
+@scenario(limit=300)
+def plain_pod(case):
+    return survive_bad_releases(case)
+
+
+@scenario(limit=420)
+def pod_with_a_startup_probe(case):
+    return survive_bad_releases(case, {"startupProbe": probe(exec_action("true"))})
+
+
+@scenario(limit=420)
+def pod_with_an_init_container(case):
+    return survive_bad_releases(case, initContainers=[container("migrate", command=["true"])])
+
+
+@scenario(limit=300, alone=True)
+def webhook_down(case):
+    old = start(case, web(case))
+    with without_webhooks(case):
+        changed = replace(case, web(case, application(env=[{"name": "NEW", "value": "1"}])), "release")
+        case.wait("a refusal", lambda: any(event["reason"] == "FailedCreate" for event in case.list("events")))
+        case.sleep(10)
+        case.require_undisturbed(old)
+    returned = time.time()
+    gap = expect_successor(case, changed)
+    return f"the old Pod ran on; rolled out {time.time() - returned:.0f} s after the webhook's return, gap {gap:.2f} s"
+
+
+@contextlib.contextmanager
+def registry_paused(case):
+    def send(signal):
+        run("pkill", f"-{signal}", "--full", f"^docker-registry serve {case.cluster.images.folder}/")
+    send("STOP")
+    try:
+        yield
+    finally:
+        send("CONT")
+
+
+@scenario(limit=240, alone=True)
+def slow_pull(case):
+    image = case.cluster.images.publish(f"slow-{secrets.token_hex(4)}", files={"/new": secrets.token_bytes(16)})
+    start(case, web(case))
+    with registry_paused(case):
+        changed = replace(case, web(case, application(image=image)), "release")
+        case.sleep(PULL_SECONDS)
+    gap = expect_successor(case, changed)
+    started = case.history().runs[-1].start - changed
+    require(started >= PULL_SECONDS, f"the pull was not slow: the new Pod ran after {started:.0f} s")
+    case.measure(gap)
+    return f"the new Pod ran after {started:.0f} s, and nothing ran for {gap:.2f} s"
+
+
+def helm(case, workload, *words):
+    chart = case.folder / "chart"
+    (chart / "templates").mkdir(parents=True, exist_ok=True)
+    (chart / "Chart.yaml").write_text("apiVersion: v2\nname: web\nversion: 1.0.0\n")
+    (chart / "templates/web.yaml").write_text(json.dumps(workload))
+    case.note(f"helm {' '.join(words)}")
+    return case.cluster.client("helm", *words, "web", chart, f"--namespace={case.namespace}", check=False)
+
+
+def running(case):
+    return {each.pod for each in case.history().since(time.time() - 1, "app")}
+
+
+def survive_a_crash(case, terms, replicas):
+    def release(app):
+        return deployment(case.template(app, annotations=terms), replicas=replicas)
+
+    done = helm(case, release(application()), "install", "--wait")
+    require(done.returncode == 0, done.stderr)
+    case.wait("all Pods to run", lambda: len(running(case)) == replicas)
+    old = running(case)
+    done = helm(case, release(container(command=["sh", "-c", "exit 1"])), "upgrade", "--rollback-on-failure", "--timeout=60s")
+    require(done.returncode and "rolled back" in done.stderr, f"the release was not rolled back: {done.stdout}{done.stderr}")
+    wait_for_rollout(case, "deployment")
+    case.wait("all Pods to run again", lambda: len(running(case)) == replicas)
+    require(len(old - running(case)) == 1, f"of {old}, these are left: {running(case)}")
+    case.history().require_no_overlap(pods=replicas + 1, limit=replicas)
+    return f"it cost 1 Pod of {replicas}, and Helm brought the old revision back"
+
+
+@scenario(limit=360)
+def crash_with_three_permits(case):
+    return survive_a_crash(case, permit(3, policy=None), replicas=3)
+
+
+@scenario(limit=360)
+def crash_with_a_lock(case):
+    return survive_a_crash(case, annotations(), replicas=1)
+
+
+def expect_advice(case, workload, reason):
+    """The release stands still until its owner does what the Event says."""
+    old = start(case, workload)
+    case.kubectl("rollout", "restart", "deployment/workload")
+    wait_until_blocked(case, reason, "recreate")
+    case.require_undisturbed(old)
+    changed = case.note("set Recreate")
+    case.kubectl("patch", "deployment/workload", "--type=merge", "--patch",
+                 json.dumps({"spec": {"strategy": {"type": "Recreate", "rollingUpdate": None}}}))
+    return f"an Event said what to set; then overlap 0, gap {expect_successor(case, changed):.1f} s"
+
+
+@scenario(limit=240)
+def quota_without_room(case):
+    case.kubectl("create", "quota", "pods", "--hard=pods=1")
+    case.wait("the quota's status", lambda: case.get("quota", "pods")["status"])
+    return expect_advice(case, web(case), "exceeded quota")
+
+
+def with_volume(case, mode):
+    name, size = case.namespace, {"storage": "1Mi"}
+    case.cleanup.callback(case.cluster.kubectl, "delete", "persistentvolume", name, "--wait=false")
+    case.apply(
+        {"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": name}, "spec": {
+            "accessModes": [mode], "capacity": size, "hostPath": {"path": str(case.folder)},
+            "nodeAffinity": {"required": {"nodeSelectorTerms": [{"matchExpressions": [
+                {"key": "kubernetes.io/hostname", "operator": "In", "values": [case.holder_node]}]}]}}}},
+        {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "data"}, "spec": {
+            "accessModes": [mode], "resources": {"requests": size}, "volumeName": name, "storageClassName": ""}})
+    app = application()
+    app["volumeMounts"].append({"name": "data", "mountPath": "/data"})
+    return web(case, app, volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}])
+
+
+@scenario(limit=240)
+def volume_for_one_node(case):
+    start(case, with_volume(case, "ReadWriteOnce"))
+    changed = case.note("restart")
+    case.kubectl("rollout", "restart", "deployment/workload")
+    return f"rolled out on the volume's node, overlap 0, gap {expect_successor(case, changed):.2f} s"
+
+
+@scenario(limit=240)
+def volume_for_one_pod(case):
+    return expect_advice(case, with_volume(case, "ReadWriteOncePod"), "readwriteoncepod")
+
+
+@scenario(limit=240)
+def guard_is_removed(case):
+    workload = web(case, application("--linger 5"))
+    start(case, workload)
+    workload["spec"]["template"]["metadata"]["annotations"] = {}
+    gap = expect_successor(case, replace(case, workload, "remove the annotations"))
+    case.kubectl("patch", "deployment/workload", "--patch", json.dumps({"spec": {"minReadySeconds": 1}}))
+    found = case.get("deployment", "workload")
+    require(found["spec"]["strategy"]["type"] == "RollingUpdate", f"the strategy was not restored: {found['spec']['strategy']}")
+    return f"overlap 0, gap {gap:.1f} s; the next update restored the strategy"

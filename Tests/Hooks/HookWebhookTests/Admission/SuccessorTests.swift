@@ -1,0 +1,169 @@
+import JSON
+import Kubernetes
+import PodContract
+import PodInjection
+import Testing
+
+@testable import HookTestSupport
+@testable import HookWebhook
+
+@Suite("Admission: Pods that replace or copy another")
+struct SuccessorTests {
+  private static let startupProbe: JSONValue = ["tcpSocket": ["port": 80]]
+
+  private func fixture(
+    beside pod: ManagedPod? = nil, variant: String? = nil, usesNativeSidecar: Bool = true
+  ) throws -> AdmissionFixture {
+    let existing = try pod ?? .ofRevision(1, "old", isReady: true)
+    var fixture = AdmissionFixture(variant: variant) { $0.usesNativeSidecar = usesNativeSidecar }
+    fixture.hook.existingPods = { _ in [existing] }
+    return fixture
+  }
+
+  private func successor(
+    _ fields: [String: JSONValue] = [:], owner: String = "web-2",
+    annotations: [String: JSONValue?] = [:], spec: [String: JSONValue] = [:]
+  ) -> JSONValue {
+    Pods.pod(
+      annotations: annotations, labels: ["pod-template-hash": "2"], owner: owner,
+      spec: spec.merging(["containers": [Pods.container("app", fields)]]) { given, _ in given })
+  }
+
+  private func isDeferred(_ pod: JSONValue) -> Bool {
+    pod.label(Pods.domain + "/condition") == "deferred"
+  }
+
+  @Test func aPodOfAnotherRevisionWaitsWithoutAClaimOrFurtherContainers() async throws {
+    let fixture = try fixture()
+    let pod = try await fixture.admit(successor()).pod
+    #expect(isDeferred(pod))
+    #expect(fixture.store.calls == [])
+    #expect(pod.names(of: "initContainers") == ["exactly-one-pod-sidecar"])
+  }
+
+  @Test(arguments: [true, false])
+  func withoutAReadinessProbeTheSidecarWaitsForTheApplication(hasProbe: Bool) async throws {
+    let pod = successor(hasProbe ? ["readinessProbe": Self.startupProbe] : [:])
+    let probe = try await fixture().admit(pod).sidecar["readinessProbe"]
+    #expect(probe?["httpGet"]?["path"]?.string?.hasSuffix("?running") == !hasProbe)
+    #expect(probe?["successThreshold"]?.integer == (hasProbe ? nil : 2))
+  }
+
+  @Test func otherPodsAreNoSuccessors() async throws {
+    let pods = [
+      successor(owner: "web-1"), successor(owner: "api-2"),
+      successor(annotations: ["policy": "deny"]),
+      successor(annotations: ["standby": "ready"]),
+      successor(["ports": [["containerPort": 80, "hostPort": 80]]]),
+      successor(["ports": [["containerPort": 80]]], spec: ["hostNetwork": true]),
+      Pods.pod(owner: "web-2"),
+    ]
+    for pod in pods { #expect(try await fixture().admit(pod).verdict.outcome == .granted) }
+    let unanswered = successor(["livenessProbe": ["httpGet": ["port": 443, "scheme": "HTTPS"]]])
+    #expect(
+      try await fixture(usesNativeSidecar: false).admit(unanswered).verdict.outcome == .granted)
+  }
+
+  @Test func eachContainerThatTheWaitHoldsBackGetsAPreparer() async throws {
+    let hook: JSONValue = ["postStart": ["exec": ["command": ["true"]]]]
+    let cases: [(JSONValue, [String])] = [
+      (successor(["startupProbe": Self.startupProbe]), ["app"]),
+      (successor(spec: ["initContainers": [Pods.container("migrate")]]), ["migrate", "app"]),
+      (
+        successor(
+          annotations: ["unguarded-containers": "helper"],
+          spec: [
+            "containers": [Pods.container("app"), Pods.container("helper", ["lifecycle": hook])]
+          ]),
+        ["app", "helper"]
+      ),
+    ]
+    for (original, names) in cases {
+      let fixture = try fixture()
+      let pod = try await fixture.admit(original).pod
+      let preparers = names.indices.map { "exactly-one-pod-prepare-\($0)" }
+      #expect(
+        pod.names(of: "initContainers")
+          == ["exactly-one-pod-install"] + preparers + ["exactly-one-pod-sidecar"]
+          + original.names(of: "initContainers"))
+      #expect(
+        preparers.map { pod.container($0)?["image"] } == names.map { pod.container($0)?["image"] })
+      // A Pod that is restored without a predecessor needs none.
+      let restored = try await AdmissionFixture().admit(pod).pod
+      #expect(
+        restored.names(of: "initContainers")
+          == ["exactly-one-pod-sidecar"] + original.names(of: "initContainers"))
+    }
+  }
+
+  /// The kubelet runs the init containers in order, up to the first that waits for the lock.
+  @Test(arguments: [true, false])
+  func aPodIsPreparedOnlyOnceAllPreparersHaveEnded(hasStartupProbe: Bool) async throws {
+    let original = successor(
+      hasStartupProbe ? ["startupProbe": Self.startupProbe] : [:],
+      spec: ["initContainers": [Pods.container("migrate")]])
+    var pod = try await fixture().admit(original).pod
+    pod["metadata"]?["uid"] = "u"
+    let names = pod.names(of: "initContainers")
+    let last = names.count - (hasStartupProbe ? 2 : 1)
+    for position in 0...last {
+      let statuses = names.enumerated().map { index, name in
+        let report: WatchedPods.Report =
+          index < position ? .terminated(0) : index == position ? .running : .unstarted
+        return report.status(name)
+      }
+      pod["status"] = ["initContainerStatuses": .array(statuses)]
+      let managed = try ManagedPod(KubernetesPod(JSONDocument(parsing: pod.encoded).root))
+      #expect(managed.isPrepared == (position == last), "\(names[position])")
+      #expect(managed.application < .hasRun)
+    }
+  }
+
+  @Test func aPreparerNeedsTheSecretsOfItsContainerButNoneOfItsMounts() async throws {
+    let secret: JSONValue = [
+      "name": "A", "valueFrom": ["secretKeyRef": ["name": "s", "key": "a"]],
+    ]
+    let source: JSONValue = [["configMapRef": ["name": "c"]]]
+    let pod = try await fixture().admit(
+      successor([
+        "startupProbe": Self.startupProbe, "env": [["name": "B", "value": "b"], secret],
+        "envFrom": source, "securityContext": ["runAsNonRoot": true],
+        "volumeMounts": [["name": "v", "mountPath": "/etc/a", "subPath": "a"]],
+      ])
+    ).pod
+    let preparer = try #require(pod.container("exactly-one-pod-prepare-0"))
+    #expect(preparer["command"]?.words == [Pods.grantDirectory + "/pod-supervisor", "prepare"])
+    #expect(preparer["env"] == [secret])
+    #expect(preparer["envFrom"] == source)
+    #expect(preparer["securityContext"] == ["runAsNonRoot": true])
+    #expect(preparer["volumeMounts"] == [Pods.grantMount])
+  }
+
+  @Test func withTwoHooksOnlyTheFirstSidecarKeepsPreparers() async throws {
+    var pod = successor(["startupProbe": Self.startupProbe])
+    for member in Pods.pod(variant: "v")["metadata"]?["annotations"]?.object?.members ?? [] {
+      pod["metadata"]?["annotations"]?[member.key] = member.value
+    }
+    for variant in ["v", nil, "v"] { pod = try await fixture(variant: variant).admit(pod).pod }
+    #expect(
+      pod.names(of: "initContainers") == [
+        "exactly-one-pod-install", "exactly-one-pod-prepare-0", "exactly-one-pod-sidecar",
+        "exactly-one-pod-sidecar-v",
+      ])
+    #expect(pod.command(of: "exactly-one-pod-prepare-0")?.count == 2)
+  }
+
+  @Test(arguments: [true, false], [true, false])
+  func aCopyOfAnExistingPodIsRefused(keepsLabels: Bool, keepsInitContainers: Bool) async throws {
+    let original = try await AdmissionFixture().admit(
+      Pods.pod(name: "old", annotations: ["policy": "wait"]))
+    var copy = original.pod
+    copy["metadata"]?["name"] = "copy"
+    if !keepsLabels { copy["metadata"]?["labels"] = nil }
+    if !keepsInitContainers { copy["spec"]?["initContainers"] = nil }
+    let existing = try ManagedPod(WatchedPods.pod("old", claim: original.token))
+    #expect(try await fixture(beside: existing).create(copy).outcome == .copied)
+    // A restored Pod has its labels, and the original is gone.
+    #expect(try await AdmissionFixture().create(copy).outcome == (keepsLabels ? .granted : .copied))
+  }
+}

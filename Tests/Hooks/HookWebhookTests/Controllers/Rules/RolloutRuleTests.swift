@@ -1,0 +1,152 @@
+import JSON
+import Kubernetes
+import PodContract
+import Testing
+
+@testable import HookWebhook
+
+@Suite struct RolloutRuleTests {
+  private typealias Revision = Deployments.Revision
+
+  /// The Pod `old` holds the lock, and `new` waits for it.
+  private func single(_ application: WatchedPods.Report = .running) throws -> RuleRunner<
+    RolloutRule
+  > {
+    let condition: PodCondition? = if case .running = application { nil } else { .deferred }
+    var runner = RuleRunner(
+      RolloutRule(),
+      try [
+        .ofRevision(1, "old", isReady: true),
+        .ofRevision(2, "new", application: application, condition: condition),
+      ])
+    runner.view.deployments = [try Deployments.watched(replicas: 1, pods: 2)]
+    runner.rollout = try Deployments.rollout(
+      replicas: 1,
+      [Revision(number: 1, replicas: 1, available: 1), Revision(number: 2, replicas: 1)])
+    runner.record = KeyRecord(held: ["old"], waiting: ["new"])
+    return runner
+  }
+
+  /// One of three Pods has been replaced by `first`, and `second` waits.
+  private func triple(isFirstReady: Bool) throws -> RuleRunner<RolloutRule> {
+    var runner = RuleRunner(
+      RolloutRule(),
+      try [
+        .ofRevision(1, "a", isReady: true, capacity: 3),
+        .ofRevision(1, "b", isReady: true, capacity: 3),
+        .ofRevision(2, "first", isReady: isFirstReady, capacity: 3),
+        .ofRevision(2, "second", capacity: 3),
+      ])
+    runner.view.deployments = [try Deployments.watched(replicas: 3, pods: 4)]
+    runner.rollout = try Deployments.rollout(
+      replicas: 3,
+      [
+        Revision(number: 1, replicas: 2, available: 2),
+        Revision(number: 2, replicas: 2, available: isFirstReady ? 1 : 0),
+      ])
+    runner.record = KeyRecord(held: ["a", "b", "first"], waiting: ["second"], length: 3)
+    return runner
+  }
+
+  @Test func aPreparedSuccessorEndsTheOldPod() throws {
+    var runner = try single()
+    #expect(runner.decide() == ["lower web-1"])
+  }
+
+  @Test(arguments: ["ErrImagePull", "CreateContainerConfigError", "ContainerCreating"])
+  func aSuccessorThatCannotStartEndsNothingAndIsReportedOnce(reason: String) throws {
+    var runner = try single(.waiting(reason))
+    runner.warning = "a reason"
+    #expect(runner.run(until: 600).map { $0.drop { $0 != " " } } == [" web RolloutBlocked"])
+  }
+
+  @Test func aSlowPullIsNotReported() throws {
+    var runner = try single(.waiting("ContainerCreating"))
+    #expect(runner.run(until: 600) == [])
+  }
+
+  /// The store is down, does not know the successor, has a free lock, or is over its limit.
+  @Test(arguments: [
+    nil, KeyRecord(held: ["old"]), KeyRecord(held: [], waiting: ["new"]),
+    KeyRecord(held: ["old", "other"], waiting: ["new"]),
+  ])
+  func nothingEndsUnlessThatGivesTheSuccessorItsKey(record: KeyRecord?) throws {
+    var runner = try single()
+    runner.record = record
+    #expect(runner.run(until: 60) == [])
+  }
+
+  @Test(arguments: [
+    (["other", "new"], "web RolloutBlocked"), (["new", "other"], "lower web-1"),
+    (["gone", "new"], "lower web-1"),
+  ])
+  func theKeyIsNotLostToAnotherWorkload(waiting: [String], expected: String) throws {
+    var runner = try single()
+    runner.view.pods.append(try .running("other", owner: "ReplicaSet/api-1", holds: false))
+    runner.record = KeyRecord(held: ["old"], waiting: waiting)
+    #expect(runner.run(until: 20).first?.hasSuffix(expected) == true)
+  }
+
+  @Test(arguments: [nil, "another"])
+  func podsWithoutTheKeyAreNeverEnded(key: String?) throws {
+    var runner = try single()
+    runner.rollout = try Deployments.rollout(
+      replicas: 1, [Revision(number: 1, replicas: 1, key: key), Revision(number: 2, replicas: 1)])
+    #expect(runner.run(until: 60).map { $0.drop { $0 != " " } } == [" web RolloutBlocked"])
+  }
+
+  @Test func aPauseOrAnUndoThatTheCacheLacksEndsNothing() throws {
+    let revisions = [Revision(number: 1, replicas: 1), Revision(number: 2, replicas: 1)]
+    for rollout in try [
+      Deployments.rollout(replicas: 1, revisions, isPaused: true),
+      Deployments.rollout(replicas: 1, revisions, current: 1),
+      Deployments.rollout(replicas: 1, revisions, current: 3),
+    ] {
+      var runner = try single()
+      runner.rollout = rollout
+      #expect(runner.run(until: 60) == [])
+    }
+  }
+
+  @Test func aSuccessorOnAnUnreadyNodeEndsNothing() throws {
+    var runner = try single()
+    runner.view.unreadyNodes = ["node-1"]
+    #expect(runner.run(until: 60) == [])
+  }
+
+  @Test func aRevisionThatIsNotAvailableGoesFirst() throws {
+    var runner = try single()
+    runner.view.pods[1] = try .ofRevision(3, "new")
+    runner.rollout = try Deployments.rollout(
+      replicas: 1,
+      [
+        Revision(number: 1, replicas: 1, available: 1), Revision(number: 2, replicas: 1),
+        Revision(number: 3, replicas: 1),
+      ])
+    #expect(runner.decide() == ["lower web-2"])
+  }
+
+  @Test func noSecondPodEndsWhileTheFirstSuccessorIsNotReady() throws {
+    var runner = try triple(isFirstReady: false)
+    #expect(runner.run(until: 600) == [])
+  }
+
+  @Test func theNextPodEndsOnceTheLastSuccessorHasStayedReady() throws {
+    var runner = try triple(isFirstReady: true)
+    #expect(runner.run(until: 4) == [])
+    let ready = runner.view.pods
+    runner.view.pods = try triple(isFirstReady: false).view.pods
+    runner.decide()
+    runner.view.pods = ready
+    #expect(runner.run(until: 8.9) == [])
+    #expect(runner.run(until: 10).first == "9: lower web-1")
+  }
+
+  @Test func aBlockedRolloutIsReadEveryFifteenSeconds() throws {
+    var runner = try triple(isFirstReady: false)
+    _ = runner.run(until: 600)
+    let before = runner.queries.count
+    _ = runner.run(until: 660)
+    #expect(runner.queries.count - before == 4)
+  }
+}
