@@ -114,19 +114,25 @@ class GitOps(unittest.TestCase):
         self.sync([deployment])
         self.addCleanup(self.kubectl, [deployment], "delete")
         wait_for_pods([(True, False), (True, True)])
-        # The command is killed after its first line, with the workload stopped.
+
+        def stored():
+            found = self.api.request("GET", "/apis/apps/v1/namespaces/default/deployments/ledger")[1]
+            return found["spec"], [entry for entry in found["metadata"]["managedFields"] if "subresource" not in entry]
+
+        before = stored()
+        # The command is killed after its first line.
         self.succeed("bash", "-c", "coproc scripts/deploy/guard off deployment/ledger; read -ru $COPROC; pkill -P $COPROC_PID; "
                                    "kill $COPROC_PID; wait")
-        self.assertIn("is turned off", self.kubectl([deployment], "apply", *SERVER_SIDE).stdout)
-        wait_for_pods([])
-        self.succeed("scripts/deploy/guard", "off", "deployment/ledger")
+        for _ in range(2):
+            self.succeed("scripts/deploy/guard", "off", "deployment/ledger")
+            wait_for_pods([(False, True)])
+        self.sync([deployment])
+        _, refusal = self.api.request("POST", PODS, {
+            "metadata": guarded(LOCK, standby="ready")["metadata"] | {"name": "other"}, "spec": guarded(LOCK)["spec"]})
+        self.assertIn("is turned off", refusal["message"])
         wait_for_pods([(False, True)])
-        self.assertIn("is turned off", self.kubectl([deployment], "apply", *SERVER_SIDE).stdout)
-        for change in ({"replicas": 2}, {"strategy": {"type": "RollingUpdate"}}):
-            _, refusal = self.api.request("PATCH", "/apis/apps/v1/namespaces/default/deployments/ledger", {"spec": change})
-            self.assertIn("is turned off", refusal["message"])
-        self.assertIn("already off", self.succeed("scripts/deploy/guard", "off", "deployment/ledger"))
+        self.succeed("bash", "-c", "coproc scripts/deploy/guard on deployment/ledger; read -ru $COPROC; pkill -P $COPROC_PID; "
+                                   "kill $COPROC_PID; wait; scripts/deploy/guard off deployment/ledger 2>&1 | grep 'has begun'")
         self.succeed("scripts/deploy/guard", "on", "deployment/ledger")
         wait_for_pods([(True, False), (True, True)])
-        done = self.kubectl([deployment], "diff", *SERVER_SIDE)
-        self.assertEqual((done.returncode, done.stdout), (0, ""))
+        self.assertEqual(stored(), before)

@@ -182,7 +182,8 @@ class Releases(WorkloadCase):
                 old = self.pods(f"app={content['metadata']['name']}")[0]["metadata"]["name"]
                 self.apply_on_the_server(guarded)
                 self.assertEqual(self.stored(content)["spec"]["strategy"], RECREATE)
-                poll(lambda: "deletionTimestamp" in self.cluster.read("pods", self.namespace_a, old)["metadata"], "the old Pod ends")
+                poll(lambda: "deletionTimestamp" in self.cluster.read("pods", self.namespace_a, old)["metadata"],
+                     "the old Pod ends")
                 self.cluster.delete("pods", self.namespace_a, old, force=True)
                 poll(lambda: self.has_rolled_out(content), "the rollout has replaced all Pods")
                 guarded["spec"]["template"]["metadata"]["annotations"]["revision"] = "2"

@@ -4,7 +4,18 @@ import json
 import time
 
 from case import require, scenario
-from workloads import LOCK_DOMAIN, application, beat_arguments, beat_script, container, cron_job, deployment, lock, shell, stateful_set
+from workloads import (
+    LOCK_DOMAIN,
+    application,
+    beat_arguments,
+    beat_script,
+    container,
+    cron_job,
+    deployment,
+    lock,
+    shell,
+    stateful_set,
+)
 
 from .documents import run_command
 from .rollouts import wait_for_rollout

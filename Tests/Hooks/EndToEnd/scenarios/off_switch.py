@@ -9,13 +9,15 @@ from workloads import LABELS, PORT, application, beat_script, container, cron_jo
 from .availability import expect_webhook_alerts, without_webhooks
 from .documents import run_command
 from .evictions import fault
+from .releases import helm
 from .rollouts import HOLDER_LABEL, wait_for_rollout
 
 PAGE = "docs/how-to/turn-off.md"
 
 
-def guard(case, position, kind, refusal=None):
-    done = run_command(case, PAGE, f"scripts/deploy/guard {position}", {"deployment/ledger": f"{kind}/workload"})
+def guard(case, position, kind, refusal=None, options=""):
+    options += "" if case.cluster.hooks.store == "leases" else " --yes"
+    done = run_command(case, PAGE, f"scripts/deploy/guard {position}", {"deployment/ledger": f"{kind}/workload {options}"})
     require(refusal in done.stderr if refusal else done.returncode == 0, f"guard {position}: {done.stdout}{done.stderr}")
 
 
@@ -36,8 +38,10 @@ def expect_service(case, is_guarded):
         return [endpoint["targetRef"]["name"] for part in case.list("endpointslices")
                 for endpoint in part["endpoints"] or [] if endpoint["conditions"]["ready"]]
 
-    case.wait(f"{run.pod} to be the only endpoint", lambda: endpoints() == [run.pod])
-    require(("initContainers" in case.pod(run.pod)["spec"]) == is_guarded, f"{run.pod} has the wrong containers")
+    # The copy of a StatefulSet shows its application the name of the first Pod.
+    name = run.pod if is_guarded else case.list("pods")[0]["metadata"]["name"]
+    case.wait(f"{name} to be the only endpoint", lambda: endpoints() == [name])
+    require(("initContainers" in case.pod(name)["spec"]) == is_guarded, f"{name} has the wrong containers")
     return run.start
 
 
@@ -61,13 +65,72 @@ def without_the_webhook(case):
         guard(case, "off", "deployment")
         seconds = expect_service(case, is_guarded=False) - started
         for options in ([], ["--server-side", "--force-conflicts"]):
-            done = case.kubectl("apply", *options, "--filename=-", stdin=json.dumps(workload), check=False)
-            require("is turned off" in done.stderr, f"the manifest was applied: {done.stdout}{done.stderr}")
+            case.kubectl("apply", *options, "--filename=-", stdin=json.dumps(workload))
         guard(case, "on", "deployment", refusal="nothing was changed")
         require(len(case.list("pods")) == 1, "there is more than one Pod")
         expect_service(case, is_guarded=False)
     turn_on(case, workload)
     return f"one unguarded Pod after {seconds:.0f} s, and back; overlap 0"
+
+
+@scenario(alone=True, limit=420)
+def another_workload_returns(case):
+    """A GitOps tool restores the replicas of a Deployment with the same key, and then the webhook returns."""
+    workload = deployment(case.template(annotations=lock(expiration=60)), replicas=1)
+    green = json.loads(json.dumps(workload).replace('"workload"', '"green"'))
+    case.apply(workload)
+    case.wait_for_heartbeat()
+    case.apply(green)
+    case.wait("green's Pod", lambda: len(case.list("pods")) == 2)
+    with without_webhooks(case):
+        guard(case, "off", "deployment", refusal="these have the same key")
+        case.kubectl("scale", "deployment/green", "--replicas=0")
+        guard(case, "off", "deployment")
+        unguarded = case.wait_for_heartbeat().pod
+        case.apply(green)
+    case.expect_alert("ExactlyOneGuardOff", timeout=180, namespace=case.namespace)
+    case.wait("green's refusal", lambda: any(
+        event["involvedObject"]["name"].startswith("green") and "is turned off" in event["message"]
+        for event in case.list("events")))
+    require([each["metadata"]["name"] for each in case.list("pods")] == [unguarded], "there is another Pod")
+    guard(case, "on", "deployment")
+    case.wait("a guarded Pod to run", lambda: len(case.history().pods) == 3)
+    case.history().require_no_overlap(pods=3)
+    return "green was refused and the alert fired; overlap 0"
+
+
+@scenario(limit=300)
+def helm_release(case):
+    """The release can later lose its annotations, and change its replicas."""
+    workload = deployment(case.template(annotations=lock(policy=None, expiration=60)), replicas=1)
+    require(helm(case, workload, "install", "--wait").returncode == 0, "the installation failed")
+    for count, position in enumerate(("off", "on"), start=2):
+        guard(case, position, "deployment")
+        case.wait("the next Pod to run", lambda: len(case.history().pods) == count)
+    workload["spec"]["template"]["metadata"]["annotations"] = {}
+    done = helm(case, workload, "upgrade", "--wait")
+    require(done.returncode == 0, done.stderr)
+    case.wait("the unguarded release to run", lambda: len(case.history().pods) == 4)
+    workload["spec"]["replicas"] = 0
+    done = helm(case, workload, "upgrade")
+    require(done.returncode == 0, done.stderr)
+    case.history().require_no_overlap(pods=4)
+    return "off, on and two upgrades, overlap 0"
+
+
+@scenario(limit=300)
+def daemon_set(case):
+    workload = deployment(case.template(annotations=lock(policy=None, expiration=60, standby="ready")), replicas=1)
+    del workload["spec"]["replicas"]
+    case.apply(workload | {"kind": "DaemonSet"})
+    case.cleanup.callback(case.kubectl, "delete", "daemonset/workload")
+    case.wait_for_heartbeat()
+    for position in ("off", "on"):
+        guard(case, position, "daemonset")
+        pod = case.pod(case.wait_for_heartbeat().pod)
+        require(("initContainers" in pod["spec"]) == (position == "on"), "the wrong containers")
+    case.history().require_no_overlap(pods=3)
+    return "off and back, overlap 0"
 
 
 @scenario(limit=300)
@@ -78,6 +141,7 @@ def stateful_set_with_standbys(case):
     case.kubectl("delete", "pod", "other")
     guard(case, "off", "statefulset")
     expect_service(case, is_guarded=False)
+    require(case.wait_for_heartbeat().pod == "workload-0", "the copy has another name than the first Pod")
     turn_on(case, workload)
     return "off and back, overlap 0"
 
@@ -106,6 +170,34 @@ def unreachable_holder(case):
         guard(case, "off", "deployment", refusal=f"Pod {holder} may still run")
         case.delete(holder, "--force", "--grace-period=0")
         guard(case, "off", "deployment", refusal=f"Pod {holder} may still run")
-        require(case.get("deployment", "workload")["spec"]["replicas"] == 1, "the refused command changed the Deployment")
+        require(len(case.list("deployments")) == 1, "the refused command started a copy")
         case.require_undisturbed(holder)
     return "refused twice, and nothing was changed"
+
+
+@scenario(alone=True, store="leases", limit=600)
+def holder_that_writes_rarely(case):
+    """Its kubelet has only just stopped, and its witness keeps it running long after its last write."""
+    workload = deployment(case.template(annotations=lock(expiration=60)), replicas=1)
+    case.apply(workload)
+    holder = case.wait_for_heartbeat().pod
+    node = case.pod(holder)["spec"]["nodeName"]
+    case.sleep(70)
+    case.note("stop the kubelet")
+    case.cluster.stop_kubelet(node)
+    case.cleanup.callback(case.cluster.start_kubelet, node)
+    # A replacement would make the holder give way at once.
+    case.kubectl("scale", "deployment/workload", "--replicas=0")
+    case.cluster.kubectl("cordon", node)
+    case.cleanup.callback(case.cluster.kubectl, "uncordon", node)
+    case.cleanup.callback(case.cluster.kubectl, "delete", "validatingadmissionpolicybindings,validatingadmissionpolicies",
+                          "--selector=hippocampus.kaidotio.github.io/guard=off")
+    case.delete(holder, "--force", "--grace-period=0")
+    done = run_command(case, PAGE, "scripts/deploy/guard off", {"deployment/ledger": "deployment/workload"})
+    require(f"Pod {holder} is gone, but the store names it" in done.stdout, f"it did not wait: {done.stdout}{done.stderr}")
+    if done.returncode:
+        require("may still run" in done.stderr and len(case.list("deployments")) == 1, f"it failed otherwise: {done.stderr}")
+        return "it waited, and then refused because the node had become unreachable"
+    case.wait("the unguarded Pod to run", lambda: len(case.history().pods) >= 2)
+    case.history().require_no_overlap(pods=2)
+    return "it waited until the holder had released, overlap 0"

@@ -47,7 +47,8 @@ def wait_until_blocked(case, *texts, known=frozenset()):
 def expect_successor(case, changed):
     """Returns the seconds for which nothing ran."""
     wait_for_rollout(case, "deployment")
-    case.wait("the new revision to run", lambda: any(each.start > changed for each in case.history().since(time.time() - 1, "app")))
+    case.wait("the new revision to run", lambda: any(
+        each.start > changed for each in case.history().since(time.time() - 1, "app")))
     case.history().require_no_overlap(pods=2)
     return max(case.history().gaps())
 
@@ -59,7 +60,8 @@ def survive_bad_releases(case, fields=None, **spec):
     old = start(case, release())
     second = container("second", image="images.test/second:1", command=["sleep", "999"])
     for name, workload, reason in (
-            ("a wrong image", release(image=MISSING_IMAGE), "pull"), ("a missing Secret", release(env=MISSING_SECRET), "not found"),
+            ("a wrong image", release(image=MISSING_IMAGE), "pull"),
+            ("a missing Secret", release(env=MISSING_SECRET), "not found"),
             ("no room", release(resources={"requests": {"cpu": 6400}}), "insufficient cpu"),
             ("a wrong second image", release(second), "pull")):
         known = blockages(case)
