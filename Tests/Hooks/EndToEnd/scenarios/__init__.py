@@ -6,8 +6,8 @@ Scenarios observe only what a user can: heartbeats, kubectl and the processes on
 # isort: off
 from . import cut_off, lifecycle, jobs, dns, entrypoints, processes, semaphore, rollouts, operations  # noqa: F401
 from . import giving_way, documents, timing, ordinary_sidecar, nodes, evictions, http_kvs, leases  # noqa: F401
-from . import adoption, releases, on_call, availability, off_switch  # noqa: F401
-from . import queueing, idle_keys, witness, hostile_load, outages, slow_writes  # noqa: F401
+from . import adoption, on_call, availability, off_switch  # noqa: F401
+from . import releases, queueing, idle_keys, witness, hostile_load, outages, slow_writes  # noqa: F401
 from . import chaos, cortex_api, stores, install  # noqa: F401
 # isort: on
 

@@ -9,8 +9,7 @@ from workloads import LABELS, PORT, application, beat_script, container, cron_jo
 from .availability import expect_webhook_alerts, without_webhooks
 from .documents import run_command
 from .evictions import fault
-from .releases import helm
-from .rollouts import HOLDER_LABEL, wait_for_rollout
+from .rollouts import HOLDER_LABEL, helm, wait_for_rollout
 
 PAGE = "docs/how-to/turn-off.md"
 

@@ -10,7 +10,7 @@ from commands import run
 from workloads import application, container, deployment, exec_action, lock, permit, probe
 
 from .availability import without_webhooks
-from .rollouts import start, wait_for_rollout
+from .rollouts import helm, start, wait_for_rollout
 
 MISSING_IMAGE = "images.test/missing:1"
 MISSING_SECRET = [{"name": "TOKEN", "valueFrom": {"secretKeyRef": {"name": "missing", "key": "token"}}}]
@@ -127,15 +127,6 @@ def slow_pull(case):
     require(started >= PULL_SECONDS, f"the pull was not slow: the new Pod ran after {started:.0f} s")
     case.measure(gap)
     return f"the new Pod ran after {started:.0f} s, and nothing ran for {gap:.2f} s"
-
-
-def helm(case, workload, *words):
-    chart = case.folder / "chart"
-    (chart / "templates").mkdir(parents=True, exist_ok=True)
-    (chart / "Chart.yaml").write_text("apiVersion: v2\nname: web\nversion: 1.0.0\n")
-    (chart / "templates/web.yaml").write_text(json.dumps(workload))
-    case.note(f"helm {' '.join(words)}")
-    return case.cluster.client("helm", *words, "web", chart, f"--namespace={case.namespace}", check=False)
 
 
 def running(case):

@@ -59,6 +59,15 @@ def roll(case, workload):
     return expect_rollout(case, workload)
 
 
+def helm(case, workload, *words):
+    chart = case.folder / "chart"
+    (chart / "templates").mkdir(parents=True, exist_ok=True)
+    (chart / "Chart.yaml").write_text("apiVersion: v2\nname: web\nversion: 1.0.0\n")
+    (chart / "templates/web.yaml").write_text(json.dumps(workload))
+    case.note(f"helm {' '.join(words)}")
+    return case.cluster.client("helm", *words, "web", chart, f"--namespace={case.namespace}", check=False)
+
+
 def standby_template(case, *containers):
     return case.template(*containers, annotations=lock(policy=None, standby="ready"))
 

@@ -359,13 +359,14 @@ spec:
         operations: [UPDATE]
         resources: [deployments]
         scope: "*"
-  matchConditions:
-    - name: not-an-excluded-namespace
-      expression: "!(request.namespace in ['kube-system', 'at-least-semaphore-pod-hook'])"
-    - name: was-guarded
-      expression: oldObject.spec.template.?metadata.?annotations[?'at-least-semaphore-pod-hook.kaidotio.github.io/at-least-semaphore-pod'].orValue('') == 'true'
+  variables:
+    - name: wasGuarded
+      expression: >-
+        !(request.namespace in ['kube-system', 'at-least-semaphore-pod-hook']) &&
+        oldObject.spec.template.?metadata.?annotations[?'at-least-semaphore-pod-hook.kaidotio.github.io/at-least-semaphore-pod'].orValue('') == 'true'
   validations:
     - expression: >-
+        !variables.wasGuarded ||
         object.spec.strategy.type == 'Recreate' || oldObject.status.?replicas.orValue(0) == 0 ||
         ['at-least-semaphore-pod-hook.kaidotio.github.io/at-least-semaphore-pod', 'at-least-semaphore-pod-hook.kaidotio.github.io/key'].all(name,
         object.spec.template.?metadata.?annotations[?name] == oldObject.spec.template.metadata.annotations[?name])

@@ -462,13 +462,14 @@ spec:
         operations: [UPDATE]
         resources: [deployments]
         scope: "*"
-  matchConditions:
-    - name: not-an-excluded-namespace
-      expression: "!(request.namespace in ['kube-system', 'exactly-one-pod-hook'])"
-    - name: was-guarded
-      expression: oldObject.spec.template.?metadata.?annotations[?'exactly-one-pod-hook.kaidotio.github.io/exactly-one-pod'].orValue('') == 'true'
+  variables:
+    - name: wasGuarded
+      expression: >-
+        !(request.namespace in ['kube-system', 'exactly-one-pod-hook']) &&
+        oldObject.spec.template.?metadata.?annotations[?'exactly-one-pod-hook.kaidotio.github.io/exactly-one-pod'].orValue('') == 'true'
   validations:
     - expression: >-
+        !variables.wasGuarded ||
         object.spec.strategy.type == 'Recreate' || oldObject.status.?replicas.orValue(0) == 0 ||
         ['exactly-one-pod-hook.kaidotio.github.io/exactly-one-pod', 'exactly-one-pod-hook.kaidotio.github.io/key'].all(name,
         object.spec.template.?metadata.?annotations[?name] == oldObject.spec.template.metadata.annotations[?name])

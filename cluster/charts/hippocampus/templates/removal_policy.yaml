@@ -17,13 +17,14 @@ spec:
         operations: [UPDATE]
         resources: [deployments]
         scope: "*"
-  matchConditions:
-    - name: not-an-excluded-namespace
-      expression: "!(request.namespace in ['kube-system', '{{ .name }}'])"
-    - name: was-guarded
-      expression: oldObject.spec.template.?metadata.?annotations[?'{{ $domain }}/{{ .guard }}'].orValue('') == 'true'
+  variables:
+    - name: wasGuarded
+      expression: >-
+        !(request.namespace in ['kube-system', '{{ .name }}']) &&
+        oldObject.spec.template.?metadata.?annotations[?'{{ $domain }}/{{ .guard }}'].orValue('') == 'true'
   validations:
     - expression: >-
+        !variables.wasGuarded ||
         object.spec.strategy.type == 'Recreate' || oldObject.status.?replicas.orValue(0) == 0 ||
         ['{{ $domain }}/{{ .guard }}', '{{ $domain }}/key'].all(name,
         object.spec.template.?metadata.?annotations[?name] == oldObject.spec.template.metadata.annotations[?name])
