@@ -30,7 +30,7 @@ struct RolloutRule: KeyRule {
   /// application that crashes is Ready for a moment at each start.
   private static let settlingTime = Duration.seconds(5)
   /// How long a rollout may stand still without an Event.
-  private static let patience = Duration.seconds(15)
+  private static let reportDelay = Duration.seconds(15)
   /// Limits the time for which the key's other rules wait.
   private static let deploymentsPerDecision = 4
   private static let advice = "set spec.strategy to type: Recreate"
@@ -54,7 +54,7 @@ struct RolloutRule: KeyRule {
       .sorted { Self.dueAt($0.value, view) < Self.dueAt($1.value, view) }
     for (uid, var next) in due.prefix(Self.deploymentsPerDecision) {
       next.checkedAt = view.now
-      let isOverdue = view.now - next.changedAt >= Self.patience
+      let isOverdue = view.now - next.changedAt >= Self.reportDelay
       switch try step(of: next.deployment, explains: isOverdue, view) {
       case .scaleDown(let revision): decision.actions.append(.scaleDown(revision))
       case .blocked(let note) where isOverdue: decision.actions += Self.report(note, &next, view)
