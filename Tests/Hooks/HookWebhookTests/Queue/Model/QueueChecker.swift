@@ -2,6 +2,8 @@
 struct QueueChecker {
   /// What an entry that cannot start may cost each one behind it.
   private static let delayPerDefect = 15.0
+  /// An older sidecar gives way after 15 seconds instead of 8.
+  private static let delayOfOldSidecar = 7.0
   /// What a handover may take while the cache is stale.
   private static let handoverTime = 1.5
 
@@ -11,8 +13,8 @@ struct QueueChecker {
   private var idleTimes: [String: Double] = [:]
   /// The part of that time for which each entry that cannot start is to blame, by both names.
   private var delays: [[String]: Double] = [:]
-  /// The Job that was resumed last, if it cannot start.
-  private var culprit: String?
+  /// The names of the Jobs, in the order of their resumptions.
+  private var resumptions: [String] = []
   /// Since when each Job has been resumed in vain, although all permits are held.
   private var exposedSince: [String: Double] = [:]
   private var epoch = (electedAt: 0.0, hasLateNode: false)
@@ -25,7 +27,7 @@ struct QueueChecker {
   }
 
   mutating func checkResumption(of job: ModelJob, _ cluster: ModelCluster) {
-    culprit = job.defect == nil ? nil : job.name
+    resumptions.append(job.name)
     if job.hasStartTime { fail("\(job.name) is resumed with the deadline of its last attempt") }
     let begun = cluster.jobs.filter { $0.ranAt.map { cluster.now - $0 < 25 } == true }
     let missing = begun.reduce(0) { $0 + Self.missingPermits(of: $1, cluster) }
@@ -90,8 +92,19 @@ struct QueueChecker {
     let used =
       cluster.holders.count { !$0.isFailing }
       + active.reduce(0) { $0 + Self.missingPermits(of: $1, cluster) }
-    let size = first.isIndexed && first.parallelism <= cluster.limit ? first.parallelism : 1
-    guard used + size <= cluster.limit else { return }
+    func fits(_ job: ModelJob) -> Bool {
+      let size = job.isIndexed && job.parallelism <= cluster.limit ? job.parallelism : 1
+      return used + size <= cluster.limit
+    }
+    guard fits(first) else { return }
+    // An earlier Job that needs several permits keeps the free ones until it has enough.
+    let isCollecting = cluster.jobs.enumerated().sorted {
+      Self.rank($0.1, at: $0.0) < Self.rank($1.1, at: $1.0)
+    }.prefix { $1 !== first }.contains { $1.isSuspended && !fits($1) }
+    // Of the Jobs that cannot start, the one that was resumed last has the turn.
+    let culprit = resumptions.reversed().lazy
+      .compactMap { name in cluster.jobs.first { $0.name == name } }
+      .first { !$0.isSuspended && !canStart($0) }
     let defects = Double(cluster.jobs.count { $0.defect != nil || !$0.otherLabels.isEmpty })
     let allowed =
       Self.delayPerDefect * defects + Self.handoverTime * (Double(cluster.jobs.count) - defects)
@@ -100,10 +113,11 @@ struct QueueChecker {
       if idleTimes[job.name, default: 0] > allowed {
         fail("\(job.name) has waited for a free key for over \(allowed) s")
       }
-      guard let culprit else { continue }
-      delays[[culprit, job.name], default: 0] += ModelCluster.tick
-      if delays[[culprit, job.name], default: 0] > Self.delayPerDefect {
-        fail("\(culprit) has delayed \(job.name) for over \(Self.delayPerDefect) s")
+      guard let culprit, !isCollecting else { continue }
+      let limit = Self.delayPerDefect + (culprit.hasOldSidecar ? Self.delayOfOldSidecar : 0)
+      delays[[culprit.name, job.name], default: 0] += ModelCluster.tick
+      if delays[[culprit.name, job.name], default: 0] > limit {
+        fail("\(culprit.name) has delayed \(job.name) for over \(limit) s")
       }
     }
   }
