@@ -67,6 +67,7 @@ nav:
       - docs/how-to/chrome-devtools-protocol-server.md
       - docs/how-to/namespace-policies.md
       - docs/how-to/certificates.md
+      - docs/how-to/control-plane.md
       - docs/how-to/stolen-token.md
       - docs/how-to/monitoring.md
       - docs/how-to/llm-providers.md

@@ -110,6 +110,8 @@ class Operations(unittest.TestCase):
             "docs/how-to/upgrade.md": INSTALLED,
             "docs/how-to/monitoring.md": "",
         }, OPERATIONS, substitutions={
+            # `make e2e ONLY=recovery` runs this on a release.
+            "helm rollback": "helm rollback --help",
             # Tests/Install runs these without a dry run.
             "--wait": "--dry-run=server",
             "-f .build/install.yaml": "-f .build/install.yaml --dry-run=client"})

@@ -6,6 +6,7 @@ import os
 import re
 import ssl
 import sys
+import time
 import unittest
 from unittest import mock
 
@@ -140,6 +141,7 @@ class Installation(unittest.TestCase):
         self.check_an_upgrade_that_disables_a_hook_is_an_uninstall(upgrade)
         self.assertEqual(self.endpoint(), endpoint)
         self.refuse("KEY_PREFIX .* while the guarded Pod default/writer exists", *upgrade, "--set=exactlyOne.env.KEY_PREFIX=a")
+        self.refuse("CERTIFICATE_MODE .* while the guarded Pod default/writer", *upgrade, "--set=certificates=cert-manager")
         self.refuse("use `helm upgrade hooks", "make", "install", "REGISTRY=registry.example/a", "BUILD=0")
 
         self.refuse(f"{HOOK}-pre-delete", "helm", "uninstall", "hooks")
@@ -288,6 +290,7 @@ class Installation(unittest.TestCase):
         endpoint = self.endpoint()
         self.refuse("Pod default/writer.*LOCK_MODE would change from 'kubernetes' to 'etcd'",
                     *install, "SET=store.type=etcd store.addresses={a:1} store.queueAddress=b:2")
+        self.check_the_certificate_mode_stays(*install, "SET=replicas=1")
         self.api.create(f"/api/v1/namespaces/{SEMAPHORE}/secrets", {"metadata": {"name": "pull"}})
         self.add_pod(SEMAPHORE, {"name": "redis"}, nodeName="", schedulerName="none")
         self.assertRegex(self.succeed(*install, "TAG=2", "SET=replicas=1 semaphore.enabled=false"),
@@ -297,6 +300,18 @@ class Installation(unittest.TestCase):
         self.assertEqual(self.endpoint(), endpoint)
         self.api.request("DELETE", f"/api/v1/namespaces/{SEMAPHORE}/secrets/pull")
         self.check_uninstall()
+
+    def check_the_certificate_mode_stays(self, *upgrade):
+        """The cluster has no cert-manager, so the installed Deployment pretends to use it. Being paused, it starts no Pod."""
+        def set_mode(mode):
+            self.succeed("kubectl", "set", "env", *deployment, f"CERTIFICATE_MODE={mode}")
+
+        deployment = (f"deployment/{HOOK}", f"--namespace={HOOK}")
+        self.succeed("kubectl", "rollout", "pause", *deployment)
+        set_mode("files")
+        self.refuse("Pod default/writer.*CERTIFICATE_MODE would change from 'files' to 'self-managed'", *upgrade)
+        set_mode("self-managed")
+        self.succeed("kubectl", "rollout", "resume", *deployment)
 
     def add_pod(self, hook, metadata, **changes):
         """Creates a Pod in a hook's namespace, with the spec of a replica but no owner."""
@@ -310,16 +325,17 @@ class Installation(unittest.TestCase):
             readiness.wait([HOOK])
 
     def check_old_replicas(self):
-        """A terminating replica delays the installer, but only until its grace period ends."""
-        def wait(deletion):
-            old = {"kind": "Pod", "metadata": {"name": "old", "deletionTimestamp": deletion}}
+        """A terminating replica delays the installer, but only for as long as it needs to stop."""
+        def wait(age):
+            end = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() - age + 930))
+            old = {"kind": "Pod", "metadata": {"name": "old", "deletionTimestamp": end, "deletionGracePeriodSeconds": 930}}
             with mock.patch.dict(os.environ, KUBECONFIG=str(self.api.kubeconfig)), \
                     mock.patch.object(readiness, "TIMEOUT", -1), \
                     mock.patch.object(readiness, "get", lambda *arguments: [*tools.get(*arguments), old]):
                 readiness.wait([HOOK])
 
-        self.assertRaisesRegex(tools.Failure, "the old replicas", wait, "9999-01-01T00:00:00Z")
-        wait("2000-01-01T00:00:00Z")
+        self.assertRaisesRegex(tools.Failure, "the old replicas", wait, 0)
+        wait(readiness.STOP_TIMEOUT + 1)
 
     def check_rights(self):
         def allowed(user, verb, resource, namespace="", name=""):
@@ -367,6 +383,9 @@ class Installation(unittest.TestCase):
                             ("/metadata/finalizers", ["example.test/a"])):
             with self.subTest(path):
                 self.assertIn("may change only caBundle", patch(path, value).text)
+        for name, text in ((f"{HOOK}-redis-0", "may evict only its own replicas"), (f"{HOOK}-5df558d9b7-96mzt", "not found")):
+            self.assertIn(text, self.api.send("POST", f"/api/v1/namespaces/{HOOK}/pods/{name}/eviction", {
+                "apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": name}}, token).text)
         for name, kind in (("other", "Opaque"), (f"{HOOK}-certificates", "example.test/a")):
             self.assertIn("may create only the Secret", self.api.send(
                 "POST", f"/api/v1/namespaces/{HOOK}/secrets", {"metadata": {"name": name}, "type": kind}, token).text)

@@ -297,7 +297,10 @@ struct SidecarRuntime: Sendable {
         switch try await poll(&waiter) {
         case .acquired(let value): return value
         case .queued(let delay, _):
-          try await wakeup.wait(timeout: (delay ?? interval).jittered, time: time)
+          let timeout = (delay ?? interval).jittered
+          let end = time.now + timeout
+          try await wakeup.wait(timeout: timeout, time: time)
+          waiter.wasWoken = time.now < end ? true : nil
         }
       }
     }

@@ -45,7 +45,7 @@ package final class WitnessClient: Sendable {
     var witness: (saved: Saved, client: StoreAPIClient)?
     var health = Health.good
     /// Keeps a holder that finds no usable witness from trying at each renewal.
-    var backoff = Backoff(.seconds(1) ... .seconds(60), jitter: 0.5...1)
+    var backoff = Backoff(.seconds(1) ... .seconds(20), jitter: 0.5...1)
     var nextBindAt = Duration.zero
   }
 
@@ -58,7 +58,7 @@ package final class WitnessClient: Sendable {
   /// The writes in one outage tolerance. A holder outlasts the rest of it after the last one.
   private static let writesPerTolerance = 7
   /// A bind follows only a write that was requested at most this long ago. The holder is without a
-  /// witness meanwhile, and a slow bind would conflict with the renewal that it then needs (rule 10).
+  /// witness meanwhile, and a slow bind would conflict with the renewal that it then needs (rule 11).
   private static let bindWindow = Duration.seconds(2.5)
   /// How many connections one attempt tries. Each reaches a random replica.
   private static let connectionsPerBind = 4

@@ -46,6 +46,8 @@ class Cluster(abc.ABC):
 
     #: The names of the nodes that run Pods.
     nodes: tuple[str, ...]
+    #: The names of further nodes, which join the cluster with `start_node`.
+    spare_nodes: tuple[str, ...] = ()
     #: The host:port of the registry, which nodes and webhooks use as a mirror of all others. It has no TLS.
     registry: str
     #: The `installation.Installation` of both hooks.

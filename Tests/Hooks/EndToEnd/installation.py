@@ -21,6 +21,8 @@ QUEUE, QUEUE_POD = "hippocampus-queue", f"{LOCK}-redis-0"
 STALE_SECONDS = 12
 # Of the Service `kubernetes`.
 API_PORT = 443
+# The scenarios choose the webhooks' nodes, so a policy of this name refuses the evictions that would spread them.
+PINNING = "scenarios-place-the-replicas"
 
 
 class Installation(abc.ABC):
@@ -46,6 +48,7 @@ class Installation(abc.ABC):
 
         `lock_variables` are environment variables for the webhook of exactly-one-pod-hook, until the next call.
         """
+        self._pin_replicas()
         with self.on_first_node():
             self._apply(self._variables(lock_variables))
             self.wait_until_ready()
@@ -86,6 +89,25 @@ class Installation(abc.ABC):
             yield
         finally:
             self.cluster.kubectl("uncordon", *self.cluster.nodes[1:])
+
+    @contextlib.contextmanager
+    def spreading(self):
+        """Lets the webhooks move their replicas for a `with` block, as they do in any other cluster."""
+        self.cluster.kubectl("delete", "validatingadmissionpolicybinding", PINNING)
+        try:
+            yield
+        finally:
+            self._pin_replicas()
+            self.restart(*HOOKS)
+
+    def _pin_replicas(self):
+        common = {"apiVersion": "admissionregistration.k8s.io/v1", "metadata": {"name": PINNING}}
+        rule = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["pods/eviction"]}
+        self.cluster.apply(
+            common | {"kind": "ValidatingAdmissionPolicy", "spec": {
+                "matchConstraints": {"resourceRules": [rule]},
+                "validations": [{"expression": "!request.userInfo.username.startsWith('system:serviceaccount:')"}]}},
+            common | {"kind": "ValidatingAdmissionPolicyBinding", "spec": {"policyName": PINNING, "validationActions": ["Deny"]}})
 
     def _variables(self, lock_variables=None):
         mirror = {"REGISTRY_MIRRORS": f"*=http://{self.cluster.registry}"}

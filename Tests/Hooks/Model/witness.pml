@@ -39,6 +39,10 @@ byte lateBinds;             /* a bit for each witness that an abandoned or repea
 bit seen[N];
 byte age[N];
 
+/* Whether a replica has read that both Nodes are deleted since the stored renewal, and the ticks since. */
+bit absent;
+byte absentAge;
+
 /* A's sidecar. The application runs while grant > 0. */
 byte grant = E, cap = G, trusted = NONE, saved = NONE;
 bit renewed, versionIsCurrent;       /* a renewal has just succeeded; it is still the last one */
@@ -58,7 +62,7 @@ inline written() {
   lateBinds = 0;
 #endif
 }
-inline stamp() { for (i : 0 .. N - 1) { seen[i] = 0; age[i] = 0 }; i = 0; stampAge = 0 }
+inline stamp() { for (i : 0 .. N - 1) { seen[i] = 0; age[i] = 0 }; i = 0; stampAge = 0; absent = 0; absentAge = 0 }
 inline endPromise() { p = IDLE; pTo = 0; pAge = 0 }
 inline endWrite() { w = IDLE; wTo = 0; wAge = 0; wIsBind = 0; wIsCurrent = 0 }
 
@@ -72,6 +76,7 @@ inline tick() {
   stampAge = MIN(stampAge + 1, OLDEST);
 #endif
   for (i : 0 .. N - 1) { age[i] = (seen[i] -> MIN(age[i] + 1, OLDEST) : 0) }; i = 0;
+  absentAge = (absent -> MIN(absentAge + 1, E) : 0);
   pAge = (p == IDLE -> 0 : MIN(pAge + 1, E));
   wAge = (w == IDLE -> 0 : MIN(wAge + 1, OLDEST))
 }
@@ -85,13 +90,25 @@ inline tick() {
 #else
 #define LIMIT(r) (witness == NONE || witness == r -> E : G)
 #endif
-#define EXPIRED(r) (owner == A && seen[r] && age[r] >= LIMIT(r))
+#ifdef NO_NODE_WAIT
+#define NODES_GONE absent
+#else
+#define NODES_GONE (absent && absentAge >= E)
+#endif
+#define EXPIRED(r) (owner == A && seen[r] && (age[r] >= LIMIT(r) || NODES_GONE && age[r] >= E))
+/* Anyone may delete the Node of one machine that runs. So if both are deleted, only one machine is
+ * known to be off: the witness's, or A's. One missing Node or a stale cache shows nothing. */
+#ifdef NO_NODE_PROOF
+#define WITNESS_IS_OFF (witness != NONE)
+#else
+#define WITNESS_IS_OFF (witness == GONE)
+#endif
 #ifdef NO_ID_CHECK
 #define ANSWERS(r) (p == SENT)
 #else
 #define ANSWERS(r) (p == SENT && pTo == r)
 #endif
-#ifdef NO_RETIRED_ID        /* also: a missing Pod or Node is taken for a dead witness */
+#ifdef NO_RETIRED_ID        /* also: a missing Pod is taken for a dead witness */
 #define MAY_HAND_BACK (witness != NONE)
 #else
 #define MAY_HAND_BACK (witness == GONE)
@@ -100,6 +117,7 @@ inline tick() {
 inline observe(r) { printf("replica %d sees the stored renewal\n", r); seen[r] = 1; age[r] = stampAge }
 inline restart(r) { printf("replica %d loses its memory\n", r); seen[r] = 0; age[r] = 0 }
 inline promise(r) { printf("replica %d promises\n", r); age[r] = 0; p = ANSWERED; pTo = 0 }
+inline readNodes() { printf("both Nodes are found deleted\n"); absent = 1 }
 inline replace(r) {         /* It dies, or erases its ID. The slot goes to a replica with a new ID. */
   printf("replica %d gets a new ID\n", r);
   restart(r);
@@ -258,6 +276,9 @@ active proctype system() {
   :: d_step { owner == A && (lateBinds & (1 << GONE)) -> storeBind(GONE) }
   :: d_step { owner == A && MAY_HAND_BACK -> handingBack = 1 }
   :: d_step { handingBack -> storeHandBack() }
+  :: d_step { owner == A && !absent && WITNESS_IS_OFF -> readNodes() }
+  :: d_step { owner == A && !absent && witness != NONE ->
+       printf("A's machine is off\n"); grant = 0; restartSidecar(); readNodes() }
   :: d_step { owner == A && expiring -> storeExpiry() }
   :: d_step { owner == A && lateRenewal -> storeRenewal() }
   :: d_step { owner == A && w == SENT && !wIsBind -> leaveCopy(); storeRenewal(); w = ANSWERED; wIsCurrent = 1 }
@@ -299,6 +320,9 @@ active proctype system() {
 #endif
 #ifdef BOTH_DIE
   :: d_step { owner == A && witness == GONE -> failover(BOTH_DIE) }; break
+#endif
+#ifdef NODES_DELETED
+  :: d_step { owner == A && absent -> failover(E) }; break
 #endif
   od
 }

@@ -36,7 +36,8 @@ store:
   # A Secret in each hook's namespace with any of username, password, ca.crt, tls.crt and tls.key.
   # With etcd, the semaphore uses it for etcd and for Redis.
   credentialsSecret: ""
-  # Lets `helm upgrade` change the store while guarded Pods exist. Two Pods can then hold one key.
+  # Lets `helm upgrade` change the store, or with Leases the certificates, while guarded Pods exist. Two Pods can
+  # then hold one key.
   allowChange: false
 
 # self-managed or cert-manager.
@@ -115,7 +116,7 @@ prometheusRule:
   # Where your pager can open docs/troubleshooting.md. Each alert links to its section there.
   runbookURL: ""
 
-# The remaining values apply to each hook's webhook.
+# The remaining values apply to each hook's webhook. With one replica, the holders on its node have no witness.
 replicas: 2
 
 # The ports that the Pods listen on. The Service's ports are always 443, 8080 and 9444.

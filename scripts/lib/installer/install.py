@@ -125,8 +125,10 @@ def _check_upgrade(objects: list, hooks: list) -> dict:
             raise Failure(f"{describe(others[0])} was installed in another way, such as Kustomize, and may use another "
                           "store. Upgrade it the same way, or stop all guarded Pods and remove it first.")
         old, new = _environment(existing, hook), _environment(objects, hook)
+        # With Leases, a sidecar reaches its store through the webhook, and trusts only the CA of its admission.
+        names = (*STORE_VARIABLES, *(["CERTIFICATE_MODE"] if new.get("LOCK_MODE") == "kubernetes" else []))
         changes = [f"{name} would change from {old.get(name, '')!r} to {new.get(name, '')!r}"
-                   for name in STORE_VARIABLES if old.get(name, "") != new.get(name, "")]
+                   for name in names if old.get(name, "") != new.get(name, "")]
         if changes and not switch("FORCE") and (pods := cluster.pods_with_sidecar(hook)):
             reason = bullets(changes) if old else "\n  they are left from an earlier installation with an unknown store"
             raise Failure(f"guarded Pods of {hook} exist:{bullets(pods)}\n"

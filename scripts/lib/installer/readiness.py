@@ -1,6 +1,7 @@
 """Waits until the hooks admit guarded Pods, and explains why if they do not."""
 
 import contextlib
+import datetime
 import os
 import time
 
@@ -9,6 +10,8 @@ from .tools import Failure, describe, get, kubectl, parse
 REVISION = "deployment.kubernetes.io/revision"
 # Seconds for which one state may last: an error, a webhook that runs but does not work, and anything else.
 ERROR_TIMEOUT, START_TIMEOUT, TIMEOUT = 15, 45, 180
+# Seconds after its deletion within which a replica has stopped. A witness first lets its holders move.
+STOP_TIMEOUT = 60
 
 
 def check_namespace() -> str:
@@ -51,9 +54,7 @@ def _obstacle(hook: str):
         return describe(deployment), "the rollout has not begun", TIMEOUT
     if all(status.get(count) == replicas for count in ("replicas", "updatedReplicas", "availableReplicas")):
         # The API server keeps its connections to a terminating replica, which responds with the old settings.
-        # A replica on a dead node never goes away, so it counts only until its grace period ends.
-        now = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
-        if any(item["kind"] == "Pod" and item["metadata"].get("deletionTimestamp", "") > now for item in found):
+        if any(item["kind"] == "Pod" and _is_stopping(item["metadata"]) for item in found):
             return f"the old replicas of {hook}", "they are stopping", TIMEOUT
         return _dry_run(hook, deployment["spec"]["template"]["spec"]["containers"][0]["image"])
 
@@ -67,6 +68,14 @@ def _obstacle(hook: str):
                   for condition in status.get("conditions", []) if condition["type"] == "ReplicaFailure"]
     return min(obstacles, key=lambda obstacle: obstacle[2],
                default=(describe(deployment), "the rollout is in progress", TIMEOUT))
+
+
+def _is_stopping(metadata: dict) -> bool:
+    """A replica on a dead node never goes away, so it counts only for as long as one needs to stop."""
+    if not (end := metadata.get("deletionTimestamp")):
+        return False
+    deleted = datetime.datetime.fromisoformat(end).timestamp() - metadata["deletionGracePeriodSeconds"]
+    return time.time() < deleted + STOP_TIMEOUT
 
 
 def _pod(pod: dict):

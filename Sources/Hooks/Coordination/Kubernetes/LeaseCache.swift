@@ -31,6 +31,7 @@ final class LeaseCache<State: LeaseState>: Sendable {
   private let bytesByNamespace = Mutex<[String: Int]>([:])
   private let eventTime = Mutex<Duration?>(nil)
   private let hasListed = Mutex(false)
+  private let latestVersion = Mutex<UInt64>(0)
   private let subscriber = Mutex<(@Sendable (NamespacedKey) -> Void)?>(nil)
 
   init(layout: LeaseLayout<State>, time: any TimeSource) {
@@ -47,6 +48,9 @@ final class LeaseCache<State: LeaseState>: Sendable {
 
   /// Whether the watch has ever listed all Leases, so that a missing entry means something.
   var isListed: Bool { hasListed.withLock { $0 } }
+
+  /// The highest resource version that this process has seen in any Lease.
+  var highestVersion: UInt64 { latestVersion.withLock { $0 } }
 
   /// Calls `receive` with the key of each later version of a tenant's Lease.
   func subscribe(_ receive: @escaping @Sendable (NamespacedKey) -> Void) {
@@ -65,6 +69,7 @@ final class LeaseCache<State: LeaseState>: Sendable {
     _ lease: KubernetesLease, for key: NamespacedKey, replacing outdated: UInt64? = nil
   ) throws(KubernetesError) -> Entry {
     let now = time.now
+    latestVersion.withLock { $0 = max($0, lease.version) }
     let (old, new) = try entries.withLock { entries throws(KubernetesError) -> (Entry?, Entry) in
       let old = entries[key]
       if let old, old.lease.version == lease.version {
@@ -74,9 +79,14 @@ final class LeaseCache<State: LeaseState>: Sendable {
       if let old, old.lease.version > lease.version, old.lease.version != outdated {
         return (old, old)
       }
-      replace(key, with: nil, in: &entries)
       let observer = TimestampObserver { old?.observations[$0] ?? now }
-      let state = try layout.state(of: lease, observer: observer)
+      let state: State
+      do throws(KubernetesError) {
+        state = try layout.state(of: lease, observer: observer)
+      } catch {
+        replace(key, with: nil, in: &entries)
+        throw error
+      }
       let new = Entry(
         lease: lease, state: state, seenAt: now, confirmedAt: now,
         observations: observer.observations)

@@ -3,6 +3,8 @@ package import PodContract
 
 /// A ``KeyState`` that can be kept in a Lease.
 package protocol LeaseState: KeyState {
+  /// The IDs of the waiters, in order.
+  var waiterIDs: [String] { get }
   /// The prefix of the Leases' names, and the value of their label.
   static var kind: String { get }
   /// Describes the holders for `kubectl get leases`. Nil if nothing is held.
@@ -53,6 +55,7 @@ extension LockState: LeaseState {
   }
 
   package var credentialIDs: [String] { owner?.credentialIDs ?? [] }
+  package var waiterIDs: [String] { waitQueue.ids }
   package var entryCount: Int { waitQueue.ids.count }
   package var freeAt: Duration? { owner?.expiresAt }
 
@@ -100,6 +103,7 @@ extension SemaphoreState: LeaseState {
   }
 
   package var credentialIDs: [String] { inFlight.flatMap { $0.credentialIDs ?? [] } }
+  package var waiterIDs: [String] { waitQueue.ids }
   package var entryCount: Int { inFlight.count + waitQueue.ids.count }
 
   package var freeAt: Duration? {

@@ -25,12 +25,15 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
   private static var recentAge: Duration { .seconds(5) }
   /// About the longest write that a heartbeat has time for.
   private static var slowWrite: Duration { .milliseconds(2500) }
+  /// Each handover wakes all waiters. Only so many of them, from the front, are worth a read.
+  private static var frontOfQueue: Int { 4 }
   private static var probeInterval: Duration { .seconds(2) }
   /// The delays after repeated conflicts with other replicas.
   private static var backoff: Backoff {
     Backoff(.milliseconds(2) ... .milliseconds(50), jitter: 0.5...1)
   }
 
+  let apiServer: KubernetesClient
   let client: LeaseClient
   let configuration: LeaseStoreConfiguration
   let layout: LeaseLayout<State>
@@ -41,6 +44,7 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
   private let turns: WriteTurns
   /// Until when writes count as slow, unless a fast one succeeds.
   private let slowUntil = Mutex<Duration?>(nil)
+  private let hasCheckedWrite = Atomic(false)
   private let outages = Mutex(OutageTracker())
   private let errors = Counter(label: "lock_store_errors_total", dimensions: [("node", "leases")])
   private let durations = Timer(
@@ -50,6 +54,7 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
     _ client: KubernetesClient, _ configuration: LeaseStoreConfiguration, time: any TimeSource,
     logger: Logger
   ) {
+    apiServer = client
     self.client = LeaseClient(
       client, namespace: configuration.namespace,
       label: "\(LeaseLayout<State>.label)=\(State.kind)")
@@ -212,15 +217,15 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
     _ change: StateChange<State, Result>, to entry: Entry?
   ) -> (State, Result) {
     var state = entry?.state ?? State()
-    let context = context(entry)
+    let context = context
     let result = change(&state, context)
     state.updateRollCall(context)
     return (state, result)
   }
 
-  private func context(_ entry: Entry?) -> ChangeContext {
+  private var context: ChangeContext {
     ChangeContext(
-      now: time.now, unixMilliseconds: time.unixMilliseconds, version: entry?.lease.version ?? 0,
+      now: time.now, unixMilliseconds: time.unixMilliseconds, version: cache.highestVersion,
       waiterLifetime: configuration.waiterLifetime,
       rollCallTimeout: configuration.rollCallTimeout,
       maximumWaiters: LeaseStoreConfiguration.maximumWaiters,
@@ -242,6 +247,21 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
   ) async throws(StoreError) -> State {
     if !configuration.isOneShot, let state = watchedState(key) { return state }
     return try await read(key, deadline: deadline)
+  }
+
+  package var observesRenewals: Bool { !configuration.isOneShot }
+
+  /// A waiter's watch and its requests can reach different replicas, and the one that woke it can be
+  /// some milliseconds ahead of this one.
+  package func catchUp(_ key: NamespacedKey, for waiter: Waiter, deadline: Duration) async {
+    guard waiter.wasWoken == true, let state = cache[key]?.state,
+      state.nextInQueue?.contains(waiter.id) != true,
+      state.waiterIDs.prefix(Self.frontOfQueue).contains(waiter.id)
+    else { return }
+    // During an outage, the cache must still answer in time.
+    _ = try? await time.withDeadline(time.now + (deadline - time.now) / 3) {
+      try await self.fetch(key)
+    }
   }
 
   package var isCurrent: Bool { cache.lastEventAt.map { time.now - $0 < Self.recentAge } ?? false }
@@ -314,6 +334,11 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
       // Reading needs no right to write.
       if configuration.isOneShot { return _ = try await client.get(name) }
       try await client.checkAccess(unusedName: name)
+      // Fencing tokens follow the highest version seen. A restored Lease has an old one, even if the
+      // restore has raised etcd's revision, so a replica writes once before it is ready.
+      guard !hasCheckedWrite.load(ordering: .relaxed) else { return }
+      try await writeProbe()
+      hasCheckedWrite.store(true, ordering: .relaxed)
     }
   }
 
@@ -425,7 +450,7 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
     let idleSince = time.now - configuration.idleTimeout
     for (key, entry) in cache.all where entry.lease.isTerminating || entry.seenAt <= idleSince {
       var state = entry.state
-      let isUnused = state.cleanUp(context(entry))
+      let isUnused = state.cleanUp(context)
       let deadline = time.now + BackgroundReleaser.timeout
       if state != entry.state {
         _ = try await update(key, deadline: deadline) { $0.cleanUp($1) }

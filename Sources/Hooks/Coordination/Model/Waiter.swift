@@ -8,6 +8,8 @@ package struct Waiter: Sendable, Hashable, Codable {
   package let id: String
   /// The ``QueuePosition/arrival`` that the store last returned, or nil before that.
   package var arrival: UInt64?
+  /// True in a request that follows a wakeup, which an older cache must not answer. Otherwise nil.
+  package var wasWoken: Bool?
 
   package init(id: String, arrival: UInt64? = nil) {
     self.id = id

@@ -10,7 +10,7 @@ package struct LockReport: StatusReport {
     let owner: LockRecord?
     let fencingToken: UInt64
     let waiters: [Holder]
-    let isFailoverDelayed: Bool
+    let witnessState: WitnessState?
   }
 
   package static let emptyMessage = "No locks are held."
@@ -31,7 +31,13 @@ package struct LockReport: StatusReport {
   package var state: State {
     State(
       key: key, owner: snapshot.owner?.record, fencingToken: snapshot.fencingToken,
-      waiters: waiters, isFailoverDelayed: snapshot.isFailoverDelayed)
+      waiters: waiters, witnessState: witnessState)
+  }
+
+  /// Nil if the lock is free, or its store has no witnesses.
+  var witnessState: WitnessState? {
+    guard snapshot.supportsWitness, snapshot.owner != nil else { return nil }
+    return snapshot.isFailoverDelayed ? .silent : snapshot.witness == nil ? .no : .yes
   }
 
   /// Why the lock does not pass on and what frees it, if its holder and its witness are both silent.
@@ -39,32 +45,36 @@ package struct LockReport: StatusReport {
     guard snapshot.isFailoverDelayed, let holder = snapshot.owner?.record.holder else { return nil }
     return TextTable.printable(
       "\(key): Pod \(holder.pod) and its witness \(snapshot.witness ?? "") are both silent, so the "
-        + "lock stays held for \(snapshot.owner?.timeLeft?.age ?? "-"). If the node "
-        + "\(holder.node ?? "of that Pod") is off, give it the taint "
-        + "node.kubernetes.io/out-of-service:NoExecute, or run `release --force` for this key.")
+        + "lock stays held until its outage tolerance is over, or one expiration after the Nodes of "
+        + "both are deleted. If the node \(holder.node ?? "of that Pod") is NotReady and off, give it "
+        + "the taint node.kubernetes.io/out-of-service:NoExecute. If a new machine has its name, or "
+        + "only its Node is deleted and it is off, run `release --force` for this key.")
   }
 
   /// Formats the locks and their waiters. Ages count up to `now`, in Unix seconds.
   package static func table(
     _ reports: [LockReport], now: Int, _ style: TextTable.Style = .plain
   ) -> String {
-    let header =
-      ["KEY", "POD", "NODE", "AGE", "TIME LEFT", "FENCING TOKEN"]
-      + (style.isWide ? HolderFormat.wideHeader : [])
-    return TextTable.text([header] + reports.map { $0.row(now: now, isWide: style.isWide) }, style)
+    let showsWitness = reports.contains { $0.snapshot.supportsWitness }
+    var header = ["KEY", "POD", "NODE", "AGE", "TIME LEFT", "FENCING TOKEN"]
+    if showsWitness { header.append("WITNESS") }
+    if style.isWide { header += HolderFormat.wideHeader }
+    let rows = reports.map { $0.row(now: now, showsWitness: showsWitness, isWide: style.isWide) }
+    return TextTable.text([header] + rows, style)
       + HolderFormat.waitersTable(reports.map { ($0.key, $0.waiters) }, now: now, style)
       + reports.compactMap(\.delayedFailover).map { "\nFailover is delayed: \($0)\n" }.joined()
   }
 
-  private func row(now: Int, isWide: Bool) -> [String] {
+  private func row(now: Int, showsWitness: Bool, isWide: Bool) -> [String] {
     var row = [key.description]
     if let owner = snapshot.owner {
       row += HolderFormat.cells(owner.record.holder, now: now)
-      row.append(owner.timeLeft?.age ?? "no expiry")
+      row.append(owner.timeLeft == .zero ? "unknown" : owner.timeLeft?.age ?? "no expiry")
     } else {
       row += ["(free)", "-", "-", "-"]
     }
     row.append(fencingToken.map { String($0) } ?? "-")
+    if showsWitness { row.append(witnessState?.rawValue ?? "-") }
     return isWide ? row + HolderFormat.wideCells(snapshot.owner?.record.holder) : row
   }
 

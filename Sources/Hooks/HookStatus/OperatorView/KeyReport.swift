@@ -10,6 +10,7 @@ protocol KeyReport: StatusReport {
   /// - Parameter permitLifetime: How long a permit lasts after a heartbeat.
   func holdings(permitLifetime: Duration) -> [(holder: Holder?, timeLeft: Duration?)]
   var fencingToken: UInt64? { get }
+  var witnessState: WitnessState? { get }
   func usage(_ history: PermitHistory?, at now: Duration) -> OperatorPage.Usage?
 }
 
@@ -27,6 +28,7 @@ extension LockReport: KeyReport {
 extension SemaphoreReport: KeyReport {
   var holderCount: Int { counts.inFlight }
   var fencingToken: UInt64? { nil }
+  var witnessState: WitnessState? { nil }
 
   func holdings(permitLifetime: Duration) -> [(holder: Holder?, timeLeft: Duration?)] {
     permits.map { ($0.holder, permitLifetime - $0.heartbeatAge) }

@@ -167,6 +167,7 @@ struct OperatorView<Report: KeyReport>: OperatorViewService {
     }
     return OperatorPage.Key(
       namespace: report.key.namespace, name: report.key.key, fencingToken: report.fencingToken,
+      witness: report.witnessState,
       usage: report.usage(history, at: time.now), holders: .init(holders, of: report.holderCount),
       waiting: .init(waiters, of: report.waitingCount))
   }

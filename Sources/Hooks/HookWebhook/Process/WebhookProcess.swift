@@ -154,10 +154,12 @@ package struct WebhookProcess {
       entries.append(.init(nodes, name: "nodes"))
     }
     for service in services + (control?.services ?? []) { entries.append(.init(service)) }
-    if control != nil, let client = cluster.makeClient(maximumConnections: 1) {
-      let placement = ReplicaPlacementMonitor(
-        client: client, replica: replica, namespace: cluster.namespace, time: time, logger: logger)
-      entries.append(.init(placement))
+    if control != nil, let nodes, let client = cluster.makeClient(maximumConnections: 1) {
+      let spreader = ReplicaSpreader(
+        client: client, nodes: nodes, replica: replica, namespace: cluster.namespace,
+        isWitness: api?.witness != nil, time: time,
+        logger: logger)
+      entries.append(.init(spreader, name: "replica spreader"))
     }
     if let limits { entries.append(.init(limits, name: "limits")) }
     if let view { entries.append(.init(view, name: "view")) }
@@ -176,7 +178,8 @@ package struct WebhookProcess {
     entries.append(.init(try probeServer(readiness, view)))
     entries.append(.init(admissionServer, name: "admission"))
     try await ServiceRunner(
-      entries, readiness: readiness, lameDuck: options.lameDuck, logger: logger
+      entries, readiness: readiness, lameDuck: options.lameDuck,
+      drain: { await api?.witness?.retire() }, logger: logger
     ).run()
   }
 

@@ -21,6 +21,14 @@ package struct KubernetesNode: Sendable {
   /// Whether it is not ready, and an operator has confirmed with a taint that it is off
   /// (https://kubernetes.io/docs/concepts/cluster-administration/node-shutdown/).
   package private(set) var isOutOfService = false
+  /// For ``NodeFit``.
+  private(set) var labels: JSONValue = [:]
+  private(set) var taints: [JSONValue] = []
+
+  /// Its operating system and architecture, such as `linux/amd64`.
+  package var platform: String {
+    ["os", "arch"].map { labels["kubernetes.io/\($0)"]?.string ?? "" }.joined(separator: "/")
+  }
 
   /// The key prefixes of the taints for conditions, for a cordon, for a node that starts, and for one
   /// that an autoscaler removes.
@@ -47,7 +55,9 @@ package struct KubernetesNode: Sendable {
     isReady = !taints.contains {
       [Self.unreachableTaint, "node.kubernetes.io/not-ready"].contains($0["key"]?.string)
     }
-    zone = try? node.field("metadata", "labels")?.field("topology.kubernetes.io/zone")?.string
+    self.taints = taints
+    labels = (try? node.field("metadata", "labels").map(JSONValue.init)) ?? [:]
+    zone = labels["topology.kubernetes.io/zone"]?.string
     for taint in taints where taint["effect"]?.string != "PreferNoSchedule" {
       guard let key = taint["key"]?.string, !Self.passingTaints.contains(where: key.hasPrefix)
       else { continue }
@@ -55,6 +65,15 @@ package struct KubernetesNode: Sendable {
     }
     isOutOfService =
       !isReady && taints.contains { $0["key"]?.string == "node.kubernetes.io/out-of-service" }
+  }
+}
+
+extension KubernetesClient {
+  /// Whether a Node of this name exists, by a consistent read.
+  ///
+  /// - Throws: `KubernetesError` if the request is refused or takes more than 5 seconds.
+  package func hasNode(named name: String) async throws(KubernetesError) -> Bool {
+    try await object(at: "/api/v1/nodes/\(PercentEncoding.encode(name))") != nil
   }
 }
 

@@ -45,6 +45,7 @@ package struct ServiceRunner: Sendable {
   private let entries: [Entry]
   private let readiness: Readiness
   private let lameDuck: Duration
+  private let drain: @Sendable () async -> Void
   private let grace: Duration
   private let signals: [UnixSignal]
   private let logger: Logger
@@ -58,18 +59,22 @@ package struct ServiceRunner: Sendable {
   ///   - readiness: Made unready as soon as the shutdown begins.
   ///   - lameDuck: How long to keep serving after a signal, while load balancers remove this
   ///     endpoint.
+  ///   - drain: Runs during the lame duck period, which lasts until it has returned. It must return on
+  ///     cancellation.
   ///   - grace: The maximum duration of the graceful shutdown.
   ///   - handlesSignals: `false` in tests, which trigger the shutdown through the task.
   ///   - logger: Receives the progress of the shutdown.
   ///   - abandon: Exits the process without waiting for the services.
   package init(
     _ entries: [Entry], readiness: Readiness = Readiness(), lameDuck: Duration = .zero,
-    grace: Duration = .seconds(20), handlesSignals: Bool = true, logger: Logger,
+    drain: @escaping @Sendable () async -> Void = {}, grace: Duration = .seconds(20),
+    handlesSignals: Bool = true, logger: Logger,
     abandon: @escaping @Sendable () -> Void = { _exit(1) }
   ) {
     self.entries = entries
     self.readiness = readiness
     self.lameDuck = lameDuck
+    self.drain = drain
     self.grace = grace
     self.signals = handlesSignals ? [.sigterm, .sigint] : []
     self.logger = logger
@@ -143,7 +148,7 @@ package struct ServiceRunner: Sendable {
     if case .stop(let reason) = first {
       logger.notice(
         "Stopping", metadata: ["reason": "\(reason)", "lameDuck": "\(lameDuck.text)"])
-      if lameDuck > .zero { await wait(lameDuck, orUntilNextOf: events) }
+      await waitForLameDuck(orUntilNextOf: events)
     }
     await group.triggerGracefulShutdown()
     do {
@@ -162,7 +167,16 @@ package struct ServiceRunner: Sendable {
     }
   }
 
-  private func wait(_ duration: Duration, orUntilNextOf events: AsyncStream<Event>) async {
-    try? await withDeadline(.now + duration) { for await _ in events { return } }
+  private func waitForLameDuck(orUntilNextOf events: AsyncStream<Event>) async {
+    await withTaskGroup(of: Void.self) { group in
+      group.addTask { for await _ in events { return } }
+      group.addTask {
+        let end = ContinuousClock.now + lameDuck
+        await drain()
+        try? await Task.sleep(until: end)
+      }
+      await group.next()
+      group.cancelAll()
+    }
   }
 }

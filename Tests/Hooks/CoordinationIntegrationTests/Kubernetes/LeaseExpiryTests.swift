@@ -68,6 +68,56 @@ extension LeaseTests {
       }
     }
 
+    @Test func aCommandShowsAndReleasesALockWhoseRenewalIsOldByTheTimeOfDay() async throws {
+      try await LeaseCluster.with { cluster in
+        let replica = try await cluster.addReplica()
+        let grant = try await replica.locks.take(key, as: holder)
+        let command = try await cluster.addReplica(clockOffset: .seconds(-86_400)) {
+          $0.isOneShot = true
+        }
+        try await cluster.server.send(
+          .PATCH, cluster.path(ofLock: key), ["spec": ["renewTime": "2001-01-01T00:00:00.000000Z"]])
+        #expect(try await command.locks.keys(deadline: later) == [key])
+        let owner = try await command.locks.inspect(key, deadline: later).owner
+        #expect(owner?.record.holder == holder)
+        #expect(owner?.timeLeft == .zero)
+        #expect(
+          try await command.locks.release(key, token: grant.token, podUID: "u1", deadline: later))
+        #expect(try await command.locks.keys(deadline: later).isEmpty)
+      }
+    }
+
+    @Test(arguments: [true, nil])
+    func onlyARequestAfterAWakeupIsAheadOfTheCache(wasWoken: Bool?) async throws {
+      try await LeaseCluster.with { cluster in
+        let (one, lagging) = try await (cluster.addReplica(), cluster.addReplica())
+        let grant = try await one.locks.take(key, as: holder)
+        var waiter = Waiter(id: "w1")
+        _ = try await lagging.contend(as: waiter)
+        try await waitUntil("the list") { lagging.locks.storage.cache.isListed }
+        lagging.proxy.holdEvents()
+        #expect(try await one.locks.release(key, token: grant.token, podUID: "u1", deadline: later))
+        waiter.wasWoken = wasWoken
+        #expect(try await (lagging.contend(as: waiter).grant != nil) == (wasWoken == true))
+      }
+    }
+
+    /// A restore that raises etcd's revision leaves the versions of the Leases as they were.
+    @Test func aFencingTokenIsNoLowerThanTheRevisionAtTheReplicasStart() async throws {
+      try await LeaseCluster.with { cluster in
+        let old = try await cluster.addReplica()
+        let grant = try await old.locks.take(key, as: holder)
+        _ = try await old.locks.release(key, token: grant.token, podUID: "u1", deadline: later)
+        let other = try await cluster.server.send(
+          .POST, cluster.leasesPath, ["metadata": ["name": "other"]])
+        let revision = try #require(
+          other["metadata"]?["resourceVersion"]?.string.flatMap { UInt64($0) })
+        let new = try await cluster.addReplica()
+        try await new.locks.check(deadline: later)
+        #expect(try await new.locks.take(key, as: holder).fencingToken > revision)
+      }
+    }
+
     @Test func aReplicaThatReportsALossStoresIt() async throws {
       try await LeaseCluster.with { cluster in
         let (one, other) = try await (cluster.addReplica(), cluster.addReplica())

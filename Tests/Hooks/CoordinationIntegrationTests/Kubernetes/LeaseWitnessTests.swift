@@ -1,3 +1,4 @@
+import Core
 import Kubernetes
 import LocalServers
 import Logging
@@ -139,6 +140,43 @@ extension LeaseTests {
         #expect(lock.promise() == .givenButUnfit)
         await lock.witness.handBack()
         #expect(try lock.other.witness(in: lock.directory).verify(ticket: lock.signedTicket) != nil)
+      }
+    }
+
+    @Test func aWitnessWhoseNodeAnEarlierVersionHasDroppedAsksToBeReplaced() async throws {
+      try await withBoundLock { lock async throws in
+        try await lock.witness.sendHeartbeat(until: later)
+        #expect(lock.promise() == .given)
+        try await lock.cluster.editState(ofLock: key) {
+          $0.replacing(#""node":"another-node","#, with: "")
+        }
+        try await lock.replica.observe(key, for: .zero)
+        #expect(lock.promise() == .givenButUnfit)
+      }
+    }
+
+    @Test func aRetiringWitnessPromisesUntilItsHolderHasMoved() async throws {
+      try await withBoundLock { lock async throws in
+        try await lock.witness.sendHeartbeat(until: later)
+        let hasRetired = Observed(false)
+        async let retirement: Void = {
+          await lock.witness.retire()
+          hasRetired.update { $0 = true }
+        }()
+        try await waitUntil("the retirement") { lock.promise() == .givenButUnfit }
+        lock.replica.clock.advance(by: .seconds(20))
+        let renewal = try await lock.replica.locks.extend(key, lock.grant.token, as: holder)
+        #expect(!hasRetired.current)
+        #expect(try await lock.witness.bind(after: #require(renewal.grant)).binding == nil)
+        await retirement
+      }
+    }
+
+    @Test func anyReplicaRemovesAnExpiredHolderFromItsLease() async throws {
+      try await withBoundLock { lock async throws in
+        try await lock.other.observe(key, for: Self.tolerance)
+        try await withTemporaryDirectory { await (try lock.other.witness(in: $0)).free(key) }
+        #expect(try await lock.replica.locks.isFree(key))
       }
     }
 

@@ -8,8 +8,9 @@ from cluster import Cluster
 from commands import run, wait_until
 
 from . import isolation
+from .control_plane import ACCEPTED_KEYS, ETCD, ETCD_DATA, SIGNING_KEY
 from .daemons import Switch
-from .network import CONTROL_PLANE, NODES, REGISTRY_PORT
+from .network import CONTROL_PLANE, NODES, REGISTRY_PORT, SPARE_NODES
 
 # A volume is used only once, and a cluster that is kept runs scenarios repeatedly.
 VOLUMES = 40
@@ -18,7 +19,8 @@ VOLUMES = 40
 class NamespaceCluster(Cluster):
     """A control plane and two nodes, each in its own namespaces."""
 
-    nodes = tuple(NODES)
+    nodes = tuple(name for name in NODES if name not in SPARE_NODES)
+    spare_nodes = SPARE_NODES
     registry = f"{CONTROL_PLANE}:{REGISTRY_PORT}"
 
     @contextlib.contextmanager
@@ -89,6 +91,21 @@ class NamespaceCluster(Cluster):
     def signal_api_server(self, number):
         pid = Switch(self.state, "kube-apiserver").pid()
         run(*self._enter_control_plane("--pid"), "sh", "-c", f"kill -{int(number)} {pid}")
+
+    def back_up_etcd(self, path):
+        run(*self.client_command(), "env", "ETCDCTL_API=3", "etcdctl", f"--endpoints={ETCD}", "snapshot", "save", path)
+
+    def restore_etcd(self, script):
+        """Replaces etcd's data while the API server is down. The script must write the new data to DIRECTORY."""
+        Switch(self.state, "etcd").turn_off()
+        inside = self._enter_control_plane("--mount")
+        run(*inside, "rm", "--recursive", ETCD_DATA)
+        run(*inside, "sh", "-ec", script.replace("DIRECTORY", ETCD_DATA))
+        Switch(self.state, "etcd").turn_on()
+
+    def service_account_keys(self):
+        """Returns the files with the signing key and with the accepted keys, which the API server reads at its start."""
+        return self.state / "control-plane" / SIGNING_KEY, self.state / "control-plane" / ACCEPTED_KEYS
 
     def node_log(self, node):
         logs = (self.state / node / f"{program}.log" for program in ("kubelet", "containerd"))

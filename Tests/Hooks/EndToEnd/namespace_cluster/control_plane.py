@@ -14,14 +14,16 @@ import registry
 from commands import run, wait_until
 
 from . import daemons, dns, isolation
-from .network import API_SERVICE, CONTROL_PLANE, NODES, REGISTRY_PORT, SERVICE_RANGE
+from .network import API_SERVICE, CONTROL_PLANE, NODES, REGISTRY_PORT, SERVICE_RANGE, SPARE_NODES
 
-ETCD = "http://127.0.0.1:2379"
+ETCD, ETCD_DATA = "http://127.0.0.1:2379", "/run/etcd"
+# In the control plane's folder: the key that signs service account tokens, and all keys that are accepted.
+SIGNING_KEY, ACCEPTED_KEYS = "signing.key", "accepted.keys"
 API_SERVER = f"https://{CONTROL_PLANE}:6443"
 
 
 class ControlPlane:
-    """All components share one certificate, which also signs service account tokens, and one administrator."""
+    """All components share one certificate, whose key also signs service account tokens at first, and one administrator."""
 
     def __init__(self, state):
         self.folder, self.kubeconfig = state / "control-plane", state / "kubeconfig"
@@ -29,40 +31,47 @@ class ControlPlane:
             self.folder, f"IP:{CONTROL_PLANE}", f"IP:{API_SERVICE}", "DNS:kubernetes.default.svc")
         self._token = secrets.token_hex()
         self._tls = ssl.create_default_context(cafile=self.certificate)
-        self._api_switch = daemons.Switch(state, "kube-apiserver")
+        self._state = state
 
     def start(self):
         self._write_kubeconfig()
         tokens = self.folder / "tokens.csv"
         tokens.write_text(f"{self._token},administrator,1,system:masters\n")
-        daemons.start(self.folder, "etcd-3.5", "--data-dir=/run/etcd", f"--listen-client-urls={ETCD}",
-                      f"--advertise-client-urls={ETCD}")
-        threading.Thread(target=self._run_api_server, args=[tokens], daemon=True).start()
+        for name in (SIGNING_KEY, ACCEPTED_KEYS):
+            (self.folder / name).write_bytes(self.key.read_bytes())
+        for name, start in (("etcd", self._start_etcd), ("kube-apiserver", lambda: self._start_api_server(tokens))):
+            threading.Thread(target=self._run_server, args=[daemons.Switch(self._state, name), start], daemon=True).start()
         wait_until("the API server", lambda: self.get("/api/v1/namespaces/default/services/kubernetes"))
         common = [f"--kubeconfig={self.kubeconfig}", "--leader-elect=false", "--secure-port=0"]
         daemons.start(self.folder, "kube-scheduler", *common)
         daemons.start(self.folder, "kube-controller-manager", *common, f"--root-ca-file={self.certificate}",
                       f"--service-account-private-key-file={self.key}", "--flex-volume-plugin-dir=/run/volume-plugins")
 
-    def _run_api_server(self, tokens):
-        """Starts and kills the API server as its switch says."""
+    @staticmethod
+    def _run_server(switch, start):
+        """Starts and kills a server as its switch says."""
         while True:
-            server = self._start_api_server(tokens)
-            self._api_switch.report_started(server.pid)
-            while self._api_switch.is_on():
+            server = start()
+            switch.report_started(server.pid)
+            while switch.is_on():
                 time.sleep(0.1)
             server.kill()
             server.wait()
-            self._api_switch.report_stopped()
-            while not self._api_switch.is_on():
+            switch.report_stopped()
+            while not switch.is_on():
                 time.sleep(0.1)
+
+    def _start_etcd(self):
+        return daemons.start(self.folder, "etcd-3.5", f"--data-dir={ETCD_DATA}", f"--listen-client-urls={ETCD}",
+                             f"--advertise-client-urls={ETCD}")
 
     def _start_api_server(self, tokens):
         return daemons.start(
             self.folder, "kube-apiserver", f"--etcd-servers={ETCD}", f"--advertise-address={CONTROL_PLANE}",
             f"--service-cluster-ip-range={SERVICE_RANGE}", f"--token-auth-file={tokens}", "--authorization-mode=RBAC",
             f"--tls-cert-file={self.certificate}", f"--tls-private-key-file={self.key}",
-            f"--service-account-key-file={self.key}", f"--service-account-signing-key-file={self.key}",
+            f"--service-account-key-file={self.folder / ACCEPTED_KEYS}",
+            f"--service-account-signing-key-file={self.folder / SIGNING_KEY}",
             "--service-account-issuer=https://kubernetes.default.svc", "--kubelet-preferred-address-types=InternalIP",
             # There is no kube-proxy in this namespace, so webhooks are called at the addresses of their Pods.
             "--enable-aggregator-routing")
@@ -103,6 +112,8 @@ def boot_node(state, name, switch):
 def run_nodes(state):
     """Boots and kills the nodes as their switches say."""
     running = {}
+    for name in SPARE_NODES:
+        daemons.Switch(state, name).turn_off()
     while True:
         for name in NODES:
             switch = daemons.Switch(state, name)

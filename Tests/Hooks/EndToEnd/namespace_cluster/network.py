@@ -17,4 +17,6 @@ class NodeAddresses:
     pod_range: str
 
 
-NODES = {f"node-{n}": NodeAddresses(f"10.88.0.1{n}", f"02:00:00:00:00:1{n}", f"10.89.{n}.0/24") for n in (1, 2)}
+NODES = {f"node-{n}": NodeAddresses(f"10.88.0.1{n}", f"02:00:00:00:00:1{n}", f"10.89.{n}.0/24") for n in (1, 2, 3, 4)}
+# These are off until a scenario starts them.
+SPARE_NODES = ("node-3", "node-4")

@@ -12,20 +12,25 @@ EXPIRATION = 60
 LIMIT = 90
 
 
+def deploy(case, workloads):
+    """Starts workloads, given as {name: (builder, annotations)}, and waits until they run."""
+    for name, (build, annotations) in workloads.items():
+        template = case.template(application(key=name), annotations=annotations)
+        template["metadata"]["labels"] = labels = LABELS | {"workload": name}
+        workload = build(template, 1) if build else pod(name, template)
+        workload["metadata"]["name"] = name
+        if build:
+            workload["spec"]["selector"] = {"matchLabels": labels}
+        case.apply(workload)
+    for name in workloads:
+        case.wait_for_heartbeat(key=name)
+
+
 def start(case, workloads):
-    """Starts workloads, given as {name: (builder, annotations)}, on the holder's node. Returns their Pods' UIDs."""
+    """Like `deploy`, on the holder's node. Returns their Pods' UIDs."""
     case.cluster.kubectl("cordon", case.standby_node)
     try:
-        for name, (build, annotations) in workloads.items():
-            template = case.template(application(key=name), annotations=annotations)
-            template["metadata"]["labels"] = labels = LABELS | {"workload": name}
-            workload = build(template, 1) if build else pod(name, template)
-            workload["metadata"]["name"] = name
-            if build:
-                workload["spec"]["selector"] = {"matchLabels": labels}
-            case.apply(workload)
-        for name in workloads:
-            case.wait_for_heartbeat(key=name)
+        deploy(case, workloads)
     finally:
         case.cluster.kubectl("uncordon", case.standby_node)
     return remaining(case)

@@ -2,14 +2,30 @@
 
 import json
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from case import require, scenario
-from workloads import LABELS, PORT, application, beat_script, container, cron_job, deployment, lock, service, shell, stateful_set
+from installation import LOCK
+from workloads import (
+    KEY,
+    LABELS,
+    PORT,
+    application,
+    beat_script,
+    container,
+    cron_job,
+    deployment,
+    lock,
+    service,
+    shell,
+    stateful_set,
+)
 
 from .availability import expect_webhook_alerts, without_webhooks
 from .documents import run_command
 from .evictions import fault
 from .rollouts import HOLDER_LABEL, helm, wait_for_rollout
+from .witness import kill_replicas, wait_for_witnesses
 
 PAGE = "docs/how-to/turn-off.md"
 
@@ -200,3 +216,49 @@ def holder_that_writes_rarely(case):
     case.wait("the unguarded Pod to run", lambda: len(case.history().pods) >= 2)
     case.history().require_no_overlap(pods=2)
     return "it waited until the holder had released, overlap 0"
+
+
+@scenario(alone=True, limit=420)
+def copy_is_force_deleted(case):
+    """Its kubelet has stopped, and the operator force-deletes a Pod that stays terminating."""
+    case.apply(deployment(case.template(annotations=lock(expiration=60), node=case.holder_node), replicas=1))
+    case.wait_for_heartbeat()
+    guard(case, "off", "deployment")
+    case.wait("the unguarded Pod to run", lambda: len(case.history().pods) == 2)
+    unguarded = case.history().pods[-1]
+    with fault(case, "stop the kubelet", case.cluster.stop_kubelet, case.cluster.start_kubelet), ThreadPoolExecutor() as pool:
+        command = pool.submit(guard, case, "on", "deployment", refusal="removed before its kubelet reported its end")
+        case.wait_for_pod(unguarded, "to be deleted", lambda pod: "deletionTimestamp" in pod["metadata"])
+        case.sleep(5)
+        case.delete(unguarded, "--force", "--grace-period=0")
+        command.result()
+        require(not case.list("pods"), "a guarded Pod was admitted")
+    case.wait("the unguarded Pod to end", lambda: not case.history().since(time.time() - 2))
+    guard(case, "on", "deployment")
+    case.wait("a guarded Pod to run", lambda: len(case.history().pods) == 3)
+    case.history().require_no_overlap(pods=3)
+    return "refused while the copy ran; overlap 0"
+
+
+@scenario(alone=True, store="leases", limit=600)
+def holder_is_known_to_have_stopped(case):
+    """Its node and its witness have died, so its lock outlasts the off switch."""
+    case.apply(deployment(case.template(annotations=lock(policy=None, expiration=60)), replicas=0))
+    case.cluster.kubectl("cordon", case.standby_node)
+    case.kubectl("scale", "deployment/workload", "--replicas=1")
+    holder = case.wait_for_heartbeat().pod
+    case.cluster.kubectl("uncordon", case.standby_node)
+    (witness,) = wait_for_witnesses(case, [KEY])
+    with fault(case, "kill the node", case.cluster.kill_node, case.cluster.start_node):
+        kill_replicas(case, [witness])
+        case.delete(holder, "--force", "--grace-period=0")
+    guard(case, "off", "deployment", options=f"--stopped {holder}")
+    case.wait("the unguarded Pod to run", lambda: len(case.history().pods) == 2)
+    guard(case, "on", "deployment", refusal="an earlier Pod still has the lock")
+    case.wait_for_heartbeat()
+    case.cluster.kubectl("exec", f"deployment/{LOCK}", f"--namespace={LOCK}", "--", f"/{LOCK}", "release", "--force",
+                         f"{case.namespace}/{KEY}")
+    guard(case, "on", "deployment")
+    case.wait("a guarded Pod to run", lambda: len(case.history().pods) == 3)
+    case.history().require_no_overlap(pods=3)
+    return "the copy ran on until the lock was released; overlap 0"

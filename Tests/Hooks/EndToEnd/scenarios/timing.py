@@ -3,13 +3,15 @@
 import random
 import statistics
 
-from case import require, scenario
-from workloads import application, exec_action, lock, probe
+from case import is_running, require, scenario
+from workloads import application, exec_action, lock, pod, probe
 
 ROUNDS = 7
 # The kubelet starts the application at its first cycle after the sidecar's start, so single starts differ by a second.
 # The median of only seven would vary by 0.17 s.
 START_ROUNDS = 25
+# The standbys that wait at once.
+BATCH = 10
 GUARANTEED = {"limits": {"cpu": "100m", "memory": "32Mi"}}
 
 
@@ -43,6 +45,29 @@ def handover(case):
 def handover_at_the_startup_gate(case):
     """With a startup probe, a standby waits at the sidecar's startup probe instead of in its supervisor."""
     return measure_handovers(case, application(startupProbe=probe(exec_action("true"))))
+
+
+@scenario(alone=True, store="leases", limit=1800)
+def three_hundred_handovers(case):
+    """A standby's watch and its requests reach either replica. If it misses a wakeup, the next comes a second later."""
+    names = [f"pod-{number}" for number in range(301)]
+    case.create(names[0])
+    case.wait_for_heartbeat(names[0])
+    for first in range(1, len(names), BATCH):
+        waiting = set(names[first:first + BATCH])
+        case.apply(*(pod(name, case.template()) for name in waiting))
+        for name in waiting:
+            case.wait_for_pod(name, "to wait", lambda each: is_running(each, "app"))
+        case.sleep(1)
+        for _ in waiting:
+            holder = case.history().runs[-1].pod
+            case.delete(holder)
+            case.wait("the next holder", lambda: case.history().runs[-1].pod != holder, interval=0.1)
+            case.sleep(0.3)
+    case.history().require_no_overlap(pods=len(names))
+    gaps = case.history().gaps()
+    case.measure(max(gaps))
+    return f"{len(gaps)} handovers took {describe(gaps)}; {sum(gap >= 1 for gap in gaps)} took a second or more"
 
 
 def compare_starts(case, resources):

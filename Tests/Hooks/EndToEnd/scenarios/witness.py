@@ -21,14 +21,14 @@ def status(case, *options):
                                 *options).stdout
 
 
-def wait_for_witnesses(case, keys):
+def wait_for_witnesses(case, keys, timeout=90):
     """Waits until each lock has a running replica as its witness, and returns those Pods."""
     def witnesses():
         replicas = {pod["metadata"]["name"]: pod for pod in case.cluster.hooks.webhooks()}
         locks = {each["key"]: replicas.get(each.get("witness")) for each in json.loads(status(case, "--output=json"))}
         found = [locks.get(f"{case.namespace}/{key}") for key in keys]
         return all(found) and found
-    return case.wait("the witnesses", witnesses, timeout=90)
+    return case.wait("the witnesses", witnesses, timeout)
 
 
 def start_pairs(case, count):

@@ -44,12 +44,27 @@ import Testing
     let report = LockReport(key: Self.reports[0].key, snapshot: snapshot)
     let text = LockReport.table([report], now: Self.now)
     for part in [
-      "Failover is delayed: demo/web: Pod web-1 and its witness hook-1", "held for 41s",
+      "Failover is delayed: demo/web: Pod web-1 and its witness hook-1",
+      "Nodes of both are deleted",
       "node node-1", "node.kubernetes.io/out-of-service", "release --force",
     ] {
       #expect(text.contains(part), "\(part)")
     }
     #expect(LockReport.json([report], now: Self.now).contains(#""failoverDelayed":true"#))
+  }
+
+  @Test(arguments: [(nil, false, "no"), ("hook-1", false, "yes"), ("hook-1", true, "silent")])
+  func aStoreWithWitnessesHasAColumnForThem(witness: String?, isDelayed: Bool, cell: String) {
+    var snapshot = Self.report(
+      "web", Holder(pod: "web-1", podUID: "uid", since: 0), timeLeft: .zero
+    ).snapshot
+    snapshot.supportsWitness = true
+    snapshot.witness = witness
+    snapshot.isFailoverDelayed = isDelayed
+    let lines = LockReport.table([LockReport(key: Self.reports[0].key, snapshot: snapshot)], now: 0)
+      .split(separator: "\n").map { $0.split(separator: " ").map(String.init) }
+    #expect(lines[0].last == "WITNESS")
+    #expect(lines[1].suffix(3) == ["unknown", "7", cell])
   }
 
   @Test func textIsAlignedUnderAHeader() {

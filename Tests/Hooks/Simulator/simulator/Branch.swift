@@ -16,6 +16,8 @@ enum Branch: String, CaseIterable {
   case renewedDirectly = "a Lease is renewed directly"
   case witnessBound = "witness bound"
   case freedByWitness = "freed the lock of a silent holder"
+  case freedWithoutNodes = "freed a lock whose Nodes were deleted"
+  case witnessRetired = "waiting for the holders to bind other witnesses"
   case handedBack = "handed locks back"
   case releasedDirectly = "a Lease is released directly"
   case deposedLeaderRenewed = "a deposed leader renews a lease"
@@ -24,7 +26,8 @@ enum Branch: String, CaseIterable {
     switch self {
     case .lockResumed, .lockLost, .evicted: kind.hook == .lock
     case .permitReclaimed, .permitLost: kind.hook == .semaphore
-    case .renewedDirectly, .witnessBound, .freedByWitness, .handedBack:
+    case .renewedDirectly, .witnessBound, .freedByWitness, .freedWithoutNodes, .witnessRetired,
+      .handedBack:
       kind == .init(hook: .lock, store: .leases)
     case .releasedDirectly: kind.store == .leases
     case .deposedLeaderRenewed: kind.store == .etcd

@@ -219,14 +219,19 @@ final class Simulation: @unchecked Sendable {
     try await sleep(duration)
   }
 
-  /// The API server is down for as long as a witness allows. It and the sidecar may restart meanwhile.
+  /// The API server is down for as long as a witness allows. The witness may be terminating, and it
+  /// and the sidecar may restart meanwhile.
   private func interruptControlPlane() async throws {
-    // A sidecar that has found no witness pauses for up to a minute.
+    // A sidecar that has found no witness tries again after a pause.
     try await sleep(.seconds(90))
     guard let holder = invariants.running.first, let witness = cluster.witness else {
       return world.fail("a healthy holder has no witness")
     }
     let duration = scenario.tolerance * 0.84 - min(scenario.lifetime * 2 / 3, .seconds(20))
+    if .random(probability: 0.3) {
+      nemesis.terminate(witness, gracePeriod: duration + .seconds(10))
+      try await sleep(.random(seconds: 0.01...2))
+    }
     nemesis.crash(cluster.api.host, for: duration, losesPower: .random())
     try await sleep(duration / 4)
     if .random() { nemesis.crash(witness, for: .random(seconds: 0.1...1)) }

@@ -139,13 +139,14 @@ import Testing
 
   /// Runs with a lame duck period and sends signals.
   private func run(
-    lameDuck: Duration, signals: [Int32], between: @Sendable (Readiness) async -> Void
+    lameDuck: Duration, drain: @escaping @Sendable () async -> Void = {}, signals: [Int32],
+    between: @Sendable (Readiness) async -> Void
   ) async throws {
     let started = Collected<Void>()
     let readiness = Readiness()
     let lines = Collected<[UInt8]>()
     let runner = ServiceRunner(
-      [.init(Waiting(started: started))], readiness: readiness, lameDuck: lameDuck,
+      [.init(Waiting(started: started))], readiness: readiness, lameDuck: lameDuck, drain: drain,
       grace: .seconds(3600), logger: lines.logger())
     try await withThrowingTaskGroup(of: Void.self) { tasks in
       tasks.addTask { try await runner.run() }
@@ -163,6 +164,23 @@ import Testing
     try await run(lameDuck: .milliseconds(50), signals: [SIGTERM]) { readiness in
       #expect(await readiness.health() == .unhealthy("shutting down"))
     }
+  }
+
+  @Test func aDrainOutlastsTheLameDuckTime() async throws {
+    let outcomes = Collected<Bool>()
+    try await run(
+      lameDuck: .zero,
+      drain: { outcomes.append((try? await Task.sleep(for: .milliseconds(50))) != nil) },
+      signals: [SIGTERM]
+    ) { _ in }
+    #expect(outcomes.all == [true])
+  }
+
+  @Test func aSecondSignalCancelsTheDrain() async throws {
+    try await run(
+      lameDuck: .zero, drain: { try? await Task.sleep(for: .seconds(3600)) },
+      signals: [SIGTERM, SIGINT]
+    ) { _ in }
   }
 
   @Test func aSecondSignalSkipsTheRestOfTheLameDuckTime() async throws {

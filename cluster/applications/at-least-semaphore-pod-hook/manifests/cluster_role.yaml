@@ -15,7 +15,7 @@ rules:
     verbs: [get, list, watch, patch]
   - apiGroups: [""]
     resources: [nodes]
-    verbs: [list, watch]
+    verbs: [get, list, watch]
   # Wakes controllers whose Pods were refused. A policy limits `patch` to one annotation of guarded ones,
   # and to lowering the replicas of a guarded ReplicaSet by one, which ends an old Pod in a rollout.
   - apiGroups: [apps]

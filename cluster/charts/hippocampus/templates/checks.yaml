@@ -61,7 +61,10 @@
   {{- end }}
 {{- end }}
 
-{{- /* A new store has no locks, so it would admit a second holder. `helm template` skips lookups. */}}
+{{- /*
+A new store has no locks, so it would admit a second holder. With Leases, so would a webhook that running sidecars
+do not trust. `helm template` skips lookups.
+*/}}
 {{- define "hippocampus.checkStore" }}
 {{- $installed := lookup "apps/v1" "Deployment" .name .name }}
 {{- if and $installed (not .Values.store.allowChange) }}
@@ -70,7 +73,11 @@
   {{- range (first $installed.spec.template.spec.containers).env }}
     {{- $_ := set $old .name (.value | default "") }}
   {{- end }}
-  {{- range $name := list "LOCK_MODE" "KEY_PREFIX" "REDIS_ADDRESSES" "QUEUE_REDIS_ADDRESS" "ETCD_ADDRESSES" }}
+  {{- $names := list "LOCK_MODE" "KEY_PREFIX" "REDIS_ADDRESSES" "QUEUE_REDIS_ADDRESS" "ETCD_ADDRESSES" }}
+  {{- if eq .Values.store.type "kubernetes" }}
+    {{- $names = append $names "CERTIFICATE_MODE" }}
+  {{- end }}
+  {{- range $name := $names }}
     {{- if ne (get $old $name) (get $new $name) }}
       {{- range (lookup "v1" "Pod" "" "").items }}
         {{- if and (hasKey (.metadata.labels | default dict) (print $.name ".kaidotio.github.io/managed")) (not (has .status.phase (list "Succeeded" "Failed"))) }}

@@ -35,7 +35,12 @@ spec:
       serviceAccountName: {{ .name }}
       automountServiceAccountToken: false
       enableServiceLinks: false
+      {{- if $isWitness }}
+      # A replica stops once its holders have other witnesses. They cannot move while the API server is down.
+      terminationGracePeriodSeconds: {{ dig "env" "OUTAGE_TOLERANCE_SECONDS" 0 .hook | int | max 900 | add 30 }}
+      {{- else }}
       terminationGracePeriodSeconds: 30
+      {{- end }}
       {{- if .Values.hostNetwork }}
       hostNetwork: true
       dnsPolicy: ClusterFirstWithHostNet
@@ -113,6 +118,9 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 2
             failureThreshold: 3
+            {{- if $isWitness }}
+            terminationGracePeriodSeconds: 30
+            {{- end }}
           readinessProbe:
             httpGet:
               path: /readyz

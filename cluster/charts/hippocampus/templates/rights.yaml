@@ -32,7 +32,7 @@ rules:
   {{- end }}
   - apiGroups: [""]
     resources: [nodes]
-    verbs: [list, watch]
+    verbs: [get, list, watch]
   # Wakes controllers whose Pods were refused. A policy limits `patch` to one annotation of guarded ones,
   # and to lowering the replicas of a guarded ReplicaSet by one, which ends an old Pod in a rollout.
   - apiGroups: [apps]
@@ -117,6 +117,12 @@ metadata:
   namespace: {{ .name }}
   labels: {{- include "hippocampus.labels" . | nindent 4 }}
 rules:
+  {{- if and $usesLeases (eq .key "exactlyOne") }}
+  # Spreads the witnesses again after a drain. A policy limits this to the webhook's own Pods.
+  - apiGroups: [""]
+    resources: [pods/eviction]
+    verbs: [create]
+  {{- end }}
   # The commands of images are saved for registry outages. A policy keeps the webhook from writing any
   # other ConfigMap, such as an administrator's limits.
   - apiGroups: [""]

@@ -50,11 +50,18 @@ package final class Witness: Service {
   package enum Promise: String, Sendable, Codable {
     /// The witness will not free the lock for its TTL.
     case given
-    /// The same, but the witness lacks the API server or is too close to the holder. The holder
-    /// should bind another if it can.
+    /// The same, but the witness lacks the API server, is too close to the holder, or is about to
+    /// stop. The holder should bind another if it can.
     case givenButUnfit
     /// The lock is lost or revoked, or has another witness.
     case declined
+  }
+
+  /// Why a lock is freed. The raw value is the message in the log.
+  private enum Ending: String {
+    case silent = "freed the lock of a silent holder"
+    case expired = "freed an expired lock"
+    case nodesDeleted = "freed a lock whose Nodes were deleted"
   }
 
   private static let heartbeatInterval = Duration.seconds(5)
@@ -64,6 +71,8 @@ package final class Witness: Service {
   /// No lock has a longer TTL, so older promises can be forgotten.
   private static let promiseRetention = Duration.seconds(
     2 * LeaseStoreConfiguration.maximumExpiration)
+  /// A holder asks for a promise every 8 seconds, and binds another witness after two unfit ones.
+  private static let moveTime = Duration.seconds(30)
   private static let handBackTimeout = Duration.seconds(10)
   private static let concurrentWrites = 16
   /// The most locks that wait to be freed. The releaser would drop jobs beyond its own limit.
@@ -72,6 +81,7 @@ package final class Witness: Service {
   private let settings: Settings
   private let storage: LeaseStorage<LockState>
   private let nodes: Informer<KubernetesNode>
+  private let deletedNodes: DeletedNodeCheck
   private let time: any TimeSource
   private let logger: Logger
   private let id: String
@@ -84,6 +94,7 @@ package final class Witness: Service {
   /// The locks for which the releaser has a job.
   private let beingFreed = Mutex<Set<NamespacedKey>>([])
   private let lastHeartbeat = Mutex<Duration?>(nil)
+  private let isRetiring = Atomic(false)
   private let delayedLocks = Gauge(label: "locks_with_delayed_failover")
 
   /// Reads the replica's key, or creates one.
@@ -105,6 +116,8 @@ package final class Witness: Service {
     self.logger = logger
     storage = store.storage
     time = store.time
+    deletedNodes = DeletedNodeCheck(
+      client: storage.apiServer, nodes: nodes, time: time, logger: logger)
   }
 
   /// Frees the locks of silent holders. On graceful shutdown, hands the other locks back.
@@ -140,10 +153,12 @@ package final class Witness: Service {
     let record = record(toleranceSeconds: min(toleranceSeconds, settings.maximumToleranceSeconds))
     let key = key.withLock { $0 }
     let owner = try await storage.update(lock, deadline: deadline) { [self] state, context in
-      let mayWitness = key != nil && isFarEnough(from: state.owner)
+      let mayWitness = key != nil && isSuitable(for: state.owner)
       return state.bind(mayWitness ? record : nil, podUID: podUID, after: renewalID, context)
     }
     guard let key, let owner, owner.witness != nil else { return (nil, owner?.renewal.at.id) }
+    // The holder relies on this witness from now on.
+    promises.withLock { $0[lock] = time.now }
     let ticket = WitnessTicket(key: lock, podUID: podUID, tokenID: owner.token.publicID)
     let binding = WitnessBinding(
       host: settings.host, port: settings.port, ticket: key.sign(ticket),
@@ -168,15 +183,19 @@ package final class Witness: Service {
       else { return .declined }
     }
     promises.withLock { $0[ticket.key] = time.now }
-    return isConnected && isFarEnough(from: owner) ? .given : .givenButUnfit
+    // A replica of an earlier version drops the Node when it writes the Lease. A new bind restores it.
+    let lacksNode = owner != nil && owner?.witness?.node == nil
+    return isConnected && isSuitable(for: owner) && !lacksNode ? .given : .givenButUnfit
   }
 
   private func record(toleranceSeconds: Int = 0) -> WitnessRecord {
-    WitnessRecord(id: id, replica: settings.replica, toleranceSeconds: toleranceSeconds)
+    WitnessRecord(
+      id: id, replica: settings.replica, node: settings.node, toleranceSeconds: toleranceSeconds)
   }
 
-  private func isFarEnough(from owner: LockState.Owner?) -> Bool {
-    placement.allows(witnessOn: settings.node, holderOn: owner?.holder.node)
+  private func isSuitable(for owner: LockState.Owner?) -> Bool {
+    !isRetiring.load(ordering: .relaxed)
+      && placement.allows(witnessOn: settings.node, holderOn: owner?.holder.node)
   }
 
   private var placement: WitnessPlacement {
@@ -215,15 +234,19 @@ package final class Witness: Service {
       let now = time.now
       var next = now + .seconds(1)
       var delayedCount = 0
-      for (lock, entry) in storage.cache.all {
+      var withoutNodes: Set<NamespacedKey> = []
+      for (lock, entry) in storage.cache.all where lock.isTenantKey {
         guard let owner = entry.state.owner else { continue }
-        if let end = end(of: lock, owner) {
-          if end <= now { freeInBackground(lock) } else { next = min(next, end) }
-        }
-        guard isFailoverDelayed(owner, now: now) else { continue }
-        delayedCount += 1
-        if isOutOfService(owner) { freeInBackground(lock) }
+        let isDelayed = isFailoverDelayed(owner, now: now)
+        if isDelayed { delayedCount += 1 }
+        if ending(of: lock, owner, now: now) != nil { freeInBackground(lock) }
+        if let end = end(of: lock, owner), now < end { next = min(next, end) }
+        guard deletedNodes.seemDeleted(owner) else { continue }
+        withoutNodes.insert(lock)
+        let needsRead = deletedNodes.proofTime(of: lock, owner).map { isDelayed && $0 <= now }
+        if needsRead ?? true { freeInBackground(lock) }
       }
+      deletedNodes.retain(withoutNodes)
       delayedLocks.record(delayedCount)
       promises.withLock { promises in
         for (lock, at) in promises where now - at >= Self.promiseRetention { promises[lock] = nil }
@@ -257,30 +280,87 @@ package final class Witness: Service {
     return storage.cache[witness.heartbeatKey]?.state.ownership(now: now) == nil
   }
 
-  private func isOutOfService(_ owner: LockState.Owner) -> Bool {
-    placement.isOutOfService(owner.holder.node)
+  /// Returns nil while a lock must stay.
+  ///
+  /// - Parameter provenAfter: The renewal since which the Nodes are proven to be deleted.
+  private func ending(
+    of lock: NamespacedKey, _ owner: LockState.Owner, now: Duration, provenAfter: Timestamp? = nil
+  ) -> Ending? {
+    if let end = end(of: lock, owner), end <= now { return .silent }
+    // Admission would ignore this owner, but `status` shows a lock as held while its Lease names one.
+    if owner.expiresAt <= now { return .expired }
+    guard isFailoverDelayed(owner, now: now) else { return nil }
+    if placement.isOutOfService(owner.holder.node) { return .silent }
+    return provenAfter == owner.renewal.at ? .nodesDeleted : nil
   }
 
   /// Frees a lock if it is still due in the version of the Lease that the write replaces. A later
   /// promise is of no use to the holder, whose grant has ended (rule 5).
   func free(_ lock: NamespacedKey) async {
-    let holder = try? await HedgedRequest(time: time).run { [self] deadline in
-      try await storage.update(lock, deadline: deadline) { [self] state, context -> Holder? in
-        guard let owner = state.owner else { return nil }
-        let isDue = end(of: lock, owner).map { $0 <= context.now } ?? false
-        guard isDue || isFailoverDelayed(owner, now: context.now) && isOutOfService(owner) else {
-          return nil
-        }
+    let proof = await proveDeletionOfNodes(lock)
+    let freed = try? await HedgedRequest(time: time).run { [self] deadline in
+      try await storage.update(lock, deadline: deadline) {
+        [self] state, context -> (holder: Holder, ending: Ending)? in
+        guard let owner = state.owner,
+          let ending = ending(of: lock, owner, now: context.now, provenAfter: proof)
+        else { return nil }
         state.owner = nil
-        return owner.holder
+        return (owner.holder, ending)
       }
     }
-    guard let holder else { return }
+    guard let freed else { return }
     logger.notice(
-      "freed the lock of a silent holder", metadata: ["key": "\(lock)", "pod": "\(holder.pod)"])
+      "\(freed.ending.rawValue)", metadata: ["key": "\(lock)", "pod": "\(freed.holder.pod)"])
   }
 
-  // MARK: Handing back
+  /// Returns the lock's last renewal if its Nodes have been deleted for long enough since then.
+  private func proveDeletionOfNodes(_ lock: NamespacedKey) async -> Timestamp? {
+    guard let owner = storage.cache[lock]?.state.owner, deletedNodes.seemDeleted(owner),
+      await deletedNodes.prove(lock, owner)
+    else { return nil }
+    return owner.renewal.at
+  }
+
+  // MARK: Stopping
+
+  /// Asks the holders to bind other witnesses, and returns when the replica can stop without harm.
+  /// The store API must be served until then.
+  ///
+  /// Holders cannot move during an outage of the API server, so their time starts over after
+  /// one. This returns on cancellation.
+  package func retire() async {
+    isRetiring.store(true, ordering: .relaxed)
+    var end = time.now + Self.moveTime
+    if hasHolders { logger.notice("waiting for the holders to bind other witnesses") }
+    while hasHolders {
+      if let last = lastHeartbeat.withLock({ $0 }), time.now - last < Self.heartbeatInterval * 2 {
+        if last >= end { return }
+      } else if await isRefused() {
+        if time.now >= end { return }
+      } else {
+        end = time.now + Self.moveTime
+      }
+      guard (try? await time.sleep(for: .seconds(1))) != nil else { return }
+    }
+  }
+
+  /// Whether a holder has asked for a promise recently, and is not known to have left.
+  private var hasHolders: Bool {
+    let recent = promises.withLock { $0.filter { time.now - $0.value < Self.moveTime } }
+    return recent.keys.contains {
+      !storage.cache.isListed || storage.cache[$0]?.state.owner?.witness?.id == id
+    }
+  }
+
+  /// A replica whose rights were removed, as by an uninstallation, has no outage to wait out.
+  private func isRefused() async -> Bool {
+    do throws(KubernetesError) {
+      _ = try await storage.client.get(storage.layout.name(of: record().heartbeatKey))
+      return false
+    } catch {
+      return error.kind == .forbidden
+    }
+  }
 
   /// Removes this witness from its Leases, so that they expire without it. If the API server is down,
   /// the key stays, and the next container goes on with it.

@@ -9,7 +9,7 @@ struct WitnessPlacement: Sendable {
   var isListed = false
 
   /// A witness must be on another node if another node could run its holder, and in another zone if
-  /// another zone could. Otherwise no Pod would take over anyway.
+  /// another zone could. Otherwise only a new node could take over, and the old Node is deleted then.
   func allows(witnessOn witness: String, holderOn holder: String?) -> Bool {
     guard let holder else { return true }
     let tolerated = nodes[holder]?.lastingTaints ?? []

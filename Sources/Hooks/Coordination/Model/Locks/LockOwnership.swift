@@ -4,7 +4,7 @@ import PodContract
 package struct LockOwnership: Sendable, Hashable {
   /// The owner's token and Pod.
   package let record: LockRecord
-  /// The remaining TTL, or nil if the lock has none.
+  /// The remaining TTL, or nil if the lock has none. Zero if the reader cannot tell how much is left.
   package let timeLeft: Duration?
   /// Whether the lock is free and `record` describes the first waiter instead of an owner.
   package let isWaiting: Bool

@@ -6,6 +6,8 @@ package struct LockSnapshot: Sendable {
   package let fencingToken: UInt64
   /// The waiting Pods in arrival order. A long queue is truncated.
   package let waiters: [Holder]
+  /// Whether locks in this store can have a ``Witness``.
+  package var supportsWitness = false
   /// The webhook Pod that is the lock's ``Witness``, if it has one.
   package var witness: String?
   /// Whether the holder and its witness are both silent, so that nobody frees the lock on time.

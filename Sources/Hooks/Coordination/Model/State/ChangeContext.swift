@@ -4,7 +4,7 @@ package struct ChangeContext: Sendable {
   let now: Duration
   /// The time of day.
   var unixMilliseconds = 0
-  /// The storage's version of the state that is being changed, or 0 if it has no versions.
+  /// The highest version that the storage is known to have reached, or 0 if it has no versions.
   var version: UInt64 = 0
   /// How long an entry of the wait queue lives without a renewal.
   var waiterLifetime = Waiter.lifetime

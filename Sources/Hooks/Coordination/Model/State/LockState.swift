@@ -25,6 +25,7 @@ package struct LockState: KeyState {
     /// How long the lock lasts after its renewal. Only its witness knows whether it ends earlier.
     var lifetime: Duration { max(renewal.ttl, witness?.tolerance ?? .zero) }
     var expiresAt: Duration { renewal.at.observedAt + lifetime }
+    var record: LockRecord { LockRecord(token: token, holder: holder) }
 
     /// Changes the witness. That counts as a renewal, because no other process knows what the
     /// previous one has promised.
@@ -68,7 +69,7 @@ package struct LockState: KeyState {
         return .taken(.waiting(first, position: position))
       }
       if let waiter { waitQueue.leave(waiter) }
-      // The version keeps tokens increasing if the state is deleted and created again.
+      // The version keeps tokens increasing if the state is deleted and created again, or restored.
       fencingToken = max(min(fencingToken, .max - 1) + 1, context.version)
       owner = Owner(token: token, holder: holder, renewal: Renewal(ttl: ttl, context))
     }
@@ -120,8 +121,7 @@ package struct LockState: KeyState {
   func ownership(now: Duration, position: QueuePosition? = nil) -> LockOwnership? {
     guard let owner, owner.expiresAt > now else { return nil }
     return LockOwnership(
-      record: LockRecord(token: owner.token, holder: owner.holder),
-      timeLeft: owner.expiresAt - now, position: position)
+      record: owner.record, timeLeft: owner.expiresAt - now, position: position)
   }
 
   private func grant(_ token: Token, validUntil: Duration) -> LockGrant {

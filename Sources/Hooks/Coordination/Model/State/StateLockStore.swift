@@ -13,6 +13,7 @@ package struct StateLockStore<Storage: StateStorage<LockState>>: LockStore {
   ) async throws(StoreError) -> LockAcquisition {
     let token = Token.random()
     let validUntil = validUntil(ttl)
+    if let waiter { await storage.catchUp(key, for: waiter, deadline: deadline) }
     // A waiter asks again, so an outdated refusal costs it little. A refused admission is final.
     return try await storage.update(key, allowsCached: waiter != nil, deadline: deadline) {
       $0.acquire(with: token, as: holder, ttl: ttl, waiter: waiter, validUntil: validUntil, $1)
@@ -68,7 +69,8 @@ package struct StateLockStore<Storage: StateStorage<LockState>>: LockStore {
     _ key: NamespacedKey, deadline: Duration
   ) async throws(StoreError) -> LockSnapshot {
     let state = try await storage.read(key, deadline: deadline)
-    var snapshot = state.snapshot(now: time.now)
+    var snapshot = snapshot(of: state)
+    snapshot.supportsWitness = true
     guard snapshot.owner != nil, let owner = state.owner, let witness = owner.witness else {
       return snapshot
     }
@@ -90,7 +92,7 @@ package struct StateLockStore<Storage: StateStorage<LockState>>: LockStore {
 
   package func keys(deadline: Duration) async throws(StoreError) -> [NamespacedKey] {
     let states = try await storage.readAll(deadline: deadline)
-    return states.filter { $0.value.ownership(now: time.now) != nil }.keys
+    return states.filter { snapshot(of: $0.value).owner != nil }.keys
       .filter(\.isTenantKey).sortedByName()
   }
 
@@ -107,6 +109,17 @@ package struct StateLockStore<Storage: StateStorage<LockState>>: LockStore {
   }
 
   package func run() async throws { try await storage.run() }
+
+  /// An estimate never makes a lock look free, because the webhooks may have seen its renewal later.
+  private func snapshot(of state: LockState) -> LockSnapshot {
+    let snapshot = state.snapshot(now: time.now)
+    guard !storage.observesRenewals, snapshot.owner == nil, let owner = state.owner else {
+      return snapshot
+    }
+    return LockSnapshot(
+      owner: LockOwnership(record: owner.record, timeLeft: .zero),
+      fencingToken: snapshot.fencingToken, waiters: snapshot.waiters)
+  }
 
   private func validUntil(_ ttl: Duration) -> Duration {
     time.now + (allowsForClockDrift ? ttl.minusClockDrift : ttl)

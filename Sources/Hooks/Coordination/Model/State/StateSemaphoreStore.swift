@@ -34,7 +34,8 @@ package struct StateSemaphoreStore<Storage: StateStorage<SemaphoreState>>: Semap
   package func joinWaitQueue(
     _ key: NamespacedKey, _ waiter: Waiter, as holder: Holder, deadline: Duration
   ) async throws(StoreError) -> (position: QueuePosition, counts: SemaphoreCounts) {
-    try await storage.update(key, allowsCached: true, deadline: deadline) { state, context in
+    await storage.catchUp(key, for: waiter, deadline: deadline)
+    return try await storage.update(key, allowsCached: true, deadline: deadline) { state, context in
       let position = state.waitQueue.join(waiter, holder, context)
       return (position, state.counts(staleAfter: staleAfter, now: context.now))
     }

@@ -4,6 +4,9 @@ package import PodContract
 package protocol StateStorage<State>: CoordinationStore {
   associatedtype State: KeyState
 
+  /// Whether reads know the age of each renewal. If not, ages are estimates from the time of day.
+  var observesRenewals: Bool { get }
+
   /// Applies `change` atomically. It can be called several times, and only the last call counts.
   ///
   /// - Parameters:
@@ -28,6 +31,10 @@ package protocol StateStorage<State>: CoordinationStore {
   /// Returns a state that was current a few seconds ago or later.
   func readRecent(_ key: NamespacedKey, deadline: Duration) async throws(StoreError) -> State
 
+  /// Makes sure that a waiter's next cached result is not older than the change that woke it. This is
+  /// best effort.
+  func catchUp(_ key: NamespacedKey, for waiter: Waiter, deadline: Duration) async
+
   /// Returns the current state of every key.
   func readAll(deadline: Duration) async throws(StoreError) -> [NamespacedKey: State]
 
@@ -37,6 +44,10 @@ package protocol StateStorage<State>: CoordinationStore {
 }
 
 extension StateStorage {
+  package var observesRenewals: Bool { true }
+
+  package func catchUp(_ key: NamespacedKey, for waiter: Waiter, deadline: Duration) async {}
+
   package func readRecent(
     _ key: NamespacedKey, deadline: Duration
   ) async throws(StoreError) -> State {

@@ -6,12 +6,16 @@ import PodContract
 /// A Kubernetes cluster with one hook, its store, three nodes, and a guarded ReplicaSet and Jobs.
 // Confined to the scheduler's thread.
 final class Cluster: @unchecked Sendable {
+  private static let unreachableTaint: JSONValue = [
+    "key": "node.kubernetes.io/unreachable", "effect": "NoExecute",
+  ]
+
   let world: World
   let scenario: Scenario
   let api: APIServer
   let stores: Stores
   let webhooks: Webhooks
-  let nodes: [Machine]
+  private(set) var nodes: [Machine]
   let invariants: Invariants
   /// For the Pods' real files.
   let directory: URL
@@ -28,6 +32,7 @@ final class Cluster: @unchecked Sendable {
   var imagePullTime = Duration.zero
   private let hasSlowComponents = Bool.random(probability: 0.7)
   private var lastPod = 0
+  private var lastNode = 2
   /// The seconds for which each node has not reported.
   private var silence: [Int]
 
@@ -45,7 +50,8 @@ final class Cluster: @unchecked Sendable {
     api.onPodChange = { [unowned self] name in pods.first { $0.name == name }?.sync() }
     api.onEviction = invariants.didEvict
     api.onLockEnd = invariants.didEndLock
-    for node in nodes { api.nodes.put(["metadata": ["name": .string(node.name)]], as: node.name) }
+    for node in nodes { register(node.name) }
+    for host in webhooks.hosts { register(webhooks.node(of: host)) }
     monitorNodes()
   }
 
@@ -96,6 +102,48 @@ final class Cluster: @unchecked Sendable {
     }
   }
 
+  /// Creates a Node, as its kubelet does.
+  func register(_ name: String) {
+    let isTainted = nodes.firstIndex { $0.name == name }.map { silence[$0] >= 10 } ?? false
+    let spec: JSONValue = ["taints": isTainted ? [Self.unreachableTaint] : []]
+    api.nodes.put(["metadata": ["name": .string(name)], "spec": spec], as: name)
+  }
+
+  /// Turns a node off for good. A new one with another name takes its place at once.
+  ///
+  /// - Parameter delay: When the cloud deletes the old Node. Its Pods are collected after twice this.
+  func replace(_ node: Machine, deletingAfter delay: Duration) {
+    guard let index = nodes.firstIndex(where: { $0 === node }) else { return }
+    setPower(of: node, false)
+    nodes[index] = Machine(newNodeName(), world.scheduler)
+    silence[index] = 0
+    register(nodes[index].name)
+    world.after(delay) { self.api.nodes.remove(node.name) }
+    world.after(delay * 2) { [self] in
+      for pod in pods where pod.node === node {
+        api.delete(pod: pod.name, isForced: true)
+        pod.terminate()
+      }
+    }
+  }
+
+  /// Gives a replica's next process a new Node, and deletes the old one after `delay`.
+  func replaceNode(of replica: Host, deletingAfter delay: Duration) {
+    let old = webhooks.node(of: replica)
+    webhooks.move(replica, to: newNodeName())
+    register(webhooks.node(of: replica))
+    world.after(delay) { self.api.nodes.remove(old) }
+  }
+
+  func isInUse(node name: String) -> Bool {
+    nodes.contains { $0.name == name } || webhooks.hosts.contains { webhooks.node(of: $0) == name }
+  }
+
+  private func newNodeName() -> String {
+    lastNode += 1
+    return "node-\(lastNode)"
+  }
+
   func markAsOutOfService(_ node: Machine) {
     let taint: JSONValue = ["key": "node.kubernetes.io/out-of-service", "effect": "NoExecute"]
     api.nodes.update(node.name) {
@@ -112,8 +160,9 @@ final class Cluster: @unchecked Sendable {
       silence[index] = canReachAPIServer(node) ? 0 : silence[index] + 1
       guard wasTainted != (silence[index] >= 10) else { continue }
       if !wasTainted { invariants.didBecomeUnreachable(node) }
-      let taint: JSONValue = ["key": "node.kubernetes.io/unreachable", "effect": "NoExecute"]
-      api.nodes.update(node.name) { $0[path: "spec", "taints"] = wasTainted ? [] : [taint] }
+      api.nodes.update(node.name) {
+        $0[path: "spec", "taints"] = wasTainted ? [] : [Self.unreachableTaint]
+      }
     }
   }
 

@@ -11,18 +11,34 @@ import ServiceLifecycle
 
 /// One run of the webhook: the parts that `WebhookProcess` assembles, without its HTTP servers.
 struct WebhookReplica: Sendable {
+  /// Does what `ServiceRunner` does between SIGTERM and the shutdown. It must be the last service.
+  private struct LameDuck: Service {
+    let witness: Witness
+    let isStopping: Observed<Bool>
+
+    func run() async throws {
+      guard (try? await gracefulShutdown()) != nil else { return }
+      isStopping.update { $0 = true }
+      await witness.retire()
+    }
+  }
+
+  private let isStopping = Observed(false)
   let admission: PodAdmission
   /// Nil unless the store is Leases.
   let storeAPI: StoreAPIHandler?
 
   /// Whether its Service sends it requests.
-  var isReady: Bool { admission.storeRoutes.map { (try? $0.route()) != nil } ?? true }
+  var isReady: Bool {
+    !isStopping.current && admission.storeRoutes.map { (try? $0.route()) != nil } ?? true
+  }
 
   /// Starts the stores, the controller and, with Leases, the startup checks.
   ///
   /// - Parameter volume: A directory that outlasts the process.
   init(
-    running process: SimulatedProcess, _ scenario: Scenario, stores: Stores, api: APIServer,
+    running process: SimulatedProcess, on node: String, _ scenario: Scenario, stores: Stores,
+    api: APIServer,
     volume: String
   ) {
     let identity = scenario.identity
@@ -53,7 +69,7 @@ struct WebhookReplica: Sendable {
       let tokens = SidecarTokens(
         settings, client: client, leases: leases, time: process, logger: logger)
       let witness = store.lockLeases.map {
-        Self.makeWitness(process, store: $0, nodes: nodes, volume: volume)
+        Self.makeWitness(process, on: node, store: $0, nodes: nodes, volume: volume)
       }
       if let witness { services.append(witness) }
       let endpoint: StoreEndpoint =
@@ -70,6 +86,7 @@ struct WebhookReplica: Sendable {
         trustBundle: { "CA" }, time: process, logger: logger)
       admission.storeRoutes = monitor
       services.append(monitor)
+      if let witness { services.append(LameDuck(witness: witness, isStopping: isStopping)) }
     } else {
       storeAPI = nil
     }
@@ -78,11 +95,12 @@ struct WebhookReplica: Sendable {
   }
 
   private static func makeWitness(
-    _ process: SimulatedProcess, store: LeaseLockStore, nodes: Informer<KubernetesNode>,
+    _ process: SimulatedProcess, on node: String, store: LeaseLockStore,
+    nodes: Informer<KubernetesNode>,
     volume: String
   ) -> Witness {
     let settings = Witness.Settings(
-      replica: process.name, node: process.machine.name, host: process.name, port: 9444,
+      replica: process.name, node: node, host: process.name, port: 9444,
       directory: volume, maximumToleranceSeconds: LockTerms.toleranceRange.upperBound)
     do {
       return try Witness(settings, store: store, nodes: nodes, logger: process.logger)

@@ -19,6 +19,8 @@ final class Webhooks: HTTPService, @unchecked Sendable {
   private let api: APIServer
   private let world: World
   private let directory: URL
+  /// The Nodes of the replicas that have moved, by their names. The others' Nodes have those names.
+  private var nodesByName: [String: String] = [:]
   private var replicasByName: [String: WebhookReplica] = [:]
 
   /// - Parameter directory: For the replicas' real files.
@@ -32,7 +34,8 @@ final class Webhooks: HTTPService, @unchecked Sendable {
         let volume = volume(of: process.name)
         try? FileManager.default.createDirectory(at: volume, withIntermediateDirectories: true)
         replicasByName[process.name] = WebhookReplica(
-          running: process, scenario, stores: stores, api: api, volume: volume.path())
+          running: process, on: nodesByName[process.name] ?? process.name, scenario, stores: stores,
+          api: api, volume: volume.path())
       }
       host.program(host.process)
     }
@@ -49,6 +52,11 @@ final class Webhooks: HTTPService, @unchecked Sendable {
 
   /// Makes the next process of a host that of a new Pod, which has inherited the address.
   func eraseVolume(of host: Host) { try? FileManager.default.removeItem(at: volume(of: host.name)) }
+
+  func node(of host: Host) -> String { nodesByName[host.name] ?? host.name }
+
+  /// Takes effect with the host's next process.
+  func move(_ host: Host, to node: String) { nodesByName[host.name] = node }
 
   /// A replica whose machine has lost power stays an endpoint.
   func chooseHost(at address: String? = nil) -> Host {

@@ -15,7 +15,7 @@ struct LastingFault {
     guard let holder = cluster.invariants.running.randomElement(), let node = holder.node else {
       return
     }
-    switch Int.random(in: 0..<(cluster.witness == nil ? 8 : 10)) {
+    switch Int.random(in: 0..<(cluster.witness == nil ? 8 : 12)) {
     case 0: try await stopKubeletAndApplication(of: holder, on: node)
     case 1: try await stopKubeletAndDeletePods(on: node)
     case 2: try await stopKubeletsOfWaiters(behind: holder)
@@ -24,7 +24,8 @@ struct LastingFault {
     case 5: try await pullImagesSlowly()
     case 6: try await forceDeleteUnseenPods(on: node)
     case 7: try await deletePodsWithoutWebhooks()
-    default: try await loseHolderAndWitness(on: node)
+    case 8, 9: try await loseHolderAndWitness(on: node)
+    default: try await replaceNodes(ofHolder: node)
     }
   }
 
@@ -114,6 +115,22 @@ struct LastingFault {
     }
     try await cluster.expectHolders(
       within: limit * 1.01 + Self.turn, after: "the loss of a node and a witness")
+  }
+
+  /// A cloud replaces the nodes of the holder and its witness, or those of all replicas. The new
+  /// replicas can come later than the outage tolerance.
+  private func replaceNodes(ofHolder node: Machine) async throws {
+    guard let witness = cluster.witness else { return }
+    let delay = Duration.random(seconds: 1...30)
+    let downtime = delay * 2 + oneOf(.zero, scenario.tolerance * 2)
+    nemesis.replace(node: node, deletingAfter: delay)
+    for host in oneOf([witness], cluster.webhooks.hosts) {
+      nemesis.replaceNode(of: host, deletingAfter: delay, downtime: downtime)
+    }
+    try await sleep(downtime)
+    try await cluster.expectHolders(
+      within: max(scenario.lifetime * 1.02, .seconds(30)) + .seconds(15),
+      after: "the replacement of the nodes of a holder and its witness")
   }
 
   private func breakImage(of holder: Pod) async throws {

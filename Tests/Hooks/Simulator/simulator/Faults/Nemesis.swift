@@ -13,7 +13,8 @@ final class Nemesis: @unchecked Sendable {
     case pauseServer, crashServer, terminateServer, powerOffServer, replaceServer
     case pauseSidecar, crashSidecar, restartSidecar, crashApplication, restartContainers
     case deletePod, forceDeletePod, collectPod, rejectPod, refusePod, breakApplication, fillVolume
-    case replacePods, powerOffNode, stopKubelet, moveClock, moveEtcdLeader, deleteLeases
+    case replacePods, powerOffNode, replaceNode, stopKubelet, moveClock, moveEtcdLeader,
+      deleteLeases
   }
 
   private let cluster: Cluster
@@ -23,6 +24,8 @@ final class Nemesis: @unchecked Sendable {
   private let grantShare: Double
   /// The earliest time at which each webhook starts again, by name.
   private var downUntil: [String: Duration] = [:]
+  /// Whether the Node of a machine that may be running is missing.
+  private var isNodeMissing = false
 
   init(_ cluster: Cluster, _ statistics: Statistics) {
     self.cluster = cluster
@@ -108,7 +111,8 @@ final class Nemesis: @unchecked Sendable {
       if scope.includes(cluster.api.host.process), cluster.api.writeDelay == .zero {
         delayWrites(by: .random(seconds: 0.5...25), inCommit: .random(), for: duration)
       }
-    case .replacePods, .powerOffNode, .stopKubelet, .moveClock, .moveEtcdLeader, .deleteLeases:
+    case .replacePods, .powerOffNode, .replaceNode, .stopKubelet, .moveClock, .moveEtcdLeader,
+      .deleteLeases:
       if scope.spared.isEmpty { injectIntoCluster(fault, for: duration) }
     case .refusePod:
       if exchange(&cluster.refusesNextPod, with: true) { return }
@@ -144,10 +148,12 @@ final class Nemesis: @unchecked Sendable {
     if process.role == .server { world.after(duration) { host.restart() } }
   }
 
-  func terminate(_ webhook: Host) {
-    guard webhook.process.isAlive else { return }
-    record("\(webhook.name) gets SIGTERM")
-    webhook.process.terminate()
+  func terminate(_ webhook: Host, gracePeriod: Duration) {
+    let process = webhook.process
+    guard process.isAlive else { return }
+    record("\(webhook.name) gets SIGTERM, and SIGKILL after \(gracePeriod.inSeconds) s")
+    process.terminate()
+    world.after(gracePeriod) { process.kill() }
   }
 
   /// Kills a webhook. The Pod that follows has its address, but not its files.
@@ -174,7 +180,8 @@ final class Nemesis: @unchecked Sendable {
       record("the network of \(host.name) is unreliable", for: duration)
       messages.makeUnreliable(host, for: duration)
     case .pauseServer: pause(host.process, for: duration)
-    case .terminateServer where host.process.role == .webhook: terminate(host)
+    case .terminateServer where host.process.role == .webhook:
+      terminate(host, gracePeriod: duration)
     case .replaceServer where host.process.role == .webhook: replace(host, after: duration)
     default: crash(host, for: duration, losesPower: fault == .powerOffServer)
     }
@@ -264,6 +271,45 @@ final class Nemesis: @unchecked Sendable {
     record("\(client.name) and \(server.name) are partitioned", for: duration)
   }
 
+  // MARK: Nodes
+
+  /// A cloud ends a machine, and deletes its Node after `delay`.
+  func replace(node: Machine, deletingAfter delay: Duration) {
+    guard node.hasPower else { return }
+    record("\(node.name) is replaced, and deleted after \(delay.inSeconds) s")
+    cluster.replace(node, deletingAfter: delay)
+  }
+
+  /// The same for a replica's machine. The next replica starts after `downtime`.
+  func replaceNode(of webhook: Host, deletingAfter delay: Duration, downtime: Duration) {
+    record(
+      "\(cluster.webhooks.node(of: webhook)) of \(webhook.name) is replaced, and deleted after \(delay.inSeconds) s"
+    )
+    replace(webhook, after: downtime)
+    cluster.replaceNode(of: webhook, deletingAfter: delay)
+  }
+
+  /// Deletes the Node of a machine that runs on. The guarantees allow that for only one at a time.
+  func delete(runningNode name: String, for duration: Duration) {
+    guard cluster.isInUse(node: name), !exchange(&isNodeMissing, with: true) else { return }
+    record("\(name) is deleted, although its machine runs", for: duration)
+    cluster.api.nodes.remove(name)
+    world.after(duration) { [self] in
+      if cluster.isInUse(node: name) { cluster.register(name) }
+      isNodeMissing = false
+    }
+  }
+
+  /// Makes a replica's cache lack Nodes that exist, as if they had joined since its watch began to lag.
+  func hide(nodes names: [String], from webhook: Host, for duration: Duration) {
+    let nodes = cluster.api.nodes
+    let existing = names.compactMap { name in nodes[name].map { (name, $0.object) } }
+    for (name, _) in existing { nodes.remove(name) }
+    record("\(webhook.name) does not see \(names.joined(separator: " and "))", for: duration)
+    nodes.withholdEvents(from: webhook.process, for: duration)
+    for (name, object) in existing { nodes.put(object, as: name) }
+  }
+
   // MARK: Pods
 
   private func inject(_ fault: Fault, into pod: Pod, for duration: Duration) {
@@ -335,6 +381,15 @@ final class Nemesis: @unchecked Sendable {
       record("\(node.name) has no power", for: duration)
       cluster.setPower(of: node, false)
       world.after(duration) { self.cluster.setPower(of: node, true) }
+    case .replaceNode:
+      guard
+        let node = (Bool.random() ? cluster.invariants.running.first?.node : nil)
+          ?? cluster.nodes.randomElement()
+      else { return }
+      replace(node: node, deletingAfter: duration / 2)
+      if .random(), let witness = cluster.witness {
+        replaceNode(of: witness, deletingAfter: duration * .random(in: 0...1), downtime: duration)
+      }
     case .stopKubelet:
       if let node = cluster.nodes.randomElement() { stopKubelet(of: node, for: duration) }
     case .moveClock:

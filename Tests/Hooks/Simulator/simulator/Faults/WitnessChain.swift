@@ -34,6 +34,7 @@ struct WitnessChain {
         nemesis.separate(node, from: host.machine, for: duration)
       }
       for client in [node, witness.machine] { nemesis.separate(client, from: api, for: duration) }
+      try await deleteNodes(node, witness, for: duration)
     } else {
       dropWrites(of: node, for: duration)
       if .random(probability: 0.7) { nemesis.stallWatches(of: witness, for: duration) }
@@ -63,7 +64,7 @@ struct WitnessChain {
     switch Link.allCases.randomElement() {
     case .restartWitness: nemesis.crash(witness, for: brief)
     case .replaceWitness: nemesis.replace(witness, after: brief)
-    case .terminateWitness: nemesis.terminate(witness)
+    case .terminateWitness: nemesis.terminate(witness, gracePeriod: long)
     case .pauseWitness: nemesis.pause(witness.process, for: brief)
     case .loseWitness: nemesis.separate(node, from: witness.machine, for: brief)
     case .witnessLosesAPIServer: nemesis.separate(witness.machine, from: api, for: long)
@@ -83,9 +84,30 @@ struct WitnessChain {
     case .lateExpiry: try await delayExpiry(on: node, witness)
     case .handBackBeforeOutage:
       witness.process.onExit { nemesis.separate(witness.machine, from: api, for: long) }
-      nemesis.terminate(witness)
+      nemesis.terminate(witness, gracePeriod: long)
     }
     try await sleep(interval * .random(in: 0.1...2))
+  }
+
+  /// Makes it seem that the machines of a holder and a witness that are cut off together are gone.
+  private func deleteNodes(_ node: Machine, _ witness: Host, for duration: Duration) async throws {
+    let names = [node.name, cluster.webhooks.node(of: witness)]
+    switch Int.random(in: 0..<6) {
+    case 0: nemesis.delete(runningNode: names[0], for: duration)
+    case 1: nemesis.delete(runningNode: names[1], for: duration)
+    case 2, 4:
+      // A replica that becomes the leader lists the Nodes again.
+      try await sleep(.seconds(16))
+      for host in cluster.webhooks.hosts where host !== witness {
+        nemesis.hide(nodes: names, from: host, for: scope.limit(duration))
+      }
+    case 3:
+      // Only the witness ends, just after a promise that the holder can still use.
+      nemesis.delete(runningNode: names[0], for: duration)
+      try await sleep(min(scenario.lifetime + .seconds(35), duration))
+      nemesis.replaceNode(of: witness, deletingAfter: .zero, downtime: scope.limit(interval))
+    default: break
+    }
   }
 
   /// Makes one promise fail.

@@ -28,6 +28,7 @@ final class ObjectCollection: @unchecked Sendable {
   private var revision = 1
   private var history: [Event] = []
   private var watches: [Watch] = []
+  private var laggingClients: [SimulatedProcess] = []
 
   init(in world: World) { self.world = world }
 
@@ -72,6 +73,15 @@ final class ObjectCollection: @unchecked Sendable {
     return true
   }
 
+  /// Keeps all events from a client, also after it has reconnected, as a lagging API server does.
+  func withholdEvents(from client: SimulatedProcess, for duration: Duration) {
+    laggingClients.append(client)
+    world.after(duration) { [self] in
+      laggingClients.removeAll { $0 === client }
+      _ = stallWatches(of: client, for: .zero)
+    }
+  }
+
   func list(_ selector: LabelSelector) -> [UInt8] {
     let items = versions.filter { selector.matches($0.value.object) }.sorted { $0.key < $1.key }
     return Array(#"{"metadata":{"resourceVersion":"\#(revision)"},"items":["#.utf8)
@@ -82,7 +92,8 @@ final class ObjectCollection: @unchecked Sendable {
     _ selector: LabelSelector, after start: Int, for duration: Duration,
     _ responder: SimulatedHTTPTransport.Responder
   ) {
-    guard start >= (history.first.map { $0.revision - 1 } ?? revision) else {
+    guard isLagging(responder) || start >= (history.first.map { $0.revision - 1 } ?? revision)
+    else {
       let expired: JSONValue = ["type": "ERROR", "object": ["code": 410, "message": "too old"]]
       return responder.send(.init(body: expired.encoded + "\n".utf8))
     }
@@ -94,6 +105,10 @@ final class ObjectCollection: @unchecked Sendable {
       watches.removeAll { $0.responder.connection === responder.connection }
       responder.send(.init())
     }
+  }
+
+  private func isLagging(_ responder: SimulatedHTTPTransport.Responder) -> Bool {
+    laggingClients.contains { $0 === responder.connection.client }
   }
 
   private func record(_ type: String, _ object: JSONValue) -> Version {
@@ -109,7 +124,9 @@ final class ObjectCollection: @unchecked Sendable {
   }
 
   private func send(_ event: Event, to watch: Watch) {
-    guard watch.responder.isOpen, watch.selector.matches(event.version.object) else { return }
+    guard watch.responder.isOpen, watch.selector.matches(event.version.object),
+      !isLagging(watch.responder)
+    else { return }
     let line =
       Array(#"{"type":"\#(event.type)","object":"#.utf8) + event.version.encoded + "}\n".utf8
     watch.responder.send(.init(body: line, isLast: false))

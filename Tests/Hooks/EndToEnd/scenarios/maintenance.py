@@ -1,0 +1,187 @@
+"""Routine work on nodes: a cloud replaces them, an upgrade drains them, and a new zone joins."""
+
+import time
+
+from case import has_condition, require, scenario
+from installation import HOOKS, LOCK
+from workloads import deployment, lock, stateful_set
+
+from .evictions import EXPIRATION, deploy, start
+from .witness import status, wait_for_witnesses
+
+CONTROL_PLANE = "node-role.kubernetes.io/control-plane:NoSchedule"
+ZONE = "topology.kubernetes.io/zone"
+TWIN = {"unguarded": (deployment, {})}
+GUARDED = {"deny": (deployment, lock("deny", None, EXPIRATION)), "wait": (deployment, lock("wait", "wait", EXPIRATION)),
+           "stateful": (stateful_set, lock("stateful", None, EXPIRATION))}
+# Longer than a holder without a witness lasts.
+OUTAGE = EXPIRATION + 20
+
+
+def end_machines(case, *nodes):
+    """Does what a cloud does, and returns the time."""
+    for node in nodes:
+        case.cluster.kill_node(node)
+    case.cluster.kubectl("delete", "node", *nodes, "--ignore-not-found")
+    return case.note(f"end and delete {', '.join(nodes)}")
+
+
+def add_node(case, node):
+    case.note(f"start {node}")
+    case.cluster.start_node(node)
+    case.wait(f"{node} to be ready", lambda: has_condition(case.cluster.get("node", node) or {"status": {}}, "Ready"), 120)
+
+
+def spare_nodes(case):
+    """Returns them. After the scenario, the cluster has its first two nodes again."""
+    cluster = case.cluster
+    require(cluster.spare_nodes, "only the cluster without Docker can add nodes")
+
+    def restore():
+        end_machines(case, *cluster.spare_nodes)
+        for node in cluster.nodes:
+            add_node(case, node)
+        cluster.hooks.restart(*HOOKS)
+
+    case.cleanup.callback(restore)
+    return cluster.spare_nodes
+
+
+def expect_return(case, keys, ended):
+    """Waits until all applications run again, and returns how long the last one took after the unguarded twin."""
+    twin, *guarded = (case.wait_for_heartbeat(key=key, since=ended, timeout=240).start for key in (*TWIN, *keys))
+    for key in keys:
+        case.history(key).require_no_overlap(pods=len(case.history(key).pods))
+    require(max(guarded) - twin < 2 * EXPIRATION, f"the guarded applications ran {max(guarded) - twin:.0f} s after the twin")
+    return max(guarded) - twin
+
+
+def replace_only_node(case, workloads, absence):
+    new, _ = spare_nodes(case)
+    case.cluster.kubectl("taint", "node", case.holder_node, CONTROL_PLANE)
+    case.cleanup.callback(case.cluster.kubectl, "taint", "node", case.holder_node, f"{CONTROL_PLANE}-")
+    deploy(case, workloads | TWIN)
+    wait_for_witnesses(case, workloads)
+    ended = end_machines(case, case.standby_node)
+    case.sleep(absence)
+    add_node(case, new)
+    case.wait("a new replica", lambda: any(has_condition(each, "Ready") and each["spec"]["nodeName"] == new
+                                           for each in case.cluster.hooks.webhooks()), timeout=180)
+    listed = status(case)
+    require(all(f"{case.namespace}/{key} " in listed for key in workloads), f"status leaves out a held lock: {listed}")
+    seconds = expect_return(case, workloads, ended)
+    case.measure(seconds)
+    return f"{len(workloads)} applications ran at most {seconds:.0f} s after an unguarded one, overlap 0"
+
+
+@scenario(alone=True, store="leases", limit=720)
+def only_node_is_replaced(case):
+    """The other node is reserved for the control plane, so each witness shares the node of its holder."""
+    return replace_only_node(case, GUARDED, absence=30)
+
+
+@scenario(alone=True, store="leases", limit=900)
+def new_node_comes_much_later(case):
+    """By the time of day, the outage tolerance of one workload is over by then. The new replicas cannot know that."""
+    short = {"short": (deployment, lock("short", None, EXPIRATION, outage_tolerance=180))}
+    figures = replace_only_node(case, GUARDED | short, absence=200)
+    for name in ("ExactlyOneWebhookGone", "AtLeastSemaphoreWebhookGone"):
+        case.expect_alert(name)
+    return figures
+
+
+@scenario(alone=True, store="leases", limit=720)
+def nodes_of_holder_and_witness_vanish(case):
+    survivor, _ = spare_nodes(case)
+    start(case, GUARDED | TWIN)
+    wait_for_witnesses(case, GUARDED)
+    add_node(case, survivor)
+    seconds = expect_return(case, GUARDED, end_machines(case, *case.cluster.nodes))
+    case.measure(seconds)
+    return f"{len(GUARDED)} applications ran at most {seconds:.0f} s after an unguarded one, overlap 0"
+
+
+def replica_nodes(case):
+    """Returns the nodes of the lock webhook's ready replicas."""
+    return {each["spec"]["nodeName"] for each in case.cluster.hooks.webhooks()
+            if has_condition(each, "Ready") and "deletionTimestamp" not in each["metadata"]}
+
+
+def outlast_outage(case, keys):
+    starts = {key: case.wait_for_heartbeat(key=key).start for key in keys}
+    with case.api_server_killed():
+        case.sleep(OUTAGE)
+    for key in keys:
+        require(case.wait_for_heartbeat(key=key).start == starts[key], f"the outage stopped the holder of {key}")
+        case.history(key).require_no_overlap(pods=len(case.history(key).pods))
+    case.cluster.hooks.wait_for_routing()
+
+
+@scenario(alone=True, store="leases", limit=1200)
+def rolling_drain(case):
+    """It leaves all replicas and all holders on the first node."""
+    with case.cluster.hooks.spreading():
+        case.wait("the replicas to spread", lambda: len(replica_nodes(case)) == 2, timeout=120)
+        deploy(case, GUARDED)
+        for node in case.cluster.nodes:
+            case.note(f"drain {node}")
+            try:
+                case.cluster.kubectl("drain", node, "--delete-emptydir-data", "--timeout=240s", timeout=250)
+            finally:
+                case.cluster.kubectl("uncordon", node)
+        drained = case.note("the drains are over")
+        for key in GUARDED:
+            case.wait_for_heartbeat(key=key)
+        case.wait("each holder to have a witness on the other node", lambda: {case.holder_node} == {
+            each["spec"]["nodeName"] for each in wait_for_witnesses(case, GUARDED, timeout=240)}, timeout=240)
+        seconds = time.time() - drained
+        case.measure(seconds)
+        replicas = {each["metadata"]["uid"] for each in wait_for_witnesses(case, GUARDED)}
+        outlast_outage(case, GUARDED)
+        require(replicas <= {each["metadata"]["uid"] for each in case.cluster.hooks.webhooks()}, "a replica moved again")
+    return f"each holder had a witness {seconds:.0f} s after the drains, and outlasted an outage of {OUTAGE} s"
+
+
+@scenario(alone=True, store="leases", limit=720)
+def new_zone(case):
+    """A witness in its holder's zone is no longer good enough once another zone could take over."""
+    cluster, (new, _) = case.cluster, spare_nodes(case)
+    cluster.kubectl("label", "node", *cluster.nodes, f"{ZONE}=old")
+    case.cleanup.callback(cluster.kubectl, "label", "node", *cluster.nodes, f"{ZONE}-")
+    start(case, GUARDED)
+    with cluster.hooks.spreading():
+        case.wait("the replicas to spread", lambda: len(replica_nodes(case)) == 2, timeout=120)
+        add_node(case, new)
+        cluster.kubectl("label", "node", new, f"{ZONE}=new")
+        added = case.note("the new zone is there")
+        case.wait("each holder to have a witness in the new zone", lambda: {new} == {
+            each["spec"]["nodeName"] for each in wait_for_witnesses(case, GUARDED, timeout=240)}, timeout=240)
+        seconds = time.time() - added
+        for key in GUARDED:
+            case.require_undisturbed(case.history(key).pods[0], key=key)
+        cluster.kubectl("cordon", new)
+    return f"each holder had a witness in the new zone after {seconds:.0f} s"
+
+
+@scenario(alone=True, store="leases", limit=720)
+def outage_while_a_replica_terminates(case):
+    """Without an outage, the holders move first, and are never without a witness for long."""
+    def delete_witnesses():
+        names = {each["metadata"]["name"] for each in wait_for_witnesses(case, GUARDED)}
+        case.note(f"delete {', '.join(names)}")
+        case.cluster.kubectl("delete", "pod", *names, f"--namespace={LOCK}", "--wait=false")
+
+    start(case, GUARDED)
+    with case.cluster.hooks.on_first_node():
+        began = time.time()
+        delete_witnesses()
+        case.cluster.hooks.wait_until_ready()
+        seconds = time.time() - began
+        delete_witnesses()
+        case.sleep(2)
+        outlast_outage(case, GUARDED)
+        case.cluster.hooks.wait_until_ready()
+    wait_for_witnesses(case, GUARDED)
+    for key in GUARDED:
+        case.require_undisturbed(case.history(key).pods[0], key=key)
+    return f"replicas with holders were replaced in {seconds:.0f} s; an outage of {OUTAGE} s during that stopped no holder"
