@@ -28,7 +28,13 @@ class Readme(unittest.TestCase):
         run_pages(self, "docs/concepts/witness.md")
 
     def test_load_of_leases(self):
-        run_pages(self, "docs/concepts/leases.md")
+        # A benchmark takes minutes and needs optimised programs, so it only parses its options here.
+        run_pages(self, "docs/concepts/leases.md", substitutions={"COMMIT DIRECTORY": "COMMIT DIRECTORY --help"})
+
+    def test_controller(self):
+        # The same, so the figures of the page are not compared.
+        run_pages(self, "docs/concepts/controller.md", substitutions={"--only semaphore": "--only semaphore --help"},
+                  placeholders={r"(?s)\A.+": "<output>"})
 
     def test_a_page_fails_if_its_make_command_is_wrong(self):
         page = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "page.md")
@@ -42,7 +48,7 @@ class Readme(unittest.TestCase):
     def test_every_page_with_commands_is_tested(self):
         """A test or a scenario of `make e2e` must name the page, or each `##` section that has commands."""
         files = [*(ROOT / "Tests").rglob("test_*.py"), *(ROOT / "Tests").rglob("soak_*.py"),
-                 *(ROOT / "Tests/Hooks/EndToEnd/scenarios").glob("*.py")]
+                 *(ROOT / "Tests/Hooks/Admission").glob("*.py"), *(ROOT / "Tests/Hooks/EndToEnd/scenarios").glob("*.py")]
         tests = "".join(path.read_text(encoding="utf-8") for path in files)
         pages = {str(page.relative_to(ROOT)) for folder in FOLDERS
                  for page in (folder.glob("*.md") if folder == ROOT else folder.rglob("*.md"))}
