@@ -11,7 +11,7 @@ from .witness import status, wait_for_witnesses
 
 CONTROL_PLANE = "node-role.kubernetes.io/control-plane:NoSchedule"
 ZONE = "topology.kubernetes.io/zone"
-TWIN = {"unguarded": (deployment, {})}
+UNGUARDED = {"unguarded": (deployment, {})}
 GUARDED = {"deny": (deployment, lock("deny", None, EXPIRATION)), "wait": (deployment, lock("wait", "wait", EXPIRATION)),
            "stateful": (stateful_set, lock("stateful", None, EXPIRATION))}
 # Longer than a holder without a witness lasts.
@@ -48,19 +48,19 @@ def spare_nodes(case):
 
 
 def expect_return(case, keys, ended):
-    """Waits until all applications run again, and returns how long the last one took after the unguarded twin."""
-    twin, *guarded = (case.wait_for_heartbeat(key=key, since=ended, timeout=240).start for key in (*TWIN, *keys))
+    """Waits until all applications run again, and returns how long the last one took after the unguarded one."""
+    unguarded, *guarded = (case.wait_for_heartbeat(key=key, since=ended, timeout=240).start for key in (*UNGUARDED, *keys))
     for key in keys:
         case.history(key).require_no_overlap(pods=len(case.history(key).pods))
-    require(max(guarded) - twin < 2 * EXPIRATION, f"the guarded applications ran {max(guarded) - twin:.0f} s after the twin")
-    return max(guarded) - twin
+    require(max(guarded) - unguarded < 2 * EXPIRATION, f"the guarded applications ran {max(guarded) - unguarded:.0f} s later")
+    return max(guarded) - unguarded
 
 
 def replace_only_node(case, workloads, absence):
     new, _ = spare_nodes(case)
     case.cluster.kubectl("taint", "node", case.holder_node, CONTROL_PLANE)
     case.cleanup.callback(case.cluster.kubectl, "taint", "node", case.holder_node, f"{CONTROL_PLANE}-")
-    deploy(case, workloads | TWIN)
+    deploy(case, workloads | UNGUARDED)
     wait_for_witnesses(case, workloads)
     ended = end_machines(case, case.standby_node)
     case.sleep(absence)
@@ -93,7 +93,7 @@ def new_node_comes_much_later(case):
 @scenario(alone=True, store="leases", limit=720)
 def nodes_of_holder_and_witness_vanish(case):
     survivor, _ = spare_nodes(case)
-    start(case, GUARDED | TWIN)
+    start(case, GUARDED | UNGUARDED)
     wait_for_witnesses(case, GUARDED)
     add_node(case, survivor)
     seconds = expect_return(case, GUARDED, end_machines(case, *case.cluster.nodes))
