@@ -112,7 +112,7 @@ let cortex: [Target] = [
     "Cortex/WebTools",
     ["Agent", "ChromeDevTools", "Gzip", "ServiceKit", .cryptoExtras, .subprocess]),
   library("Cortex/Providers", ["CloudCredentials", "LLMProtocols", "OTLP", "WebSocket"]),
-  library("Cortex/Accounting", ["Providers", "Redis", .heap]),
+  library("Cortex/Accounting", ["Providers", "Redis"]),
   library("Cortex/Streaming", ["Accounting", "HTTPServer"]),
   library("Cortex/AgentService", ["Streaming", "WebTools"]),
   library("Cortex/Gateway", ["AgentService", "StatusPage"]),

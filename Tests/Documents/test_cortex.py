@@ -12,14 +12,14 @@ CATALOG_URL = "https://raw.githubusercontent.com/BerriAI/litellm/main/model_pric
 # The tests have no internet, so this stands for that URL. Cortex/Clients/test_catalog.py has the real table.
 CATALOG = """
 export UPSTREAM_PROFILE=openai
-echo '{"gpt-4.1": {"mode": "chat", "input_cost_per_token": 2e-6, "output_cost_per_token": 8e-6}}' >"$SCRATCH/catalog.json"
+echo '{"gpt-6.1-sol": {"mode": "chat", "input_cost_per_token": 2e-6, "output_cost_per_token": 8e-6}}' >"$SCRATCH/catalog.json"
 """
 # 19 input tokens at 2 USD per million, and 23 output tokens at 8.
 CHARGED = """
 OPENAI_API_KEY=$key python <<'END'
 import openai
 client = openai.OpenAI(base_url="http://127.0.0.1:8080/v1")
-client.chat.completions.create(model="gpt-4.1", messages=[{"role": "user", "content": "Hello"}])
+client.chat.completions.create(model="gpt-6.1-sol", messages=[{"role": "user", "content": "Hello"}])
 END
 curl -f http://127.0.0.1:8081/spend | grep '"user":"ada","cost":0.000222,'
 """
@@ -56,7 +56,7 @@ class Cortex(unittest.TestCase):
     def test_chat_front_end(self):
         # A request like Open WebUI's stands for it here. Cortex/Clients/open_webui.py runs the real one.
         request = """curl -sf "$OPENAI_API_BASE_URL/chat/completions" -H "Authorization: Bearer $key" \\
-            -H 'X-OpenWebUI-User-Email: ada@example.com' -d '{"model": "agent/gpt-4.1", "messages": []}'"""
+            -H 'X-OpenWebUI-User-Email: ada@example.com' -d '{"model": "agent/gpt-6.1-sol", "messages": []}'"""
         run_pages(self, "docs/tutorials/chat-front-end.md", PROVIDER + CATALOG + "export OPENAI_API_KEY=sk-ours\n",
                   after="""curl -f http://127.0.0.1:8081/spend | grep '"user":"chat/ada@example.com","cost":0.000222,'""",
                   substitutions={

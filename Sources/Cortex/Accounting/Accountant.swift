@@ -25,17 +25,20 @@ package final class Accountant: Sendable {
   struct Reservations {
     var tokens: TokenReservation
     var money: SpendLimiter.Hold
+    let prompt: PromptHistory.Prompt
   }
 
   /// `nil` without a keys file.
   package let keys: KeyRing?
   /// Answers queries about what users have spent.
   package let spendReport: SpendReport
-  /// They reload the files and retry settlements. Stop them after the last request has ended.
+  /// They reload the files, renew holds and retry settlements. Stop them after the last request.
   package let services: [ServiceRunner.Entry]
   let tokens: TokenLimiter
   let spend: SpendLimiter
   let metrics = UsageMetrics()
+  let prompts = PromptHistory()
+  let rates = ReasoningRates()
   private let table: ReloadingFile<PriceTable>?
   private let catalog: CatalogSource?
 
@@ -44,12 +47,11 @@ package final class Accountant: Sendable {
   ///   - catalog: Has the prices that the file lacks.
   ///   - stores: Where budgets and spend are kept.
   ///   - providers: Knows which upstreams, and so which prices, a model can have.
-  ///   - holdFor: How long a reservation lasts if it is never settled.
   ///   - logger: Reports outages of the stores, and missing prices.
   /// - Throws: If the keys or the prices file is invalid.
   package init(
     _ options: UserOptions, catalog: CatalogSource? = nil, stores: BudgetStores,
-    providers: ProviderSet, holdFor: Duration, logger: Logger
+    providers: ProviderSet, logger: Logger
   ) throws(FatalError) {
     let table = try options.pricesFile.map { path throws(FatalError) in
       try ReloadingFile(
@@ -65,7 +67,7 @@ package final class Accountant: Sendable {
     tokens = TokenLimiter(
       store: stores.tokens, settlements: settlements,
       limit: TokenLimit(tokens: options.tokensPerInterval, interval: options.interval),
-      holdFor: holdFor, logger: logger)
+      logger: logger)
     let prices: @Sendable () -> PriceList? = {
       guard table != nil || catalog != nil else { return nil }
       let loaded = catalog?.catalog
@@ -73,11 +75,12 @@ package final class Accountant: Sendable {
         table: table?.value, catalog: loaded, isCatalogPending: catalog != nil && loaded == nil)
     }
     spend = SpendLimiter(
-      options, holdFor: holdFor, prices: prices, providers: providers, store: stores.money,
+      options, prices: prices, providers: providers, store: stores.money,
       logger: logger)
     spendReport = SpendReport(limiter: spend, ledger: stores.ledger, keys: keys)
     var services: [ServiceRunner.Entry] = [
       .init(settlements, name: "settlements"), .init(spend.settlements, name: "spend"),
+      .init(tokens, name: "token holds"), .init(spend.limiter, name: "money holds"),
     ]
     if let table { services.append(.init(table)) }
     if let catalog { services.append(.init(catalog, name: "model catalog")) }
@@ -102,7 +105,7 @@ package final class Accountant: Sendable {
     if let reservation = admission.reservation { return await tokens.settle(reservation, used: 1) }
     var error = APIError.rateLimited("Your API key allows \(limit) requests per minute.")
     error.error.type = "requests"
-    error.retryAfter = max(admission.decision.status.timeUntilAvailable ?? .zero, .seconds(1))
+    error.retryAfter = max(admission.decision.refusal?.retryAfter ?? .zero, .seconds(1))
     throw error
   }
 
@@ -118,8 +121,7 @@ package final class Accountant: Sendable {
   package func admit(
     _ call: ProviderCall, of caller: Caller, cost: RequestCost, start: Duration
   ) async throws -> Admission {
-    let (admission, reserved) = try await reserve(
-      reservations(for: caller, model: call.model, cost))
+    let (admission, reserved) = try await reserve(reservations(for: caller, call, cost))
     let record = UsageRecord(
       endpoint: call.endpoint, model: call.model ?? "", user: caller.name, start: start,
       promptTokens: cost.promptTokens)
@@ -132,37 +134,46 @@ package final class Accountant: Sendable {
   }
 
   /// Returns reservations that hold nothing yet, but can be charged.
-  func reservations(for caller: Caller, model: String?, _ cost: RequestCost) throws(APIError)
+  func reservations(for caller: Caller, _ call: ProviderCall, _ cost: RequestCost) throws(APIError)
     -> Reservations
   {
-    Reservations(
-      tokens: tokens.reservation(for: caller, cost),
-      money: try spend.hold(for: caller, model: model, cost))
+    // Only a price depends on the cache.
+    let prompt =
+      table == nil && catalog == nil
+      ? PromptHistory.Prompt()
+      : prompts.prompt(of: cost, account: caller.account, model: call.model)
+    let money = try spend.hold(for: caller, call, cost, cachedTokens: prompt.cachedTokens)
+    return Reservations(tokens: tokens.reservation(for: caller, cost), money: money, prompt: prompt)
+  }
+
+  /// Reserves in both kinds of budget, or in neither.
+  ///
+  /// - Returns: The decision of the token budget, and the reservations unless it has refused.
+  func reserve(_ wanted: Reservations) async throws -> (TokenLimiter.Admission, Reservations?) {
+    var reserved = wanted
+    let admission =
+      try await wanted.money.needsAdmission
+      ? admit(wanted.tokens, andMoney: &reserved.money) : tokens.admit(wanted.tokens)
+    guard let reservation = admission.reservation else { return (admission, nil) }
+    reserved.tokens = reservation
+    return (admission, reserved)
   }
 
   /// Asks both budgets at once, so that their commands share one round trip to Redis.
-  ///
-  /// - Returns: The decision of the token budget, and the reservations unless it has refused.
-  func reserve(_ wanted: Reservations) async throws -> (
-    TokenLimiter.Admission, Reservations?
-  ) {
-    guard wanted.money.needsAdmission else {
-      let admission = try await tokens.admit(wanted.tokens)
-      return (
-        admission, admission.reservation.map { Reservations(tokens: $0, money: wanted.money) }
-      )
-    }
-    async let decision = try? tokens.admit(wanted.tokens)
-    let hold: SpendLimiter.Hold
+  private func admit(_ wanted: TokenReservation, andMoney money: inout SpendLimiter.Hold)
+    async throws
+    -> TokenLimiter.Admission
+  {
+    async let decision = try? tokens.admit(wanted)
     do {
-      hold = try await spend.admit(wanted.money)
+      money = try await spend.admit(money)
     } catch {
       if let reservation = await decision?.reservation { await tokens.settle(reservation, used: 0) }
       throw error
     }
     let admission = await decision
-    if admission?.reservation == nil { await spend.release(hold) }
+    if admission?.reservation == nil { await spend.release(money) }
     guard let admission else { throw CancellationError() }
-    return (admission, admission.reservation.map { Reservations(tokens: $0, money: hold) })
+    return admission
   }
 }

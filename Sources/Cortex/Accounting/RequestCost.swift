@@ -1,5 +1,5 @@
 package import JSON
-import LLMProtocols
+package import LLMProtocols
 
 /// The tokens that a request is expected to use.
 package struct RequestCost: Sendable {
@@ -17,6 +17,8 @@ package struct RequestCost: Sendable {
   /// The models that the provider may run besides the request's own, such as an advisor. Nil
   /// stands for one that the provider chooses.
   package var otherModels: [String?] = []
+  /// The bytes of the prompt, in the order in which a provider caches them.
+  let prompt: [ArraySlice<UInt8>]
   /// What the request probably uses at most.
   private(set) var expected: TokenUsage
   /// Whether only the model limits the output.
@@ -29,23 +31,24 @@ package struct RequestCost: Sendable {
   /// - Parameters:
   ///   - promptTokens: The estimated size of the prompt.
   ///   - body: If it states an output limit, the request reserves the most that it can use.
-  package init(promptTokens: Int, body: JSONNode? = nil) {
-    func highest(_ names: String...) -> Int? {
+  ///   - api: The API of `body`. A limit in a field of another one would not reach the provider.
+  package init(promptTokens: Int, body: JSONNode? = nil, api: ModelAPI = .chat) {
+    func highest(_ names: [String]) -> Int? {
       names.compactMap { body?.member($0)?.wholeNumber }.filter { $0 > 0 }.max()
     }
     // The Completions API takes a list of prompts, each of which is text or a list of tokens.
     let prompts = body?.member("prompt")?.sumOfElements { $0.isString || $0.isArray ? 1 : 0 }
-    choices = min(highest("n", "best_of") ?? 1, 1024) * max(prompts ?? 1, 1)
+    choices = min(highest(["n", "best_of"]) ?? 1, 1024) * max(prompts ?? 1, 1)
     self.promptTokens = promptTokens
     tokens = promptTokens
     variant = body.map(PriceVariant.init) ?? PriceVariant()
+    // A shorter prompt is not cached.
+    prompt = (promptTokens < 1024 ? [] : ["tools", "system", "instructions", "messages", "input"])
+      .compactMap { body?.member($0)?.rawBytes }
     expected = TokenUsage(input: promptTokens, output: choices * Self.defaultOutputTokens)
     maximum = expected
     isUnlimited = body != nil
-    guard let body, let limit = highest("max_tokens", "max_completion_tokens", "max_output_tokens")
-    else {
-      return
-    }
+    guard let body, let limit = highest(api.limitFields) else { return }
     isUnlimited = false
     expected = TokenUsage(
       input: max(promptTokens, TokenEstimate.tokens(in: body)),

@@ -13,7 +13,7 @@ package struct AgentRequest {
   /// Whether the model's name has selected the agent, as in a chat front end, and not the header.
   let isSelectedByName: Bool
 
-  /// Returns the model that a name such as `agent/gpt-4.1` refers to, or nil for any other name.
+  /// Returns the model that a name such as `agent/gpt-6.1-sol` refers to, or nil for any other name.
   package static func model(named name: String?) -> String? {
     guard let name, name.utf8.starts(with: modelPrefix.utf8) else { return nil }
     return String(decoding: name.utf8.dropFirst(modelPrefix.utf8.count), as: UTF8.self)

@@ -61,7 +61,7 @@ package final class AgentRun: EventSource {
     translation = request.translation
   }
 
-  package var usage: UsageMeter.Reading { tokens.reading }
+  package var usage: UsageMeter.Reading? { tokens.reading }
 
   package func run(to client: StreamClient) async throws -> StreamEnd {
     var output = StreamedOutput(client: client, translator: translation?.makeStreamTranslator())

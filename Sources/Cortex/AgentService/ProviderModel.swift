@@ -36,6 +36,8 @@ struct ProviderModel: AgentModel {
       parsing: body, as: .chat,
       limits: RequestLimits(json: .init(bytes: 256 << 20, values: 1 << 22)))
     try await reserve(RequestCost(promptTokens: request.estimatedPromptTokens, body: request.root))
+    var exchange = exchange
+    exchange.call.upstreams = tracker?.upstreams
     let reply: ProviderReply
     do {
       reply = try await exchange.send(request)
@@ -55,7 +57,7 @@ struct ProviderModel: AgentModel {
     guard reply.isEventStream else {
       throw APIError.badGateway("Agents require a provider that supports streaming.")
     }
-    tracker?.recordProvider(reply.provider.name, variant: reply.variant)
+    tracker?.recordProvider(reply.provider.name, reply: reply)
     return ProviderChunkStream(reply)
   }
 

@@ -39,10 +39,15 @@ package final class LearnedQuirks: Sendable {
   /// - Parameters:
   ///   - model: The provider's name for the model.
   ///   - account: See `Caller.account`.
-  package func quirks(for model: String?, account: String) -> ProviderQuirks {
+  ///   - facts: What the model catalog says about the model.
+  package func quirks(for model: String?, account: String, facts: ModelFacts? = nil)
+    -> ProviderQuirks
+  {
     let key = Key(model: model, account: account)
-    guard let entry = entries.withLock({ $0[key] }), entry.expiry > time.now else { return base }
-    return entry.quirks
+    if let entry = entries.withLock({ $0[key] }), entry.expiry > time.now { return entry.quirks }
+    var quirks = base
+    if let facts { quirks.add(facts) }
+    return quirks
   }
 
   /// Stores the quirks with which a request has succeeded. If the table is full, the entry that

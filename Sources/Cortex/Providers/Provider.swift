@@ -16,7 +16,7 @@ package final class Provider: Sendable {
   package let profile: ProviderProfile
   package let learned: LearnedQuirks
   let upstream: HTTPUpstream
-  let monitor: ProviderMonitor
+  package let monitor: ProviderMonitor
   package let health: ProviderHealth
   /// `nil` without a concurrency limit.
   package let slots: AsyncSemaphore?
@@ -162,11 +162,17 @@ package final class Provider: Sendable {
     guard let model, var name = upstreamName(of: model) else { return [] }
     // A fine-tuned model is priced as `ft:BASE`.
     if name.hasPrefix("ft:") { name = name.split(separator: ":").prefix(2).joined(separator: ":") }
-    // The operator names Azure's deployments, so the client's name may be the better known.
-    let isAzure = cloud?.cloud == .azure || configuration.style == .azure
-    let names = isAzure && name != model ? [name, model] : [name]
+    let names = namesDeployments && name != model ? [name, model] : [name]
     return names.flatMap { name in catalogPrefixes.map { $0 + name } }
   }
+
+  /// Returns a name that is the same at all providers that run the same model for a client's.
+  func identity(of model: String?) -> Substring? {
+    (namesDeployments ? model : upstreamName(of: model))?.split(separator: "/").last
+  }
+
+  /// The operator names Azure's deployments, so the client's name may be the better known.
+  private var namesDeployments: Bool { cloud?.cloud == .azure || configuration.style == .azure }
 
   /// Returns the part of a request's variant that can reach this provider in one of its APIs.
   package func accepted(_ variant: PriceVariant) -> PriceVariant {

@@ -6,7 +6,7 @@ import Synchronization
 /// Counts the outcomes of one provider's requests, and logs its failures.
 ///
 /// It logs at most one failure every ten seconds, with the number suppressed since.
-final class ProviderMonitor: Sendable {
+package final class ProviderMonitor: Sendable {
   private struct Throttle {
     var until = ContinuousClock.now
     var suppressed = 0
@@ -74,6 +74,12 @@ final class ProviderMonitor: Sendable {
   }
 
   func recordCooldown() { cooldowns.increment() }
+
+  /// Counts a request for which the provider is passed over.
+  package func recordSkip(reason: String) {
+    Counter(label: "cortex_provider_skips_total", dimensions: labels + [("reason", reason)])
+      .increment()
+  }
 
   func recordFailover(reason: String) {
     failovers.increment()

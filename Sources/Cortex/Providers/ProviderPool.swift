@@ -12,7 +12,7 @@ package import WebSocket
 /// Sends requests to the upstream LLM providers, with load balancing, failover and retries.
 package final class ProviderPool: Sendable {
   package let providers: ProviderSet
-  private let catalog: @Sendable ([String]) -> ModelLimits?
+  private let catalog: (@Sendable ([String]) -> ModelFacts?)?
   private let retries = Counter(label: "cortex_retries_total")
   private let tracing: RequestTracing
   private let retryBudget = Mutex(RetryBudget(now: SystemTime().now))
@@ -26,7 +26,7 @@ package final class ProviderPool: Sendable {
   ///   - catalog: Looks up the result of ``Provider/catalogNames(of:)`` in the model catalog.
   package init(
     _ providers: ProviderSet, tracing: RequestTracing,
-    catalog: @escaping @Sendable ([String]) -> ModelLimits? = { _ in nil }
+    catalog: (@Sendable ([String]) -> ModelFacts?)? = nil
   ) {
     self.catalog = catalog
     self.providers = providers
@@ -40,6 +40,11 @@ package final class ProviderPool: Sendable {
     return headers
   }
 
+  /// Returns what the catalog says about a client's model at a provider.
+  func facts(of model: String?, at provider: Provider) -> ModelFacts? {
+    catalog?(provider.catalogNames(of: model))
+  }
+
   /// Returns a model's limits from the provider's configuration, else from the catalog.
   ///
   /// - Parameters:
@@ -50,7 +55,7 @@ package final class ProviderPool: Sendable {
     -> ModelLimits
   {
     provider.configuration.limits.completed(by: listed)
-      .completed(by: catalog(provider.catalogNames(of: model)))
+      .completed(by: facts(of: model, at: provider)?.limits)
   }
 
   /// Like `knownLimits`, but asks the provider for its list of models if one limit is unknown.
@@ -89,7 +94,7 @@ package final class ProviderPool: Sendable {
   ) async throws -> ProviderReply {
     let all =
       try provider.map { try ModelRoutes(for: call.model, among: [$0]) }
-      ?? providers.routes(for: call.model)
+      ?? providers.routes(for: call)
     retryBudget.withLock { $0.callBegan(at: SystemTime().now) }
     var spent: Set<Int> = []
     var attemptNumber = 1
@@ -137,13 +142,6 @@ package final class ProviderPool: Sendable {
     return ProviderReply(response, from: sender, to: call)
   }
 
-  /// Returns the provider and API key for a request that cannot fail over.
-  private func preferredSender(for call: ProviderCall) throws(APIError) -> ProviderSender {
-    let routes = try providers.routes(for: call.model)
-    let route = order(routes, for: call)[0]
-    return ProviderSender(provider: routes.candidates[route.index], route: route)
-  }
-
   /// A file goes to the first provider that can list files.
   private func uploadSender(for call: ProviderCall) async throws(APIError) -> ProviderSender {
     if call.usesStoredState, providers.hasSeveralRoutes {
@@ -156,7 +154,9 @@ package final class ProviderPool: Sendable {
       reply?.response.close()
       if let last, reply?.response.status == 200 { return last }
     }
-    return try preferredSender(for: call)
+    let routes = try providers.routes(for: call)
+    let route = order(routes, for: call)[0]
+    return ProviderSender(provider: routes.candidates[route.index], route: route)
   }
 
   /// Completes the WebSocket handshake of a realtime session, at the first provider that accepts it.
@@ -166,7 +166,7 @@ package final class ProviderPool: Sendable {
     _ call: ProviderCall, subprotocols: [String], clientHeaders: HTTPHeaders,
     on eventLoop: any EventLoop
   ) async throws -> (provider: Provider, channel: WebSocketChannel) {
-    let routes = try providers.routes(for: call.model)
+    let routes = try providers.routes(for: call)
     var remaining = order(routes, for: call)[...]
     while true {
       let route = remaining.removeFirst()
@@ -207,8 +207,10 @@ package final class ProviderPool: Sendable {
     if fault == nil || fault == .rateLimit {
       sender.recordSuccess(call.endpoint)
     } else {
-      sender.provider.health.record(.fault, quota, of: call)
+      sender.provider.health.record(
+        fault == .missingModel ? .missingModel : .fault, quota, of: call)
     }
+    if fault == .missingModel { sender.provider.monitor.recordSkip(reason: "missing_model") }
     if fault == .rateLimit {
       coolDown(sender, headers: reply?.response.headers ?? [:])
     } else if let reply, reply.response.status < 400, sender.route.isCoolingDown {

@@ -55,12 +55,25 @@ package final class ProviderSet: Sendable {
     return providers.count > 1 || providers.contains { $0.configuration.keys.count > 1 }
   }
 
-  /// Returns the providers that serve a model, or throws a 404 if there are none.
-  package func candidates(for model: String?) throws(APIError) -> [Provider] {
-    try routes(for: model).candidates
+  /// Returns the providers that may serve a call, or throws a 404 if there are none.
+  package func candidates(for call: ProviderCall) throws(APIError) -> [Provider] {
+    try routes(for: call).candidates
   }
 
-  func routes(for model: String?) throws(APIError) -> ModelRoutes {
+  func routes(for call: ProviderCall) throws(APIError) -> ModelRoutes {
+    let all = try routes(for: call.model)
+    var allowed = all.candidates
+    // The vectors of different models cannot be compared, and a client would store them together.
+    if call.endpoint == .embeddings {
+      let main = allowed.first { $0.configuration.weight != 0 } ?? allowed[0]
+      allowed.removeAll { $0.identity(of: call.model) != main.identity(of: call.model) }
+    }
+    if let names = call.upstreams { allowed.removeAll { !names.contains($0.name) } }
+    return allowed.count == all.candidates.count
+      ? all : try ModelRoutes(for: call.model, among: allowed)
+  }
+
+  private func routes(for model: String?) throws(APIError) -> ModelRoutes {
     // Patterns compare bytes, but other strings than ASCII can be equal with different bytes.
     let name = (model ?? "").utf8
     guard name.count <= Self.maximumCachedNameBytes, name.allSatisfy({ $0 < 0x80 }) else {

@@ -6,6 +6,8 @@ package import Providers
 ///
 /// While the client keeps up, events go from the provider's socket to the client's within one turn
 /// of the event loop. The task wakes only for backpressure and at the end.
+///
+/// A client that disconnects cancels the task, which ends the relay after `ProviderCall.readOnTime`.
 package final class EventRelay: EventSource {
   private var reader: EventReader
   private var translator: any EventTranslator
@@ -15,6 +17,8 @@ package final class EventRelay: EventSource {
   /// The events that end the response. They wait until the usage is charged.
   private var last: [ServerSentEvent] = []
   private var failure: ErrorObject?
+  /// Whether the provider has completed the response or failed.
+  private var isOver = false
 
   /// - Parameters:
   ///   - reply: A response with server-sent events.
@@ -28,17 +32,19 @@ package final class EventRelay: EventSource {
       translator = translation.makeStreamTranslator()
       return
     }
-    let model = reply.modelAlias
     translator =
       switch endpoint {
-      case .chat: ChatEventForwarder(hidesUsage: !includesUsage, model: model)
-      case .responses: ResponsesEventForwarder(model: model, repairs: reply.repairsResponsesEvents)
-      case .messages: MessagesEventForwarder(model: model)
+      case .chat: ChatEventForwarder(hidesUsage: !includesUsage)
+      case .responses: ResponsesEventForwarder(repairs: reply.repairsResponsesEvents)
+      case .messages: MessagesEventForwarder()
       default: PassthroughEventForwarder(for: endpoint)
       }
   }
 
-  package var usage: UsageMeter.Reading { translator.usage(promptTokens: promptTokens) }
+  package var usage: UsageMeter.Reading? {
+    let reading = translator.usage(promptTokens: promptTokens)
+    return reading.isServed || !isOver ? reading : nil
+  }
 
   package func run(to client: StreamClient) async throws -> StreamEnd {
     do {
@@ -47,15 +53,16 @@ package final class EventRelay: EventSource {
       while hasMore, !hasEnded {
         hasMore = try await reader.read { events in
           hasEnded = translate(events)
-          guard try ready.isEmpty || client.trySend(ready) else { return false }
+          guard ready.isEmpty || (try? client.trySend(ready)) != false else { return false }
           ready.removeAll(keepingCapacity: true)
           return !hasEnded
         }
-        if !ready.isEmpty { try await client.send(exchange(&ready, with: [])) }
+        if !ready.isEmpty { try? await client.send(exchange(&ready, with: [])) }
       }
     } catch let error as APIError {
       failure = error.error
     }
+    isOver = true
     let reported = try conclude(isUnsent: client.isUnsent)
     return StreamEnd(last, failure: reported)
   }

@@ -2,8 +2,8 @@ package import LLMProtocols
 
 /// Produces the server-sent events of one response.
 package protocol EventSource: AnyObject {
-  /// The tokens used so far.
-  var usage: UsageMeter.Reading { get }
+  /// The tokens used so far; nil if the provider has ended its response without serving anything.
+  var usage: UsageMeter.Reading? { get }
 
   /// Sends all events but the last ones, which must wait until the usage is charged.
   ///

@@ -1,6 +1,4 @@
-import JSON
 import LLMProtocols
-import Providers
 
 /// Converts a provider's events into the client's, and counts their tokens.
 protocol EventTranslator: Sendable {
@@ -29,15 +27,4 @@ protocol EventTranslator: Sendable {
 
 extension StreamTranslator: EventTranslator {
   func usage(promptTokens: Int) -> UsageMeter.Reading { meter.reading(promptTokens: promptTokens) }
-}
-
-extension JSONNode {
-  /// Returns this event with another model name in its member `parent`, or `nil` to keep it.
-  func replacingModel(in parent: String, with model: String?) -> [UInt8]? {
-    guard let model, let inner = ProviderJSON.replacingModel(in: member(parent), with: model)
-    else { return nil }
-    var edits = JSONObjectEdits(self)
-    edits.set(parent, to: inner)
-    return try? edits.applied()
-  }
 }

@@ -34,6 +34,7 @@ final class ClientExchange: Sendable {
     /// Takes the body in place of the suspended reader, until it returns `false`.
     var consumer: Consumer?
     var onFinish: (@Sendable () -> Void)?
+    var isCancellationScheduled = false
 
     var isFinished: Bool { isEnded || failure != nil }
 
@@ -369,6 +370,14 @@ final class ClientExchange: Sendable {
     detachReader(.close)
   }
 
+  private func taskWasCancelled() {
+    guard let delay = request.cancellationDelay, state.withLock({ $0.wasSent }) else {
+      return cancel()
+    }
+    if state.withLock({ exchange(&$0.isCancellationScheduled, with: true) }) { return }
+    pool.eventLoop.scheduleTask(in: TimeAmount(delay)) { [self] in if !isFinished { cancel() } }
+  }
+
   /// Discards the rest of the response.
   func abandon(_ policy: ClientConnection.DrainPolicy = .drainIfShort) {
     if !isFinished { fail(error(.cancelled, "was cancelled")) }
@@ -407,7 +416,7 @@ final class ClientExchange: Sendable {
         if isReady { continuation.resume() }
       }
     } onCancel: {
-      cancel()
+      taskWasCancelled()
     }
   }
 }

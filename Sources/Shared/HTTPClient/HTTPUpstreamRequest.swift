@@ -30,6 +30,8 @@ package struct HTTPUpstreamRequest: Sendable {
   package var deadline: NIODeadline?
   /// Overrides the client's response timeout.
   package var responseTimeout: Duration?
+  /// For how long the response may still arrive after the task is cancelled, if the request was sent.
+  package var cancellationDelay: Duration?
   /// Called once, on any thread, when the response has arrived in full, failed or been discarded.
   package var onFinish: (@Sendable () -> Void)?
 

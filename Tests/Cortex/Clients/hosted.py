@@ -459,4 +459,59 @@ class Messages(API):
         return self.encode([{"type": "error", "error": {"type": "api_error", "message": message}}])
 
 
+class CurrentClaude(Messages):
+    """Anthropic's rules for Claude Opus 5.5, which always thinks and cannot be forced to call a tool.
+
+    Its schemas follow https://platform.claude.com/docs/en/build-with-claude/structured-outputs.
+    """
+
+    KEYWORDS = frozenset({"type", "title", "description", "properties", "required", "additionalProperties", "items", "enum",
+                          "const", "anyOf", "allOf", "$ref", "$defs", "definitions", "format", "minItems", "default", "pattern"})
+
+    def __init__(self, efforts=("low", "medium", "high", "xhigh", "max"), has_structured_output=True):
+        self.efforts, self.has_structured_output = efforts, has_structured_output
+
+    def nodes(self, schema, root, path=()):
+        """Yields a schema and all that it contains or refers to."""
+        yield schema
+        if reference := schema.get("$ref"):
+            require(reference not in path and reference != "#", "Circular reference detected in schema definitions")
+            _, section, name = reference.split("/")
+            yield from self.nodes(root[section][name], root, (*path, reference))
+        for child in (*schema.get("properties", {}).values(), *schema.get("anyOf", ()), *schema.get("allOf", ()),
+                      *([schema["items"]] if "items" in schema else ())):
+            yield from self.nodes(child, root, path)
+
+    def check_schemas(self, schemas):
+        require(self.has_structured_output or not schemas, "output_config.format: Extra inputs are not permitted")
+        nodes = [node for schema in schemas for node in self.nodes(schema, schema)]
+        for node in nodes:
+            require(set(node) <= self.KEYWORDS, f"properties {set(node) - self.KEYWORDS} are not supported")
+            require(set(node) & {"type", "anyOf", "allOf", "$ref", "enum", "const"}, "Schema type is missing")
+            require(node.get("minItems", 0) <= 1, "'minItems' values other than 0 or 1 are not supported")
+            require("object" not in node.get("type", ()) or node.get("additionalProperties") is False,
+                    "For 'object' type, 'additionalProperties' must be explicitly set to false")
+        require(sum(len(node.get("properties", ())) - len(node.get("required", ())) for node in nodes) <= 24,
+                "Schemas contains too many optional parameters")
+        require(sum("anyOf" in node or isinstance(node.get("type"), list) for node in nodes) <= 16,
+                "Schemas contains too many parameters with union types")
+
+    def read(self, params):
+        parts, options = super().read(params)
+        thinking = params.get("thinking", {"type": "adaptive"})["type"]
+        require(thinking == "adaptive", f'"thinking.type.{thinking}" is not supported for this model. Use '
+                '"thinking.type.adaptive" and "output_config.effort" to control thinking behavior.')
+        require(params.get("tool_choice", {}).get("type") not in ("any", "tool"),
+                'tool_choice: type "tool" and "any" are not supported for this model.')
+        for name in SAMPLING & set(params):
+            raise Invalid(f"`{name}` is deprecated for this model.")
+        require(options.get("effort", "high") in self.efforts,
+                f"This model does not support effort level '{options.get('effort')}'.")
+        require(params["messages"][-1]["role"] == "user", "This model does not support assistant message prefill.")
+        strict = [tool["input_schema"] for tool in params.get("tools", ()) if tool.get("strict")]
+        require(len(strict) <= 20, f"Too many strict tools ({len(strict)}). The maximum number of strict tools supported is 20.")
+        self.check_schemas(strict + ([options["schema"]] if "schema" in options else []))
+        return parts, options
+
+
 APIS = CHAT, RESPONSES, MESSAGES = Chat(), Responses(), Messages()

@@ -132,7 +132,7 @@ class Reports(TeamCase):
             self.assertEqual(export(month), [{
                 "period": month, "team": "search", "user": 'a,"b"', "key": "ci", "end_user": "'=1+1", "model": "gpt-4.1",
                 "upstream": "default", "requests": "1", "input_tokens": "19", "cached_input_tokens": "7",
-                "output_tokens": "23", "cost": "0.249", "currency": "USD"}])
+                "output_tokens": "23", "cost": "0.249", "currency": "USD", "estimated_requests": "0"}])
             self.assertIn(f'href="?period={previous}"', gateway.monitor_page("/").body.decode())
             self.assertEqual(export(previous), [])
             self.assertEqual(gateway.monitor_page("/spend.csv?period=soon").status, 400)

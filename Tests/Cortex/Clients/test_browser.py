@@ -34,7 +34,7 @@ class Browser(BrowserCase):
         for table, cells in (
                 ("Upstreams", ["down", "–", "–", "Failing: gpt-4.1", "up", "–", "–", "Healthy"]),
                 ("Budgets", ["Team search", "0.75", "1.00 per month", "74 %"]),
-                *((table, [name, "3", "57", "69", "0.75"]) for table, name in (
+                *((table, [name, "3", "0", "57", "69", "0.75"]) for table, name in (
                     ("Teams", "search"), ("Users", "<b>ada</b>"), ("Keys", "<b>ada</b> · laptop"),
                     ("Models", "gpt-4.1")))):
             expect(page.get_by_label(table).locator("tbody tr > *")).to_have_text(cells)

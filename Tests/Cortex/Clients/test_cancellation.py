@@ -1,4 +1,4 @@
-"""A client disconnect cancels the provider request at once, in every phase."""
+"""A client disconnect cancels the provider request in every phase, once the gateway has read on for its usage."""
 
 import itertools
 import statistics
@@ -14,6 +14,7 @@ from testbed import SOAK, TIMEOUT, eventually, size
 
 # The median time until the provider sees the end, in seconds. Asserted only under soak.
 MAX_SECONDS = 0.1
+READ_ON_SECONDS = 2
 TIMES = size(2, 20)
 
 
@@ -36,7 +37,7 @@ class Cancellation(Case):
             self.assertEqual(request.disconnected_phase, phase)
             taken.append(request.disconnected_at - end)
         if SOAK:
-            self.assertLess(statistics.median(taken), MAX_SECONDS)
+            self.assertLess(statistics.median(taken), MAX_SECONDS + READ_ON_SECONDS)
 
     def test_before_the_first_token_of_a_stream(self):
         self.disconnect([], STREAM, "waiting")
@@ -173,7 +174,7 @@ class ClosingAnSDKStream(CostCase):
         spend = eventually(lambda: (found := self.spend(gateway))["models"] and found, "it is charged")
         self.assertEqual(spend["models"], [
             {"model": "gpt-4.1", "cost": cost, "requests": 1, "input_tokens": prompt, "cached_input_tokens": 0,
-             "output_tokens": 4}])
+             "output_tokens": 4, "estimated_requests": 1}])
         self.assertEqual(spend["budget"]["spent"], cost)
         self.assertEqual(self.tokens(gateway, "output"), 4)
 

@@ -1,14 +1,18 @@
 """Charges and limits from the real model catalog, compared with those of LiteLLM's own calculator."""
 
 import copy
+import io
 import json
 import os
 import random
 import re
+import wave
 
 import shapes
-from costs import CATALOG, MESSAGES, CostCase
+from costs import CATALOG, MESSAGES, CostCase, key
 from hosted import MESSAGES as CLAUDE
+from hosted import RESPONSES as OPENAI
+from hosted import Reply
 from scripted_server import ScriptedServer
 from testbed import eventually
 
@@ -174,6 +178,37 @@ class EveryModel(CatalogCase):
     def test_openai(self):
         self.assertEqual(self.compare("openai", openai_responses), set().union(*EXCEPTIONS.values()))
 
+    def test_tiered_and_scheduled_prices(self):
+        import litellm
+        models = {name: entry for name, entry in TABLE.items()
+                  if entry.get("mode") == "chat" and {"tiered_pricing", "scheduled_pricing"} & set(entry)
+                  and "off_peak_pricing" not in entry and entry["litellm_provider"] in ("dashscope", "databricks", "meta")}
+        self.assertGreater(len(models), 20)
+        catalog = self.directory / "excerpt.json"
+        catalog.write_text(json.dumps(models))
+        gateway = self.with_catalog("--budget", 100_000, catalog=catalog)
+        for name, entry in models.items():
+            starts = [int(tier["range"][0]) for tier in entry.get("tiered_pricing", ())][1:]
+            for size in 1000, *starts, *(start + 1 for start in starts):
+                body = completion(response(name, size, 2000, {"cached_tokens": size // 2}))
+                theirs = litellm.completion_cost(litellm.ModelResponse(**body), model=name)
+                with self.subTest(name, size=size):
+                    self.assertAlmostEqual(self.charge(gateway, CHAT, body), theirs, 7)
+
+    def test_no_model_of_the_catalog_is_free(self):
+        models = {name: entry for name, entry in TABLE.items() if entry.get("mode") in ("chat", "completion", "responses")
+                  and 0 in (entry.get("input_cost_per_token"), entry.get("output_cost_per_token"))}
+        self.assertIn("azure/model-router", models)
+        catalog = self.directory / "excerpt.json"
+        catalog.write_text(json.dumps(models | {"priced": TABLE["gpt-5.5"]}))
+        gateway = self.with_catalog("--budget", 1, catalog=catalog)
+        for name, entry in models.items():
+            with self.subTest(name):
+                if "scheduled_pricing" in entry:  # A free period that has ended.
+                    self.assertGreater(self.charge(gateway, CHAT, completion(response(name, 1000, 1000))), 0)
+                else:
+                    self.assert_error(self.send(gateway, CHAT, name), 403, code="model_not_priced")
+
     def test_anthropic(self):
         self.assertEqual(self.compare("anthropic", claude_responses), set())
 
@@ -336,6 +371,74 @@ class Charges(CatalogCase):
             self.assertEqual(self.send(gateway, path, "claude-opus-5-5", **fields).response()[0], 429)
             gate.open()
             self.assertEqual([wire.response()[0] for wire in wires], [200] * 8)
+
+    def test_a_team_is_served_while_it_has_money(self):
+        body = request(ANTHROPIC, "claude-opus-5-5", max_tokens=128_000, system="word" * 100_000)
+        for left, people in (20, 20), (200, 60):
+            keys = self.directory / "team.json"
+            keys.write_text(json.dumps({"teams": {"t": {"budget": 200}},
+                                        "keys": [key(f"p{number}", team="t") for number in range(people)]}))
+            gateway, gate = self.with_catalog("--upstream-profile", "anthropic", "--api-keys-file", keys), self.gate()
+            self.provider.reset()
+            self.provider.enqueue(shapes.buffered(message("m", claude_usage(0, (200 - left) * 50_000))))
+            self.wire(gateway).post(ANTHROPIC, request(ANTHROPIC, "claude-opus-5-5"), X_Api_Key="p0").response()
+            self.assertEqual(self.spend(gateway, "p0")["team_budget"]["remaining"], left)
+            self.provider.script_model("claude-opus-5-5", [gate, *shapes.buffered(message("m", claude_usage(2000, 150)))])
+            wires = [self.wire(gateway).post(ANTHROPIC, body, X_Api_Key=f"p{number}") for number in range(people)]
+            self.provider.request(people)
+            gate.open()
+            self.assertEqual([wire.response()[0] for wire in wires], [200] * people)
+
+    def test_invented_people_share_a_limit(self):
+        keys = self.write("keys", [key("chat", budget=20, user_header="X-Person")])
+        gateway, gate = self.with_catalog("--upstream-profile", "anthropic", "--api-keys-file", keys), self.gate()
+        self.provider.script_model("claude-opus-5-5", [gate])
+        body = request(ANTHROPIC, "claude-opus-5-5", max_tokens=128_000)
+        for number in range(64):
+            self.wire(gateway).post(ANTHROPIC, body, X_Api_Key="chat", X_Person=number)
+        self.provider.request(63)
+        self.assertEqual(self.wire(gateway).post(ANTHROPIC, body, X_Api_Key="chat", X_Person="more").response()[0], 429)
+
+    def test_the_holds_of_a_dead_replica_end_and_those_of_a_live_one_stay(self):
+        redis, gate = self.redis(), self.gate()
+        dead, live = (self.with_catalog("--upstream-profile", "anthropic", "--budget", 5, "--trust-user-header", redis=redis)
+                      for _ in range(2))
+
+        def post(gateway, user, **more):
+            body = request(ANTHROPIC, "claude-opus-5-5", max_tokens=128_000, **more)
+            return self.wire(gateway).post(ANTHROPIC, body, X_Auth_Request_User=user)
+
+        self.provider.enqueue(*[shapes.stream(b": begun\n\n", gate)] * 16)
+        self.provider.script_model("claude-opus-5-5", shapes.buffered(message("m", claude_usage(1, 1))))
+        for index, (gateway, user) in enumerate([(live, "bob")] * 8 + [(dead, "ada")] * 8):
+            post(gateway, user, stream=True)
+            self.provider.request(index)
+        dead.process.kill()
+        self.assertEqual(post(live, "ada").response()[0], 429)
+
+        def is_served():
+            with post(live, "ada") as wire:
+                return wire.response()[0] == 200
+
+        eventually(is_served, "the dead replica's holds have ended", timeout=60)
+        self.assertEqual(post(live, "bob").response()[0], 429)
+
+    def test_a_wav_file_is_charged_by_its_length(self):
+        gateway, audio = self.with_catalog(), io.BytesIO()
+        with wave.open(audio, "wb") as file:
+            file.setparams((2, 2, 44_100, 0, "NONE", ""))
+            file.writeframes(bytes(120 * 44_100 * 4))
+        self.provider.enqueue(shapes.buffered(b"Hello.", kind="text/plain"))
+        self.openai(gateway).audio.transcriptions.create(model="whisper-1", file=("a.wav", audio), response_format="text")
+        self.assertAlmostEqual(self.spend(gateway)["cost"], 0.012, 4)
+
+    def test_a_web_search_goes_to_openais_responses(self):
+        gateway = self.with_catalog("--upstream-profile", "openai")
+        self.provider.enqueue(shapes.buffered(OPENAI.write({"model": "m"}, Reply([("text", "Found.")]))[0]))
+        tools = [{"type": "web_search_20250305", "name": "web_search", "max_uses": 8}]
+        self.assertEqual(self.send(gateway, ANTHROPIC, "gpt-6.2-sol", tools=tools).response()[0], 200)
+        self.assertEqual((self.provider.request().path, self.provider.request().json["tools"]),
+                         (RESPONSES, [{"type": "web_search"}]))
 
     def test_a_stream_that_breaks_off_is_charged_for_its_advisor_and_searches(self):
         body = message("claude-haiku-5-5", claude_usage(output_tokens=0), content=[], stop_reason=None)

@@ -93,7 +93,7 @@ class Profiles(Case):
     def test_every_effort_is_refused_in_the_same_words(self):
         self.refuse((lambda request: "reasoning_effort" in request.json,
                      shapes.error(400, "Invalid reasoning_effort: high")))
-        self.assert_adapts(lambda: self.messages(**EFFORT), first=4)
+        self.assert_adapts(lambda: self.messages(**EFFORT))
 
     def test_a_model_that_only_responses_serves(self):
         self.refuse((lambda request: request.path != RESPONSES,

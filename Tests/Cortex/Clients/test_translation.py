@@ -231,7 +231,7 @@ class ThroughGateway(Conversations, Routes):
     @combinations()
     def test_model_alias(self):
         self.model = f"{self.upstream.name}-alias"
-        self.assertEqual(self.send(ANSWER).model, self.model)
+        self.assertEqual(self.send(ANSWER).model, "real")
         self.assertEqual(self.provider.request().json["model"], "real")
 
     @combinations(streams=[True])
@@ -447,6 +447,15 @@ class ThroughGateway(Conversations, Routes):
         self.assertEqual((request.path, request.json["model"]),
                          ("/v1/messages/count_tokens", "real"))
         MESSAGES.check_headers(request)
+
+    def test_a_count_is_the_providers_or_marked_as_an_estimate(self):
+        for script, status, mark in ((shapes.buffered({"input_tokens": 1}), 200, None),
+                                     (MESSAGES.error(400, "Wrong."), 400, None),
+                                     (shapes.error(404, "The model does not exist."), 404, None),
+                                     (shapes.buffered(b"404 page not found", 404), 200, "true")):
+            self.provider.enqueue(script)
+            wire = self.wire().post("/v1/messages/count_tokens", {"model": "messages-alias", "messages": []})
+            self.assertEqual((wire.response()[0], wire.headers.get("cortex-estimated")), (status, mark))
 
 
 class DefaultSettings(Routes):

@@ -40,7 +40,7 @@ class Upstreams(UpstreamsCase):
 
     def test_no_failover_on_client_errors(self):
         gateway = self.both()
-        for status in (400, 404, 413, 422):
+        for status in (400, 409, 413, 422):
             self.provider.enqueue(shapes.error(status, "Because."))
             found, body = self.call_api(gateway)
             self.assertEqual((found, json.loads(body)["error"]["message"]), (status, "Because."))
@@ -109,9 +109,8 @@ class Upstreams(UpstreamsCase):
             status, body = self.call_api(gateway, {**PROMPT, "stream": stream})
             self.assertEqual(status, 200)
             self.assertEqual(self.second.request().json["model"], "meta/llama-4")
-            # The client never sees the provider's name for the model.
-            self.assertNotIn(b"llama", body)
-            self.assertIn(b'"gpt-4.1"', body)
+            self.assertIn(b'"model":"meta/llama-4"', body)
+            self.assertNotIn(b"gpt-4.1", body)
 
     def test_discarded_responses_release_their_connections(self):
         gateway = self.both()

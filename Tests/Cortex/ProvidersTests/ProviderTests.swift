@@ -16,6 +16,10 @@ import Testing
     return configuration
   }
 
+  private func call(_ model: String) -> ProviderCall {
+    ProviderCall(method: .POST, path: "chat/completions", model: model)
+  }
+
   private func providers(_ configurations: ProviderConfiguration...) throws -> ProviderSet {
     try ProviderSet(
       configurations, proxies: nil, eventLoopGroup: MultiThreadedEventLoopGroup.singleton,
@@ -24,25 +28,25 @@ import Testing
 
   @Test func routesAreReusedUntilTheProvidersChange() throws {
     let providers = try providers(configuration("old", serving: "m"))
-    let routes = try providers.routes(for: "m")
-    #expect(try providers.routes(for: "m") === routes)
+    let routes = try providers.routes(for: call("m"))
+    #expect(try providers.routes(for: call("m")) === routes)
     try providers.replace(with: [configuration("new", serving: "m")])
-    #expect(try providers.candidates(for: "m").map(\.name) == ["new"])
+    #expect(try providers.candidates(for: call("m")).map(\.name) == ["new"])
   }
 
   @Test func madeUpModelsDoNotAccumulate() throws {
     let providers = try providers(configuration("all", serving: "*"))
-    let first = try providers.routes(for: "m")
-    for number in 0..<1024 { _ = try providers.routes(for: "m\(number)") }
-    #expect(try providers.routes(for: "m") !== first)
+    let first = try providers.routes(for: call("m"))
+    for number in 0..<1024 { _ = try providers.routes(for: call("m\(number)")) }
+    #expect(try providers.routes(for: call("m")) !== first)
   }
 
   @Test func namesWithDifferentBytesDoNotShareRoutes() throws {
     let providers = try providers(
       configuration("composed", serving: "\u{E9}"), configuration("decomposed", serving: "e\u{301}")
     )
-    #expect(try providers.candidates(for: "\u{E9}").map(\.name) == ["composed"])
-    #expect(try providers.candidates(for: "e\u{301}").map(\.name) == ["decomposed"])
+    #expect(try providers.candidates(for: call("\u{E9}")).map(\.name) == ["composed"])
+    #expect(try providers.candidates(for: call("e\u{301}")).map(\.name) == ["decomposed"])
   }
 
   @Test func providerMatchesModelPatterns() {

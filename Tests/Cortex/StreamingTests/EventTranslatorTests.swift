@@ -25,23 +25,18 @@ import Testing
 
   @Test func countsUsageAndHidesItUnlessRequested() {
     let sent = [Self.chunk("a"), Self.chunk("b"), Self.usage, "[DONE]"]
-    let (hidden, events) = run(ChatEventForwarder(hidesUsage: true, model: nil), sent)
+    let (hidden, events) = run(ChatEventForwarder(hidesUsage: true), sent)
     #expect(hidden == [sent[0], sent[1], sent[3]])
     let reading = events.usage(promptTokens: 100)
     #expect(reading.usage.input == 3 && reading.usage.output == 2 && !reading.isEstimate)
     #expect(events.isFinished)
-    let (shown, _) = run(ChatEventForwarder(hidesUsage: false, model: nil), sent)
+    let (shown, _) = run(ChatEventForwarder(hidesUsage: false), sent)
     #expect(shown == sent)
-  }
-
-  @Test func restoresTheClientsModelName() {
-    let (texts, _) = run(ChatEventForwarder(hidesUsage: true, model: "mine"), [Self.chunk("a")])
-    #expect(texts == [Self.chunk("a").replacing(#""model":"m""#, with: #""model":"mine""#)])
   }
 
   @Test func estimatesMissingUsage() {
     let (_, events) = run(
-      ChatEventForwarder(hidesUsage: true, model: nil), [Self.chunk("a"), Self.chunk("b")])
+      ChatEventForwarder(hidesUsage: true), [Self.chunk("a"), Self.chunk("b")])
     let reading = events.usage(promptTokens: 7)
     #expect(reading.isEstimate && reading.usage.input == 7 && reading.usage.output == 2)
   }
@@ -61,7 +56,7 @@ import Testing
 
   @Test func rejectsMalformedEvents() {
     var output: [ServerSentEvent] = []
-    var chat = ChatEventForwarder(hidesUsage: true, model: nil)
+    var chat = ChatEventForwarder(hidesUsage: true)
     var responses = ResponsesEventForwarder()
     for data in ["garbage", "[]", "{", "1"] {
       let isChunk = chat.translate(ServerSentEvent(data: data), into: &output)
@@ -74,7 +69,7 @@ import Testing
 
   @Test func detectsAMissingFinalEvent() {
     var output: [ServerSentEvent] = []
-    var chat = ChatEventForwarder(hidesUsage: true, model: nil)
+    var chat = ChatEventForwarder(hidesUsage: true)
     let isComplete = chat.finish(into: &output)
     #expect(!isComplete)
     chat.fail(.truncatedStream, into: &output)
@@ -107,8 +102,8 @@ import Testing
   func everyTranslatorDetectsClientErrors(fields: String, isRequest: Bool) {
     let event = ServerSentEvent(data: Array(#"{"type":"error","error":{\#(fields)}}"#.utf8))
     let all: [any EventTranslator] = [
-      ChatEventForwarder(hidesUsage: false, model: nil), ResponsesEventForwarder(),
-      MessagesEventForwarder(model: nil),
+      ChatEventForwarder(hidesUsage: false), ResponsesEventForwarder(),
+      MessagesEventForwarder(),
     ]
     for var events in all {
       var output: [ServerSentEvent] = []
@@ -122,8 +117,8 @@ import Testing
       #"{"type":"message_start","message":{"model":"m","usage":{"input_tokens":3,"#
       + #""cache_read_input_tokens":20,"output_tokens":1}}}"#
     let delta = #"{"type":"content_block_delta","delta":{"text":"a"}}"#
-    var (texts, events) = run(MessagesEventForwarder(model: "mine"), [start, delta, delta])
-    #expect(texts == [start.replacing(#""m""#, with: #""mine""#), delta, delta])
+    var (texts, events) = run(MessagesEventForwarder(), [start, delta, delta])
+    #expect(texts == [start, delta, delta])
     let reading = events.usage(promptTokens: 9)
     #expect(reading.usage.input == 23 && reading.usage.output == 2 && reading.isEstimate)
     var output: [ServerSentEvent] = []
@@ -133,7 +128,7 @@ import Testing
     for _ in 1...2 { events.fail(.truncatedStream, into: &output) }
     #expect(output.map(\.name) == ["error"])
     let end = #"{"type":"message_delta","usage":{"output_tokens":5}}"#
-    (texts, events) = run(MessagesEventForwarder(model: nil), [start, delta, end])
+    (texts, events) = run(MessagesEventForwarder(), [start, delta, end])
     let final = events.usage(promptTokens: 9)
     #expect(final.usage.input == 23 && final.usage.output == 5 && !final.isEstimate)
   }

@@ -46,7 +46,7 @@ enum EventStreamTarget {
   /// Does what the gateway does if the client and the provider have the same API.
   private static func forward(_ events: [ServerSentEvent]) throws {
     var meter = UsageMeter()
-    var rewriter = ChunkRewriter(hidesUsage: true, model: "other")
+    var rewriter = ChunkRewriter(hidesUsage: true)
     var accumulator = CompletionAccumulator()
     var repair = ResponsesStreamRepair()
     for event in events {

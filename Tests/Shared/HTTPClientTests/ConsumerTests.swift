@@ -12,12 +12,15 @@ struct ConsumerTests {
 
   /// Requests a response. On the connection's event loop, the task stays suspended while it reads.
   private static func withResponse(
-    from port: Int, onEventLoop: Bool, _ body: @Sendable (HTTPUpstreamResponse) async throws -> Void
+    from port: Int, onEventLoop: Bool, cancellationDelay: Duration? = nil,
+    _ body: @Sendable (HTTPUpstreamResponse) async throws -> Void
   ) async throws {
     let loop = MultiThreadedEventLoopGroup.singleton.next()
     try await withTaskExecutorPreference(onEventLoop ? EventLoopTaskExecutor(loop) : nil) {
       try await withUpstream(port, on: loop) { upstream in
-        try await body(upstream.send(HTTPUpstreamRequest(.GET, "/")))
+        var request = HTTPUpstreamRequest(.GET, "/")
+        request.cancellationDelay = cancellationDelay
+        try await body(upstream.send(request))
       }
     }
   }
@@ -101,6 +104,33 @@ struct ConsumerTests {
           #expect(error?.kind == .cancelled)
         }
         await isClosed.wait()
+      }
+    }
+  }
+
+  @Test(
+    "A delayed cancellation lets the body arrive until the delay is over", arguments: [true, false])
+  func delayedCancellation(isInTime: Bool) async throws {
+    let isCancelled = Signal()
+    try await ScriptedServer.with { connection in
+      _ = try await connection.nextHead()
+      try await connection.write(Self.head + "3\r\none\r\n")
+      await isCancelled.wait()
+      if isInTime { try await connection.write("3\r\ntwo\r\n0\r\n\r\n") }
+      try? await connection.waitForEnd()
+    } _: { server in
+      try await Self.withResponse(
+        from: server.port, onEventLoop: true,
+        cancellationDelay: isInTime ? .seconds(600) : .milliseconds(1)
+      ) { response in
+        await withTaskGroup(of: Int?.self) { group in
+          group.cancelAll()
+          group.addTask {
+            isCancelled.send()
+            return try? await response.collect(upTo: 100).readableBytes
+          }
+          #expect(await group.next() == .some(isInTime ? 6 : nil))
+        }
       }
     }
   }

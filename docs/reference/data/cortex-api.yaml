@@ -12,6 +12,7 @@ metrics:
   processed_tokens_total{usage,model,user}: "Tokens used. `usage` is `input`, `cached_input`, `output` or `reasoning`. Beyond 200 models, 2,000 users or 4,000 pairs, the label is `other`."
   cortex_provider_answers_total{provider,outcome}: "Requests to providers, by status or transport error, such as `not_connected`, `timed_out`, `closed`, `malformed`, `busy` or `cancelled`."
   cortex_provider_failovers_total{provider}: "Failovers, by the provider that failed."
+  cortex_provider_skips_total{provider,reason}: "Requests that passed over a provider. `reason` is `missing_model` (it said so) or `unpriced` (the user has a budget)."
   cortex_provider_cooldowns_total{provider}: "Times that a provider's 429 response moved an API key to the end of the failover order."
   cortex_upstreams_reload_failures_total: "Reloads of the upstreams file that failed because it was invalid."
   cortex_provider_adaptations_total{provider}: "Requests that succeeded after the gateway changed something that the provider had rejected."
@@ -21,7 +22,7 @@ metrics:
   cortex_limited_requests_total: "Requests rejected by a token budget or a limit on requests per minute."
   cortex_spend_total{model,user}: "Money spent, in USD or the currency of the prices file."
   cortex_unpriced_requests_total{model,user}: "Requests served without a price."
-  cortex_estimated_charges_total: "Charges for which the price of another model or tier stood in for a missing one. The log names the model."
+  cortex_estimated_charges_total: "Charges whose usage was estimated, or for which the price of another model or tier stood in. Their log lines have `estimated`."
   cortex_budget_used_ratio{name,scope,team}: "The part of a budget that is spent in its period, once it has been used. `scope` is `user`, `key` or `team`."
   cortex_keys_outdated: "1 while the keys file is missing or invalid, and the last good keys apply."
   cortex_prices_outdated{source}: "1 while the latest version of the `catalog` or the prices `file` cannot be loaded, and the last good one applies."
@@ -33,12 +34,12 @@ tables:
   Endpoints:
     columns: ["Request", "Purpose"]
     note: >-
-      The gateway describes its API at `/openapi.json`. Request bodies are limited to 32 MiB, and file uploads to 512 MiB. Other paths get status 404. If API keys are required, web pages may call it too (CORS).
+      Request bodies are limited to 32 MiB, and file uploads to 512 MiB. Other paths get status 404. If API keys are required, web pages may call it too (CORS).
     rows:
       POST /v1/chat/completions: "OpenAI's Chat Completions API."
       POST /v1/responses: "OpenAI's Responses API."
       POST /v1/messages: "Anthropic's Messages API."
-      POST /v1/messages/count_tokens: "The provider's token count if it has the Messages API, otherwise an estimate."
+      POST /v1/messages/count_tokens: "The provider's token count if it has the Messages API, otherwise an estimate with the header `Cortex-Estimated: true`."
       GET /v1/realtime: "A WebSocket to the provider. Browsers send their key as the subprotocol `openai-insecure-api-key.KEY`."
       GET /v1/models: "The models of all upstreams that the user may use."
       GET /v1/spend: "The user's spend by model, key and the requests' `user`. `period` is `month`, `day` or a UTC date such as `2027-01`. Days are kept for 62 days, and months for a year."
@@ -54,7 +55,8 @@ tables:
       Authorization: ["request", "`Bearer` and the API key. `x-api-key` and `api-key` also work."]
       Cortex-Mode: ["request", "`true` runs an agent, as does the model name `agent/MODEL`."]
       X-Session-Id: ["request", "Keeps requests on one upstream. Without a session or `prompt_cache_key`, the first user message selects the upstream."]
-      Cortex-Ignored-Fields: ["response", "The top-level fields and cache markers that the gateway dropped. Dropped citations are not listed."]
+      Cortex-Ignored-Fields: ["response", "The top-level fields and cache markers that the gateway dropped, a changed reasoning effort, and `strict` for a schema that is not enforced. Dropped citations are not listed."]
+      Cortex-Upstream: ["response", "The name of the upstream that responded."]
       X-RateLimit-Remaining-Tokens: ["response", "The rest of the user's token budget."]
   Error codes:
     columns: ["Code", "Status", "Meaning"]
@@ -64,7 +66,7 @@ tables:
       invalid_api_key: ["401", "The key is missing, unknown, revoked or expired."]
       insufficient_quota: ["402", "The spending limit is reached."]
       permission_denied: ["403", "The user may not use this model or path."]
-      model_not_priced: ["403", "The user has a spending limit, and the model has no price, or none for the tier, speed or region in `param`."]
+      model_not_priced: ["403", "The user has a spending limit, and no upstream has a price for the model, or for the tier, speed or region in `param`."]
       model_not_found: ["404", "No upstream serves the model."]
       rate_limit_exceeded: ["429", "The token budget or the requests per minute are exhausted, or requests in flight have reserved the rest of the spending limit."]
       upstream_error: ["502", "The provider failed or is unreachable."]
@@ -100,6 +102,8 @@ tables:
       "Ollama reports a truncated response as `completed`.": ["[0.24.0](https://docs.ollama.com/api/openai-compatibility)", "run", "Uses Chat Completions."]
       "Ollama ignores `previous_response_id`.": ["[0.24.0](https://docs.ollama.com/api/openai-compatibility)", "run", "Responds with 400."]
       "Ollama refuses the token IDs of LangChain's `OpenAIEmbeddings`.": ["[0.24.0](https://docs.ollama.com/api/openai-compatibility), langchain-openai 1.8.11", "run", "Names the setting that sends text."]
+      "Claude Opus 5.5 refuses a `tool_choice` that requires a call.": ["[2023-06-01](https://github.com/maximhq/bifrost/issues/6903)", "replayed", "Uses the tool's schema as the output format, or adds an instruction."]
+      "Claude refuses `minimum` and other keywords in a schema, and more than 20 strict tools.": ["[2023-06-01](https://platform.claude.com/docs/en/build-with-claude/structured-outputs)", "replayed", "Adapts the schema as anthropic 2.25.0 does, or does not have it enforced."]
       "Anthropic caches only with `cache_control`.": ["[2023-06-01](https://platform.claude.com/docs/en/build-with-claude/prompt-caching)", "replayed", "Forwards the client's markers."]
       "Codex CLI sends only `prompt_cache_key`, and expects caching.": ["[0.169.0](https://github.com/maximhq/bifrost/issues/2469)", "run", "Adds markers for Anthropic."]
       "Anthropic lacks `json_object`, which LangChain and pydantic-ai use.": ["[2023-06-01](https://platform.claude.com/docs/en/build-with-claude/structured-outputs), langchain-openai 1.8.11, pydantic-ai 2.82.0", "replayed", "Adds an instruction, and removes a Markdown fence. Only a schema guarantees valid JSON."]
@@ -119,7 +123,7 @@ tables:
       keys: "Several API keys to balance across. Each has `key_file` or `key_env`, and an optional `weight`."
       weight: "Its share of conversations, 1 by default. 0 makes it a standby. If no upstream has a weight, they are tried in order."
       models: "The models that it serves, all by default. A trailing `*` matches any suffix."
-      names: "Maps clients' model names to the upstream's."
+      names: "Maps clients' model names to the upstream's. Responses have the upstream's."
       profile: "Its provider profile."
       apis: "A list of `chat`, `responses` or `messages` that replaces the profile's APIs."
       type: "`openai` (the default) or `azure`, where model names are deployments."

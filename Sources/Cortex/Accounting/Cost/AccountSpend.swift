@@ -38,6 +38,9 @@ package struct AccountSpend: Sendable {
           object.field("input_tokens", totals.inputTokens)
           object.field("cached_input_tokens", totals.cachedTokens)
           object.field("output_tokens", totals.outputTokens)
+          if totals.estimatedRequests > 0 {
+            object.field("estimated_requests", totals.estimatedRequests)
+          }
         }
       }
     }

@@ -12,37 +12,42 @@ import Synchronization
 /// A money budget is a token budget that counts billionths of the currency, so it has the same
 /// holds, settlements and behaviour during an outage. Each calendar period has a key of its own,
 /// with a sliding window that is at least as long: nothing leaves the window within the period.
+///
+/// A request holds its likely cost in every budget. In the caller's own, it holds up to its worst
+/// case, so that nobody overspends by more than eight requests, and nobody's output limits keep the
+/// rest of a team waiting.
 final class SpendLimiter: Sendable {
   /// What one request has reserved, and the prices that apply to it.
   struct Hold: Sendable {
     /// Nil if the gateway has no prices.
-    fileprivate let quote: Quote?
-    /// One for each of the caller's budgets.
+    let quote: Quote?
+    /// When the request was admitted, in Unix seconds.
+    fileprivate let time: Int64
+    /// One for each of the caller's budgets, beginning with its own.
     fileprivate var shares: [Share]
 
-    var isPriced: Bool { quote != nil }
-
     /// Whether a budget can refuse the request. Otherwise it is only recorded when it has ended.
-    var needsAdmission: Bool { shares.contains { $0.budget.limit != nil } }
+    var needsAdmission: Bool { shares.contains(where: \.needsAdmission) }
   }
 
   fileprivate struct Share: Sendable {
     let budget: MoneyBudget
+    let needsAdmission: Bool
     var reservation: TokenReservation
     /// Nil for the key that speaks for a person, whose account already has the charge.
-    let entry: LedgerEntry?
+    let row: LedgerRow?
   }
 
-  /// However much its output limit allows, a request holds at most this fraction of a budget, unless
-  /// it is expected to cost more. Coding clients allow 128,000 tokens, and use a few hundred.
-  private static let parallelRequests = 8
+  /// A key that speaks for people can invent them, so their requests have a common limit too.
+  private static let parallelPeople = 64
 
   /// Must run as a service. It retries for a day, so that charges outlast an outage of the store.
   let settlements: DeferredSettlements
+  /// Must run as a service too, to renew the holds.
+  let limiter: TokenLimiter
   private let prices: @Sendable () -> PriceList?
   private let providers: ProviderSet
   private let store: any TokenBudgetStore
-  private let limiter: TokenLimiter
   private let defaultLimit: Money?
   private let defaultPeriod: Period.Length
   private let time: any TimeSource
@@ -55,7 +60,7 @@ final class SpendLimiter: Sendable {
   ///   - store: Not the store of the token budgets.
   ///   - time: Its time of day decides the budget period.
   init(
-    _ options: UserOptions, holdFor: Duration, prices: @escaping @Sendable () -> PriceList?,
+    _ options: UserOptions, prices: @escaping @Sendable () -> PriceList?,
     providers: ProviderSet, store: any TokenBudgetStore,
     time: any TimeSource = SystemTime(), logger: Logger
   ) {
@@ -72,8 +77,7 @@ final class SpendLimiter: Sendable {
       store: store, capacity: 100_000, retryTimeout: .seconds(86_400), logger: logger)
     limiter = TokenLimiter(
       store: store, settlements: settlements,
-      limit: TokenLimit(tokens: Tokens.maximum, interval: .seconds(1)),
-      holdFor: holdFor, logger: logger)
+      limit: TokenLimit(tokens: Tokens.maximum, interval: .seconds(1)), logger: logger)
   }
 
   /// `nil` if no prices are configured.
@@ -110,7 +114,7 @@ final class SpendLimiter: Sendable {
   func balance(of budget: MoneyBudget) async throws(BudgetError) -> Balance? {
     guard let limit = budget.limit else { return nil }
     let length = budget.period ?? defaultPeriod
-    let used = try await store.settle(reservation(in: budget, of: .zero), used: 0).status.used
+    let used = try await store.settle(reservation(in: budget, of: .zero), used: 0).used
     return Balance(
       limit: limit, spent: Money(billionths: used), period: length.rawValue,
       resetsAt: Period.end(of: length, containing: now))
@@ -118,27 +122,23 @@ final class SpendLimiter: Sendable {
 
   /// Prices a request, without reserving anything yet.
   ///
-  /// - Throws: Status 403 if the caller has a budget and the request needs a price that is missing, or
-  ///   if several choices could cost more than a whole budget.
-  func hold(for caller: Caller, model: String?, _ cost: RequestCost) throws(APIError) -> Hold {
+  /// - Parameter cachedTokens: The part of the prompt that the provider has probably cached.
+  /// - Throws: Status 403 if the caller has a budget and every upstream lacks a price that the
+  ///   request needs, or if several choices could cost more than a whole budget.
+  func hold(for caller: Caller, _ call: ProviderCall, _ cost: RequestCost, cachedTokens: Int = 0)
+    throws(APIError) -> Hold
+  {
     var budgets = budgets(of: caller)
     let isLimited = budgets.contains { $0.limit != nil }
-    var quote: Quote?
-    if let list = prices() {
-      quote = Quote(
-        list, model: model, cost, providers: try providers.candidates(for: model))
-      if let gap = quote?.gap {
-        if isLimited, list.isCatalogPending { throw .unavailable("The prices are not loaded yet.") }
-        warnOfMissingPrice(gap.model, at: gap.upstream)
-        if isLimited { throw refusal("unpriced", .unpriced(gap)) }
-      }
-    }
+    let quote = try quote(for: call, cost, needsPrice: isLimited)
     var highest = Money.zero
     var expected = Money.zero
     if isLimited, let quote, !quote.isFree {
       highest = quote.highestCost(
         of: cost.maximum, unlimitedChoices: cost.isUnlimited ? cost.choices : nil)
-      expected = quote.highestCost(of: cost.expected)
+      var usage = cost.expected
+      usage.cachedInput = cachedTokens
+      expected = quote.highestCost(of: usage)
     } else {
       for index in budgets.indices { budgets[index].limit = nil }
     }
@@ -149,22 +149,38 @@ final class SpendLimiter: Sendable {
           + "Lower n or max_tokens.")
     }
     let shares = budgets.map { budget in
-      let fraction = Money(billionths: (budget.limit ?? .zero).billionths / Self.parallelRequests)
+      let isOwn = budget == budgets[0]
+      var reservation = reservation(in: budget, of: expected)
+      if isOwn || caller.isPerson { reservation.worstCase = Tokens.clamped(highest.billionths) }
+      if !isOwn { reservation.parallelRequests = Self.parallelPeople }
       return Share(
-        budget: budget,
-        reservation: reservation(in: budget, of: max(expected, min(highest, fraction))),
-        entry: entry(in: budget, of: caller, model: model))
+        budget: budget, needsAdmission: (isOwn ? budgets : [budget]).contains { $0.limit != nil },
+        reservation: reservation, row: row(in: budget, of: caller, model: call.model))
     }
-    return Hold(quote: quote, shares: shares)
+    return Hold(quote: quote, time: now, shares: shares)
   }
 
-  private func entry(in budget: MoneyBudget, of caller: Caller, model: String?) -> LedgerEntry? {
+  /// Returns nil if the gateway has no prices.
+  private func quote(for call: ProviderCall, _ cost: RequestCost, needsPrice: Bool)
+    throws(APIError) -> Quote?
+  {
+    guard let list = prices() else { return nil }
+    let quote = Quote(
+      list, model: call.model, cost, providers: try providers.candidates(for: call),
+      needsPrice: needsPrice)
+    guard let gap = quote.gaps.first else { return quote }
+    if needsPrice, list.isCatalogPending { throw .unavailable("The prices are not loaded yet.") }
+    warnOfMissingPrice(gap.model, at: gap.provider.name)
+    if quote.upstreams.isEmpty { throw refusal("unpriced", .unpriced(gap)) }
+    for gap in quote.gaps where needsPrice { gap.provider.monitor.recordSkip(reason: "unpriced") }
+    return quote
+  }
+
+  private func row(in budget: MoneyBudget, of caller: Caller, model: String?) -> LedgerRow? {
     if budget.scope == .key, caller.isPerson { return nil }
-    let row =
-      budget.scope == .team
+    return budget.scope == .team
       ? LedgerRow(model: model, endUser: caller.name)
       : LedgerRow(model: model, key: caller.keyLabel, team: caller.team, endUser: caller.endUser)
-    return LedgerEntry(account: budget.account, row: row, time: now)
   }
 
   /// Reserves the cost of a request in all of the caller's budgets, or in none.
@@ -172,18 +188,22 @@ final class SpendLimiter: Sendable {
   /// - Throws: `APIError` with status 402 if one is spent, or 429 if requests in flight have reserved
   ///   its rest.
   func admit(_ request: Hold) async throws -> Hold {
-    var hold = Hold(quote: request.quote, shares: [])
+    var hold = Hold(quote: request.quote, time: request.time, shares: [])
+    var rest = Tokens.maximum
     do {
-      for var share in request.shares {
-        if let limit = share.budget.limit {
+      // The caller's own budget comes last, because its hold depends on the rest of the others.
+      for var share in request.shares.reversed() {
+        if share.needsAdmission {
+          if share.budget == request.shares[0].budget { share.reservation.sharedRest = rest }
           let admission = try await limiter.reserve(share.reservation, isStrict: true)
+          let status = admission.decision.status
+          rest = min(rest, status.limit.tokens - status.used)
           guard let reservation = admission.reservation else {
-            let isSpent = admission.decision.status.used >= limit.billionths
-            throw isSpent ? exhausted(share.budget) : refusal("reserved", .budgetReserved)
+            throw rest <= 0 ? exhausted(share.budget) : refusal("reserved", .budgetReserved)
           }
           share.reservation = reservation
         }
-        hold.shares.append(share)
+        hold.shares.insert(share, at: 0)
       }
     } catch {
       await release(hold)
@@ -194,30 +214,35 @@ final class SpendLimiter: Sendable {
 
   /// Releases the hold of a request that has used nothing.
   func release(_ hold: Hold) async {
-    for share in hold.shares where share.budget.limit != nil {
+    for share in hold.shares where share.needsAdmission {
       await limiter.settle(share.reservation, used: 0)
     }
   }
 
-  /// Charges the cost of `usage`, records its tokens and releases the hold.
+  /// Charges the cost of a reading, records its tokens and releases the hold.
   ///
-  /// - Returns: The cost, or `nil` if the model has no price.
-  func settle(_ hold: Hold, usage: TokenUsage, record: UsageRecord) async -> Money? {
+  /// - Returns: The charge, or `nil` if the model has no price.
+  func settle(_ hold: Hold, _ reading: UsageMeter.Reading, record: UsageRecord) async
+    -> Quote.Charge?
+  {
+    let usage = reading.usage
     let charge = hold.quote?.charge(for: usage, record)
-    if charge?.isEstimate == true {
-      Counter(label: "cortex_estimated_charges_total").increment()
-      warnOfMissingPrice(record.model, at: record.provider ?? "")
-    }
+    if charge?.isEstimate == true { warnOfMissingPrice(record.model, at: record.provider ?? "") }
+    let isEstimate = reading.isEstimate || charge?.isEstimate == true
+    if isEstimate { Counter(label: "cortex_estimated_charges_total").increment() }
+    let totals = SpendTotals(
+      requests: 1, inputTokens: usage.input, cachedTokens: usage.cachedInput,
+      outputTokens: usage.output, estimatedRequests: isEstimate ? 1 : 0)
     for share in hold.shares {
       var reservation = share.reservation
-      reservation.ledgerEntry = share.entry
-      reservation.ledgerEntry?.row.upstream = record.provider ?? ""
-      reservation.ledgerEntry?.inputTokens = usage.input
-      reservation.ledgerEntry?.cachedTokens = usage.cachedInput
-      reservation.ledgerEntry?.outputTokens = usage.output
+      if var row = share.row {
+        row.upstream = record.provider ?? ""
+        reservation.ledgerEntry = LedgerEntry(
+          account: share.budget.account, row: row, time: hold.time, totals: totals)
+      }
       await limiter.settle(reservation, used: charge?.amount.billionths ?? 0)
     }
-    return charge?.amount
+    return charge
   }
 
   private var now: Int64 { Int64(time.unixSeconds) }
@@ -229,7 +254,7 @@ final class SpendLimiter: Sendable {
       budget.counter(in: period), account: budget.account,
       limit: TokenLimit(
         tokens: (budget.limit ?? .maximum).billionths, interval: period.length.maximum),
-      estimate: min(amount, budget.limit ?? .zero).billionths, required: 1)
+      estimate: min(amount, budget.limit ?? .maximum).billionths, required: 1)
   }
 
   private func exhausted(_ budget: MoneyBudget) -> APIError {
@@ -267,7 +292,7 @@ extension APIError {
     let variant = gap.variant.map { " with \($0.field) \"\($0.value)\"" } ?? ""
     let remedy = gap.variant.map { "Omit \($0.field)" } ?? "Use another model"
     let message =
-      "\(subject)\(variant) has no price at the upstream \"\(gap.upstream)\", so it cannot be "
+      "\(subject)\(variant) has no price at the upstream \"\(gap.provider.name)\", so it cannot be "
       + "charged to your budget. \(remedy), or ask the operator to add a price."
     let param = gap.variant?.field ?? "model"
     return APIError(

@@ -2,7 +2,7 @@
 enum SpendTable {
   private static let columns = [
     "period", "team", "user", "key", "end_user", "model", "upstream", "requests", "input_tokens",
-    "cached_input_tokens", "output_tokens", "cost", "currency",
+    "cached_input_tokens", "output_tokens", "cost", "currency", "estimated_requests",
   ]
 
   /// Teams' accounts are left out, so that the lines add up to the total.
@@ -17,7 +17,8 @@ enum SpendTable {
           totals.requests, totals.inputTokens, totals.cachedTokens, totals.outputTokens,
         ]
         let cost = currency.map { [totals.cost.description, cell($0)] } ?? ["", ""]
-        lines.append([period.name] + names.map(cell) + counts.map(String.init) + cost)
+        let estimated = [String(totals.estimatedRequests)]
+        lines.append([period.name] + names.map(cell) + counts.map(String.init) + cost + estimated)
       }
     }
     return lines.flatMap { Array(($0.joined(separator: ",") + "\r\n").utf8) }

@@ -7,9 +7,8 @@ import Synchronization
 /// store (Redis) is unavailable. To *settle* is to charge the user for the LLM tokens that a
 /// request used, and release those that were reserved (held) for it.
 ///
-/// A reservation that holds tokens, or may do so once a stalled store resumes, is retried until it
-/// expires. Any other is retried for `retryTimeout`. Dropped settlements are counted, and the first
-/// of a series is logged as a warning. So is each dropped charge in money, with its account.
+/// Dropped settlements are counted, and the first of a series is logged as a warning. So is each
+/// dropped charge in money, with its account.
 final class DeferredSettlements: Service {
   private struct Item: Sendable {
     var reservation: TokenReservation
@@ -34,11 +33,10 @@ final class DeferredSettlements: Service {
 
   /// - Parameters:
   ///   - capacity: The maximum length of the queue.
-  ///   - retryTimeout: How long to retry a settlement. After that it is dropped, or moved to the
-  ///     back of the queue if it may hold tokens.
+  ///   - retryTimeout: How long to retry a settlement before it is dropped.
   ///   - retryDelay: The delay between two attempts.
   init(
-    store: any TokenBudgetStore, capacity: Int = 10_000, retryTimeout: Duration = .seconds(10),
+    store: any TokenBudgetStore, capacity: Int = 10_000, retryTimeout: Duration = .seconds(60),
     retryDelay: Duration = .milliseconds(200), logger: Logger
   ) {
     self.store = store
@@ -58,7 +56,7 @@ final class DeferredSettlements: Service {
   func settle(_ reservation: TokenReservation, used: Int) {
     let item = Item(reservation: reservation, used: used)
     // Free requests have no limit, and must leave room for charges.
-    let isFree = used == 0 && reservation.mayBeHeldUntil == nil && reservation.ledgerEntry != nil
+    let isFree = used == 0 && !reservation.isHeld && reservation.ledgerEntry != nil
     let hasRoom = pending.add(1, ordering: .relaxed).oldValue < capacity / 10 || !isFree
     if hasRoom, case .enqueued = continuation.yield(item) { return }
     pending.subtract(1, ordering: .relaxed)
@@ -95,17 +93,12 @@ final class DeferredSettlements: Service {
         try await store.settle(item.reservation, used: item.used)
         return isDropping.store(false, ordering: .relaxed)
       } catch {
-        if error.kind == .cancelled { return drop(item, "the process is stopping") }
         item.reservation = error.reservation
-        let now = SystemTime().now
-        let end =
-          shutdownDeadline.withLock { $0 }
-          ?? max(deadline, item.reservation.mayBeHeldUntil ?? deadline)
-        guard error.isRepeatable, now < end else { return drop(item, error.message) }
+        let end = shutdownDeadline.withLock { $0 } ?? deadline
+        guard SystemTime().now < end else { return drop(item, error.message) }
         guard (try? await Task.sleep(for: retryDelay)) != nil else {
           return drop(item, "the process is stopping")
         }
-        if now >= deadline { return settle(item.reservation, used: item.used) }
       }
     }
   }

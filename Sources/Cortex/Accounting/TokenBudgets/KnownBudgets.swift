@@ -42,11 +42,10 @@ struct KnownBudgets {
   }
 
   /// Decides about a request in place of Redis.
-  mutating func admit(_ reservation: TokenReservation, holdFor: Duration, now: Int64)
-    -> TokenAdmission
-  {
+  mutating func admit(_ reservation: TokenReservation, now: Int64) -> TokenAdmission {
+    // These holds end with the process, so they need no renewal.
     withWindow(for: reservation) {
-      $0.admit(reservation, holdFor: holdFor, maximumHolds: Self.maximumHolds, now: now)
+      $0.admit(reservation, holdFor: .seconds(3600), maximumHolds: Self.maximumHolds, now: now)
     }
   }
 
@@ -55,11 +54,7 @@ struct KnownBudgets {
   /// - Parameter isShared: Whether Redis has confirmed the charge.
   mutating func settle(_ reservation: TokenReservation, used: Int, isShared: Bool, now: Int64) {
     if isShared, windows[reservation.user] == nil { return }
-    var reservation = reservation
-    reservation.expiresAt = 0
-    withWindow(for: reservation) {
-      _ = $0.settle(reservation, used: Tokens.clamped(used), keepFor: nil, now: now)
-    }
+    withWindow(for: reservation) { $0.settle(reservation, used: used, now: now) }
   }
 
   private mutating func withWindow<Result>(

@@ -1,30 +1,16 @@
 /// The response headers that describe the caller's token budget.
-struct RateLimitHeaders: Sendable, Hashable {
-  var limit: String
-  var remaining: String
-  /// The time until the budget is full again, in OpenAI's format: `6m30s`.
-  var reset: String
-  /// Whole seconds; `nil` if the request was admitted or waiting would not help.
-  var retryAfter: String?
-
-  init(_ status: BudgetStatus) {
-    limit = String(status.limit.tokens)
-    remaining = String(status.remaining)
-    reset = Self.duration(status.timeUntilReset)
-  }
-
-  init(_ admission: TokenAdmission) {
-    self.init(admission.status)
-    if case .refused(let refusal) = admission { retryAfter = refusal.retryAfter.map(Self.seconds) }
-  }
-
-  var headers: [(name: String, value: String)] {
+enum RateLimitHeaders {
+  /// `Retry-After` is missing if the request was admitted, or if waiting would not help.
+  static func describing(_ admission: TokenAdmission) -> [(name: String, value: String)] {
+    let status = admission.status
     var headers = [
-      (name: "X-RateLimit-Limit-Tokens", value: limit),
-      (name: "X-RateLimit-Remaining-Tokens", value: remaining),
-      (name: "X-RateLimit-Reset", value: reset),
+      (name: "X-RateLimit-Limit-Tokens", value: String(status.limit.tokens)),
+      (name: "X-RateLimit-Remaining-Tokens", value: String(status.remaining)),
+      (name: "X-RateLimit-Reset", value: duration(status.timeUntilReset)),
     ]
-    if let retryAfter { headers.append((name: "Retry-After", value: retryAfter)) }
+    if let delay = admission.refusal?.retryAfter {
+      headers.append((name: "Retry-After", value: seconds(delay)))
+    }
     return headers
   }
 

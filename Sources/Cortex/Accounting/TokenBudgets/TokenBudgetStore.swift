@@ -1,7 +1,7 @@
 /// Stores each user's LLM token usage, and the *holds* (reserved tokens) of requests in flight.
 ///
 /// `admit` places a hold on a request's estimated tokens, and `settle` replaces it with the actual
-/// usage. If the process dies in between, the hold expires.
+/// usage. If the process dies in between, nobody renews the hold, and it expires.
 protocol TokenBudgetStore: Sendable {
   /// Admits a request if the used, held and required tokens together are within the limit. This is
   /// atomic, so concurrent requests share a budget exactly.
@@ -18,28 +18,13 @@ protocol TokenBudgetStore: Sendable {
     _ reservation: TokenReservation, holdFor: Duration
   ) async throws(BudgetError) -> TokenAdmission
 
-  /// Charges a request's usage at the current time and releases the rest of its hold.
-  ///
-  /// `used` is cumulative, so repeating a settlement counts once, and a smaller number changes
-  /// nothing. If the hold has expired or the store has lost it, the usage still counts in full;
-  /// only then does a repetition with the same reservation count twice. A charge with a
-  /// `LedgerEntry` that failed never does, if it is repeated with the error's reservation.
-  ///
-  /// - Parameters:
-  ///   - reservation: From the admission or the previous settlement.
-  ///   - used: The request's total so far; 0 after a failure.
-  ///   - keepFor: How long to keep holding the remainder, or `nil` if the request has ended.
-  func settle(
-    _ reservation: TokenReservation, used: Int, keepFor: Duration?
-  ) async throws(BudgetError) -> TokenSettlement
-}
+  /// Makes a hold last for `holdFor` from now, unless it has expired or been settled.
+  func renew(_ reservation: TokenReservation, holdFor: Duration) async throws(BudgetError)
 
-extension TokenBudgetStore {
-  /// Settles a request that has ended.
+  /// Charges a request's usage at the current time, and releases its hold if it still has one.
+  ///
+  /// - Throws: If the store has not confirmed it. Repeat it with the error's reservation, and the
+  ///   usage counts once.
   @discardableResult
-  func settle(
-    _ reservation: TokenReservation, used: Int
-  ) async throws(BudgetError) -> TokenSettlement {
-    try await settle(reservation, used: used, keepFor: nil)
-  }
+  func settle(_ reservation: TokenReservation, used: Int) async throws(BudgetError) -> BudgetStatus
 }

@@ -18,8 +18,12 @@ struct UsageRecord: Sendable {
   var firstToken: Duration?
   /// Whether the provider failed to deliver a complete response.
   var providerFailed = false
+  /// Whether the client left before the response had ended.
+  var isAbandoned = false
   /// The tier, speed and region that were sent to the provider.
   var variant = PriceVariant()
+  /// What was last sent to the provider for a stream.
+  var plan: GenerationPlan?
   /// The upstream that serves the request; `nil` until one has responded.
   var provider: String?
 
@@ -28,20 +32,24 @@ struct UsageRecord: Sendable {
     usage = outcome.usage
     firstToken = outcome.firstToken
     switch outcome.failure {
-    case let error as APIError where error.error != APIError.stopping.error:
+    case let error as APIError:
       // A client's mistake is no failure of the provider.
-      providerFailed = [401, 402, 429].contains(error.status) || error.status >= 500
-    case let error as HTTPUpstreamError where [.cancelled, .shutDown].contains(error.kind):
-      if error.mayHaveBeenProcessed { chargePrompt() }
-    case let error as HTTPUpstreamError: providerFailed = error.kind != .sourceFailed
+      providerFailed =
+        ([401, 402, 429].contains(error.status) || error.status >= 500)
+        && error.error != APIError.stopping.error
+    case let error as HTTPUpstreamError where error.kind == .cancelled:
+      if error.mayHaveBeenProcessed { abandon() }
+    case let error as HTTPUpstreamError:
+      providerFailed = error.kind != .sourceFailed && error.kind != .shutDown
     // Any other error is the client's disconnect, or the gateway's own.
-    case .some where provider != nil: chargePrompt()
+    case .some where provider != nil: abandon()
     default: break
     }
   }
 
   /// The provider may have processed the prompt, so disconnecting early is not free.
-  private mutating func chargePrompt() {
+  private mutating func abandon() {
+    isAbandoned = true
     usage = usage ?? .init(usage: TokenUsage(input: promptTokens), isEstimate: true)
   }
 }

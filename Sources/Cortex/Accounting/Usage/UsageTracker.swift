@@ -1,4 +1,5 @@
 package import LLMProtocols
+import NIOHTTP1
 package import Providers
 import Synchronization
 
@@ -8,12 +9,24 @@ import Synchronization
 /// To *settle* a request is to charge the tokens used and release the rest of its reservations. An
 /// agent or a realtime session is also charged after each round, and then reserves for the next.
 package final class UsageTracker: Sendable {
+  /// What has been charged for a request.
+  package struct Charged: Sendable {
+    /// Nil if nothing was served.
+    package fileprivate(set) var usage: TokenUsage?
+    /// Nil without a price.
+    package fileprivate(set) var cost: Money?
+    /// Whether the usage or the price was estimated.
+    package fileprivate(set) var isEstimate = false
+    /// The usage as it was passed in, before any estimate was completed.
+    fileprivate var measured = TokenUsage()
+  }
+
   private let caller: Caller
   private let accountant: Accountant
   private let record: Mutex<UsageRecord>
   /// `nil` once they are settled.
   private let reservations: Mutex<Accountant.Reservations?>
-  private let settled = Mutex<(usage: TokenUsage, cost: Money?)>((TokenUsage(), nil))
+  private let settled = Mutex(Charged())
   private let span = Mutex<GenAISpan?>(nil)
 
   init(
@@ -26,8 +39,12 @@ package final class UsageTracker: Sendable {
     self.reservations = Mutex(reservations)
   }
 
-  /// What has been charged so far. The cost is `nil` without a price.
-  package var charged: (usage: TokenUsage, cost: Money?) { settled.withLock { $0 } }
+  package var charged: Charged { settled.withLock { $0 } }
+
+  /// The upstreams that may serve the request; nil if all may.
+  package var upstreams: [String]? {
+    reservations.withLock { $0?.money.quote.flatMap { $0.gaps.isEmpty ? nil : $0.upstreams } }
+  }
 
   /// The estimated size of the prompt.
   package var promptTokens: Int { record.withLock { $0.promptTokens } }
@@ -37,20 +54,17 @@ package final class UsageTracker: Sendable {
 
   // MARK: What happened
 
-  /// Estimates the prompt from the size of audio that was forwarded as it arrived.
-  package func recordAudioUpload(bytes: Int) {
-    record.withLock { $0.promptTokens = MediaEstimate.inputAudioTokens(bytes: bytes) }
-  }
+  /// Replaces the estimated size of a prompt that was forwarded as it arrived.
+  package func recordUpload(tokens: Int) { record.withLock { $0.promptTokens = tokens } }
 
   /// Records whose prices apply from now on.
   ///
-  /// - Parameters:
-  ///   - name: The provider that has responded.
-  ///   - variant: The tier, speed and region that were sent to it.
-  package func recordProvider(_ name: String, variant: PriceVariant = PriceVariant()) {
+  /// - Parameter reply: The provider's response, which knows what was sent.
+  package func recordProvider(_ name: String, reply: ProviderReply? = nil) {
     record.withLock { record in
       record.provider = name
-      record.variant = variant
+      record.variant = reply?.variant ?? PriceVariant()
+      record.plan = reply?.plan
     }
   }
 
@@ -64,7 +78,10 @@ package final class UsageTracker: Sendable {
 
   /// Records the metrics and ends the span. Call it once, when the response has ended.
   package func report(_ outcome: RequestOutcome) {
-    let record = completedRecord(with: outcome)
+    var record = completedRecord(with: outcome)
+    let charged = charged
+    let isEstimate = record.usage?.isEstimate != false
+    record.usage = charged.usage.map { UsageMeter.Reading(usage: $0, isEstimate: isEstimate) }
     accountant.metrics.record(record)
     guard let span = span.withLock({ $0 }) else { return }
     if let failure = outcome.failure { span.recordFailure(failure) }
@@ -81,30 +98,47 @@ package final class UsageTracker: Sendable {
   /// Charges the part of `total` that earlier rounds have not, and releases the reservations.
   private func charge(_ total: UsageMeter.Reading?) async {
     guard let reserved = reservations.withLock({ $0.take() }) else { return }
-    let reading = total.map { total in
-      let before = settled.withLock { exchange(&$0.usage, with: total.usage) }
-      return UsageMeter.Reading(usage: total.usage - before, isEstimate: total.isEstimate)
+    let record = takeUncharged(of: total, reserved)
+    let used = record.usage.map { max($0.usage.total, $0.usage.input + $0.usage.output) } ?? 0
+    if accountant.tokens.isLocal {
+      await accountant.tokens.settle(reserved.tokens, used: used)
+      return await charge(reserved.money, record)
     }
     // At once, so that both commands share one round trip to Redis.
-    async let tokens: Void = charge(reserved.tokens, reading)
-    await charge(reserved.money, reading)
+    async let tokens: Void = accountant.tokens.settle(reserved.tokens, used: used)
+    await charge(reserved.money, record)
     await tokens
   }
 
-  private func charge(_ tokens: TokenReservation, _ reading: UsageMeter.Reading?) async {
-    let used = reading.map { max($0.usage.total, $0.usage.input + $0.usage.output) }
-    await accountant.tokens.settle(tokens, used: used ?? 0)
+  /// Returns the record with the part of `total` that is due, and learns from it for later estimates.
+  private func takeUncharged(of total: UsageMeter.Reading?, _ reserved: Accountant.Reservations)
+    -> UsageRecord
+  {
+    var record = record.withLock { $0 }
+    guard let total else { return record }
+    var usage = total.usage - settled.withLock { exchange(&$0.measured, with: total.usage) }
+    if usage.output > 0 || record.isAbandoned { accountant.prompts.record(reserved.prompt) }
+    if !total.isEstimate {
+      accountant.rates.record(usage, of: record)
+    } else if record.endpoint.isConversation {
+      reserved.prompt.addCache(to: &usage)
+      accountant.rates.addHidden(to: &usage, of: record, byDefault: reserved.money.quote?.reasons)
+    }
+    settled.withLock { $0.usage = ($0.usage ?? TokenUsage()) + usage }
+    record.usage = UsageMeter.Reading(usage: usage, isEstimate: total.isEstimate)
+    return record
   }
 
-  private func charge(_ hold: SpendLimiter.Hold, _ reading: UsageMeter.Reading?) async {
-    guard let reading, !reading.usage.isEmpty else {
+  private func charge(_ hold: SpendLimiter.Hold, _ record: UsageRecord) async {
+    guard let reading = record.usage, !reading.usage.isEmpty else {
       return await accountant.spend.release(hold)
     }
-    var record = record.withLock { $0 }
-    record.usage = reading
-    let cost = await accountant.spend.settle(hold, usage: reading.usage, record: record)
-    if let cost { settled.withLock { $0.cost = ($0.cost ?? .zero) + cost } }
-    if hold.isPriced { accountant.metrics.recordCost(cost, of: record) }
+    let charge = await accountant.spend.settle(hold, reading, record: record)
+    settled.withLock { settled in
+      if let charge { settled.cost = (settled.cost ?? .zero) + charge.amount }
+      if reading.isEstimate || charge?.isEstimate == true { settled.isEstimate = true }
+    }
+    if hold.quote != nil { accountant.metrics.recordCost(charge?.amount, of: record) }
   }
 
   /// Charges the rounds of an agent or a realtime session so far, and reserves for the next.
@@ -117,10 +151,11 @@ package final class UsageTracker: Sendable {
   package func beginRound(after total: UsageMeter.Reading, expecting cost: RequestCost) async throws
   {
     let model = record.withLock { $0.model.isEmpty ? nil : $0.model }
+    let call = ProviderCall(method: .POST, path: "", model: model)
     let caller = try accountant.keys?.refreshed(caller, using: model) ?? caller
     // A refusal has settled the IDs of `wanted`, so later usage needs others.
-    var next = try accountant.reservations(for: caller, model: model, cost)
-    let wanted = try accountant.reservations(for: caller, model: model, cost)
+    var next = try accountant.reservations(for: caller, call, cost)
+    let wanted = try accountant.reservations(for: caller, call, cost)
     await charge(total)
     defer { reservations.withLock { [next] in $0 = next } }
     let (admission, reserved) = try await accountant.reserve(wanted)

@@ -7,37 +7,37 @@ package final class TokenCounter: Sendable {
 
   package init() {}
 
+  /// It counts as an estimate if the latest round is one, because each round is charged by itself.
   package var reading: UsageMeter.Reading { sum.withLock { $0 } }
 
   /// Calls the model, passes each chunk to `forward`, and returns the assembled response.
   ///
-  /// The tokens of a cancelled or broken call count, because the provider may have processed it.
-  /// Those of a rejected call do not.
+  /// The tokens of a cancelled call count, because the provider may have processed it. Those of a
+  /// failed call count only if it has served something.
   func call(
     _ model: some AgentModel, _ body: [UInt8], promptTokens: Int,
     forward: (ChatCompletionChunk) async throws -> Void
   ) async throws -> AccumulatedChoice {
     var meter = UsageMeter()
     var accumulator = CompletionAccumulator()
-    var hasResponse = false
     do {
       var response = try await model.send(body)
-      hasResponse = true
       while let chunk = try await response.next() {
         meter.observe(chunk)
         do { try accumulator.add(chunk) } catch {
           throw APIError.badGateway("Invalid provider response: \(error).")
         }
-        try await forward(chunk)
+        // After the client has left, the response is read on for its usage.
+        do { try await forward(chunk) } catch  where Task.isCancelled {}
       }
     } catch {
       let reading = meter.reading(promptTokens: promptTokens)
-      let isPromptTooLong =
-        (error as? APIError)?.error.isContextOverflow == true && reading.usage.output == 0
-      if error is CancellationError || hasResponse && !isPromptTooLong { add(reading) }
+      if reading.isServed || !(error is APIError) { add(reading) }
       throw error
     }
-    add(meter.reading(promptTokens: promptTokens))
+    let reading = meter.reading(promptTokens: promptTokens)
+    if reading.isServed { add(reading) }
+    try Task.checkCancellation()
     guard let choice = accumulator.choices.first(where: { $0.index == 0 }) else {
       throw APIError.badGateway("The provider's response is empty.")
     }
@@ -47,7 +47,7 @@ package final class TokenCounter: Sendable {
   private func add(_ round: UsageMeter.Reading) {
     sum.withLock { sum in
       sum = UsageMeter.Reading(
-        usage: sum.usage + round.usage, isEstimate: sum.isEstimate || round.isEstimate)
+        usage: sum.usage + round.usage, isEstimate: round.isEstimate)
     }
   }
 }

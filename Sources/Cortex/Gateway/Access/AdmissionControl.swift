@@ -17,6 +17,9 @@ import WebSocket
 /// Each `admit` throws `APIError` with status 403 if the policy refuses, 429 for an exhausted token
 /// budget, or what `Accountant.admit` throws.
 final class AdmissionControl: Sendable {
+  /// A client can leave just before the provider reports the usage, or its failure.
+  private static let readOnTime = Duration.seconds(2)
+
   let policy: AccessPolicy
   private let accountant: Accountant
   private let providers: ProviderPool
@@ -52,7 +55,7 @@ final class AdmissionControl: Sendable {
     let hasStoredPrompt = request.api == .responses && request.root.member("prompt") != nil
     try await check(
       context, model: request.model ?? (hasStoredPrompt ? nil : defaultModel), body: request.root,
-      promptTokens: request.estimatedPromptTokens)
+      api: request.api, promptTokens: request.estimatedPromptTokens)
     return AdmittedRequest(request, context, providers: providers)
   }
 
@@ -70,16 +73,19 @@ final class AdmissionControl: Sendable {
     -> AdmittedRequest<PassthroughBody>
   {
     // Audio is estimated from its size. The cost of other uploads comes with the response.
-    func tokens(inUploadOf bytes: Int) -> Int {
-      context.endpoint == .audio ? max(1, MediaEstimate.inputAudioTokens(bytes: bytes)) : 1
+    func tokens(inUploadOf bytes: Int, start: ArraySlice<UInt8> = []) -> Int {
+      guard context.endpoint == .audio else { return 1 }
+      return max(1, MediaEstimate.inputAudioTokens(bytes: bytes, start: start))
     }
     switch body {
     case .json(let request):
       try await check(
         context, model: request.model, body: request.root, promptTokens: request.estimatedTokens)
     case .form(let form):
+      let start = form.files.count == 1 ? form.files[0] : []
       try await check(
-        context, model: form.model, promptTokens: tokens(inUploadOf: context.body.count))
+        context, model: form.model,
+        promptTokens: tokens(inUploadOf: context.body.count, start: start))
     case .opaque: try await check(context, model: nil, promptTokens: 0)
     case .upload:
       try await check(
@@ -107,7 +113,8 @@ final class AdmissionControl: Sendable {
   ///   - body: The request as the client sent it, if it is JSON.
   ///   - promptTokens: The estimated size of the prompt.
   private func check(
-    _ context: RequestContext, model: String?, body: JSONNode? = nil, promptTokens: Int
+    _ context: RequestContext, model: String?, body: JSONNode? = nil, api: ModelAPI = .chat,
+    promptTokens: Int
   ) async throws {
     let isMetered = context.operation?.isMetered == true
     context.call.model = model
@@ -122,13 +129,15 @@ final class AdmissionControl: Sendable {
     context.caller.endUser =
       (body?.member("user") ?? body?.member("safety_identifier")
       ?? body?.member("metadata")?.member("user_id"))?.string
-    var cost = RequestCost(promptTokens: promptTokens, body: body)
+    var cost = RequestCost(promptTokens: promptTokens, body: body, api: api)
     cost.otherModels = otherModels
     let admission = try await accountant.admit(
       context.call, of: context.caller, cost: cost, start: context.start)
     context.responseHeaders += admission.headers
     let tracker = try admission.tracker.get()
     context.usage = tracker
+    context.call.upstreams = tracker.upstreams
+    context.call.readOnTime = Self.readOnTime
     context.call.span = GenAISpan.start(
       for: context.call, isAgent: context.wantsAgent, tracer: tracer)
     if let span = context.call.span { tracker.attach(span) }
@@ -137,7 +146,7 @@ final class AdmissionControl: Sendable {
   /// Whether each provider of a call would run another model under this name, and report its usage.
   /// Only Anthropic does.
   private func isItemized(_ other: String?, in call: ProviderCall) -> Bool {
-    let candidates = (try? providers.providers.candidates(for: call.model)) ?? []
+    let candidates = (try? providers.providers.candidates(for: call)) ?? []
     return call.endpoint == .messages
       && candidates.allSatisfy {
         $0.profile.name == "anthropic" && $0.configuration.serves(other)

@@ -59,23 +59,28 @@ struct AdmittedRequest<Request> {
     case .upload:
       reply = try await providers.send(
         call, headers: headers, length: source.declaredLength, from: source)
-      if context.endpoint == .audio { context.usage?.recordAudioUpload(bytes: source.count) }
+      if context.endpoint == .audio {
+        context.usage?.recordUpload(tokens: MediaEstimate.inputAudioTokens(bytes: source.count))
+      }
     }
     return received(reply)
   }
 
   /// Asks a provider that speaks the Messages API for the size of a prompt, without retries.
-  func countTokens() async throws -> ProviderReply where Request == GenerationRequest {
+  ///
+  /// - Returns: Nil if no provider of the model speaks it.
+  func countTokens() async throws -> ProviderReply? where Request == GenerationRequest {
     var call = context.call
     call.allowsRetries = false
     var headers = forwardedHeaders
     headers.add(contentsOf: ForwardedHeaders.anthropicOptions(in: context.headers))
     headers.replaceOrAdd(name: "Content-Type", value: "application/json")
+    call.upstreams = try providers.providers.candidates(for: call).filter {
+      let quirks = $0.learned.quirks(for: $0.upstreamName(of: call.model), account: call.account)
+      return quirks.api(for: .messages, request: request.root) == .messages
+    }.map(\.name)
+    if call.upstreams == [] { return nil }
     return try await providers.send(call) { sender in
-      let quirks = sender.provider.learned.quirks(for: sender.model, account: call.account)
-      guard quirks.api(for: .messages, request: request.root) == .messages else {
-        throw APIError.badGateway("The provider cannot count tokens.")
-      }
       let body = try request.forwardedBody(model: sender.model)
       return try await sender.send(
         call, headers: headers, body: ByteBuffer(bytes: body.bytes), parsedBody: body.root)
@@ -108,8 +113,9 @@ struct AdmittedRequest<Request> {
   private func received(_ reply: ProviderReply) -> ProviderReply {
     context.body.release()
     context.log.provider = reply.provider.name
+    context.responseHeaders.append(("cortex-upstream", reply.provider.name))
     context.log.providerRequestID = reply.response.header("x-request-id")
-    context.usage?.recordProvider(reply.provider.name, variant: reply.variant)
+    context.usage?.recordProvider(reply.provider.name, reply: reply)
     // A refused request is free, even if the client leaves before the provider has said why.
     if reply.response.status >= 400 {
       context.outcome.recordFailure(

@@ -7,6 +7,7 @@ struct AccessLogEntry {
   var provider: String?
   /// The provider's `x-request-id`, which its support asks for.
   var providerRequestID: String?
+  var ignoredFields: String?
   var failure: String?
   /// Whether the client disconnected before the response was complete.
   var clientDisconnected = false

@@ -74,18 +74,17 @@ final class RequestContext {
   }
 
   /// The log fields that say which request this is, and whose.
-  var identity: Logger.Metadata {
-    var metadata: Logger.Metadata = ["request": "\(id)"]
-    if !call.account.isEmpty { metadata["user"] = "\(caller.name)" }
-    if let key = caller.keyLabel ?? log.refusedKey { metadata["key"] = "\(key)" }
-    if let team = caller.team { metadata["team"] = "\(team)" }
-    return metadata
+  var identity: [(key: String, text: String?)] {
+    [
+      ("request", id), ("user", call.account.isEmpty ? nil : caller.name),
+      ("key", caller.keyLabel ?? log.refusedKey), ("team", caller.team),
+    ]
   }
 
   /// A logger for the request's tool calls, which adds its ``identity``.
   var toolLogger: Logger {
     var logger = logger
-    for (name, value) in identity { logger[metadataKey: name] = value }
+    for (key, text) in identity { logger[metadataKey: key] = text.map { .string($0) } }
     return logger
   }
 

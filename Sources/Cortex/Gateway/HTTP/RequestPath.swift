@@ -6,7 +6,6 @@ enum RequestPath: Equatable {
   case api(String, query: String?)
   case health
   case readiness
-  case openAPIDocument
   case unknown
 
   /// The frequent targets, which need no parsing.
@@ -28,7 +27,6 @@ enum RequestPath: Equatable {
     switch path {
     case "/healthz": self = .health
     case "/readyz": self = .readiness
-    case "/openapi.json": self = .openAPIDocument
     case _ where path.hasPrefix("/v1/"):
       let normalized = Self.common[path] ?? Self.normalized(path.dropFirst(4))
       self = normalized.map { .api($0, query: query) } ?? .unknown

@@ -52,25 +52,29 @@ struct ProviderResponder: Sendable {
     }
   }
 
-  /// Names the fields that did not reach the provider, in a response header.
+  /// Names the fields that did not reach the provider, in a response header and in the log.
   static func report(ignoredFields: [String], context: RequestContext) {
     guard let names = headerValue(listing: ignoredFields) else { return }
     context.responseHeaders.append(("cortex-ignored-fields", names))
+    context.log.ignoredFields = names
   }
 
-  /// Restores the client's name for the model in a JSON body.
+  /// Passes a JSON body on, unless it is an error.
   private func forward(
     _ body: ByteBuffer, of reply: ProviderReply, _ context: RequestContext
   ) throws(APIError) -> Response {
     let root = try ProviderJSON.parse(Array(buffer: body))
+    // A response that turns out to be a failure is still paid for.
+    let usage = root.flatMap { TokenUsage.find(in: $0) }.map {
+      UsageMeter.Reading(usage: $0, isEstimate: false)
+    }
+    context.outcome.usage = usage
     if context.usage != nil, let error = root.flatMap(ProviderJSON.error) { throw APIError(error) }
-    let usage = root.flatMap { TokenUsage.find(in: $0) }
-    let renamed = reply.modelAlias.flatMap { ProviderJSON.replacingModel(in: root, with: $0) }
+    let isEmpty = context.endpoint.isConversation && root.map(ProviderJSON.hasOutput) == false
     return Response(
       status: reply.response.status, headers: ForwardedHeaders.toClient(reply.response.headers),
-      body: .bytes(renamed.map { ByteBuffer(bytes: $0) } ?? body),
-      usage: usage.map { UsageMeter.Reading(usage: $0, isEstimate: false) }
-        ?? estimate(root, context))
+      body: .bytes(body),
+      usage: usage ?? (isEmpty ? nil : estimate(root, context)))
   }
 
   /// Translates a whole body into the form that the client asked for, whichever form it has.

@@ -4,8 +4,10 @@ import HTTPServer
 import LLMProtocols
 import Logging
 import Metrics
+import NIOCore
 import NIOHTTP1
 import Providers
+import ServiceKit
 
 /// Counts each request and logs one line for it. Bodies are never logged.
 struct AccessLogMiddleware: Sendable {
@@ -18,6 +20,9 @@ struct AccessLogMiddleware: Sendable {
       (endpoint, statusClasses.map { counter(endpoint: endpoint.rawValue, status: $0) })
     })
 
+  /// Flush it when the server has stopped.
+  let log: BatchedLog
+
   func requestBegan() { inFlight.increment() }
 
   func requestEnded(_ context: RequestContext) {
@@ -25,7 +30,9 @@ struct AccessLogMiddleware: Sendable {
     let index = context.log.clientDisconnected ? 6 : min((context.log.status ?? 0) / 100, 5)
     requests[context.endpoint]?[index].increment()
     let isProbe = context.path == .health || context.path == .readiness
-    context.logger.log(level: isProbe ? .debug : .info, "request", metadata: metadata(for: context))
+    log.add(
+      isProbe ? .debug : .info, on: context.exchange.channel.eventLoop,
+      fields: Self.fields(of: context))
   }
 
   /// Counts a request that the HTTP server rejected before it reached the gateway.
@@ -36,27 +43,31 @@ struct AccessLogMiddleware: Sendable {
       label: "cortex_requests_total", dimensions: [("endpoint", endpoint), ("status", status)])
   }
 
-  private func metadata(for context: RequestContext) -> Logger.Metadata {
-    let entry = context.log
-    var metadata = context.identity
-    metadata["endpoint"] = "\(context.endpoint.rawValue)"
-    metadata["status"] = "\(entry.status ?? 0)"
-    metadata["seconds"] = "\((SystemTime().now - context.start) / .seconds(1))"
-    context.exchange.addClient(to: &metadata)
-    if context.wantsAgent { metadata["agent"] = "true" }
-    if context.endpoint == .other {
-      metadata["path"] = "\(context.call.method.rawValue) \(context.call.path.prefix(128))"
+  private static func fields(of context: RequestContext) -> @Sendable (inout LogLine) -> Void {
+    let duration = SystemTime().now - context.start
+    let charged = context.usage?.charged
+    let origin = context.identity + context.exchange.clientFields
+    return { [entry = context.log, call = context.call, isAgent = context.wantsAgent] line in
+      for (key, text) in origin { line.add(key, text) }
+      line.add("endpoint", call.endpoint.rawValue)
+      line.add("status", String(entry.status ?? 0))
+      line.add("seconds", String(duration / .seconds(1)))
+      if isAgent { line.add("agent", "true") }
+      if call.endpoint == .other {
+        line.add("path", "\(call.method.rawValue) \(call.path.prefix(128))")
+      }
+      if let charged, let usage = charged.usage, usage.total > 0 {
+        line.add("input_tokens", String(usage.input))
+        line.add("output_tokens", String(usage.output))
+        line.add("cost", charged.cost?.description)
+        if charged.isEstimate { line.add("estimated", "true") }
+      }
+      line.add("model", call.model.map { String($0.prefix(bytes: 128)) })
+      line.add("provider", entry.provider)
+      line.add("provider_request", entry.providerRequestID.map { String($0.prefix(bytes: 128)) })
+      line.add("ignored_fields", entry.ignoredFields)
+      line.add("failure", entry.failure)
+      if entry.clientDisconnected { line.add("left", "true") }
     }
-    if let charged = context.usage?.charged, charged.usage.total > 0 {
-      metadata["input_tokens"] = "\(charged.usage.input)"
-      metadata["output_tokens"] = "\(charged.usage.output)"
-      if let cost = charged.cost { metadata["cost"] = "\(cost)" }
-    }
-    if let model = context.call.model { metadata["model"] = "\(model.prefix(128))" }
-    if let provider = entry.provider { metadata["provider"] = "\(provider)" }
-    if let id = entry.providerRequestID { metadata["provider_request"] = "\(id.prefix(128))" }
-    if let failure = entry.failure { metadata["failure"] = "\(failure)" }
-    if entry.clientDisconnected { metadata["left"] = "true" }
-    return metadata
   }
 }

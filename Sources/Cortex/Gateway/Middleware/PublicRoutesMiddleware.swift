@@ -6,8 +6,7 @@ import Providers
 import ServiceKit
 import WebSocket
 
-/// Handles what needs no authentication: health checks, the OpenAPI document, CORS, unknown paths
-/// and unsupported methods.
+/// Handles what needs no authentication: health checks, CORS, unknown paths and unsupported methods.
 struct PublicRoutesMiddleware: Sendable {
   private static let preflightHeaders: HeaderList = [
     ("access-control-allow-methods", "GET, POST, DELETE"),
@@ -32,7 +31,6 @@ struct PublicRoutesMiddleware: Sendable {
     try checkMethod(context)
     switch context.path {
     case .api where context.operation != nil: return nil
-    case .openAPIDocument: return .json(Array(OpenAPIDocument.text.utf8))
     case .health: return text("OK")
     case .readiness:
       guard case .unhealthy(let reason) = await readiness.health() else { return text("OK") }

@@ -19,6 +19,7 @@ package struct GatewayProcess: Sendable {
   private let runner: ServiceRunner
   private let providerNames: [String]
   private let logger: Logger
+  private let accessLog: BatchedLog
 
   /// Loads the configured files and binds both addresses.
   ///
@@ -44,7 +45,7 @@ package struct GatewayProcess: Sendable {
     }
     let accountant = try Accountant(
       options.users, catalog: catalog, stores: stores.budgets, providers: providers,
-      holdFor: options.provider.maximumResponseTime, logger: logger)
+      logger: logger)
     let readiness = Readiness(
       checks: [redisMonitor?.readinessCheck, catalog?.readinessCheck].compactMap { $0 })
     var routes = MonitorRoutes()
@@ -60,7 +61,7 @@ package struct GatewayProcess: Sendable {
     routes.addReadiness(readiness)
     let tracing = RequestTracing(
       tracer: telemetry.tracer, isExporting: telemetry.exporter != nil)
-    let pool = ProviderPool(providers, tracing: tracing) { catalog?.limits(for: $0) }
+    let pool = ProviderPool(providers, tracing: tracing, catalog: catalog?.facts)
     routes.add("/spend") { await accountant.spendReport.respond(to: $0) }
     routes.add("/spend.csv") { await accountant.spendReport.export($0) }
     let page = OperatorPage(
@@ -75,8 +76,9 @@ package struct GatewayProcess: Sendable {
       policy: AccessPolicy(options.users), accountant: accountant, providers: pool,
       defaultModel: options.provider.model,
       tracer: telemetry.exporter == nil ? nil : telemetry.tracer)
+    accessLog = BatchedLog("request", like: logger)
     let service = GatewayService(
-      tracing: tracing,
+      tracing: tracing, accessLog: AccessLogMiddleware(log: accessLog),
       publicRoutes: PublicRoutesMiddleware(
         readiness: readiness,
         allowsBrowsers: accountant.keys != nil && !options.users.allowsAnonymous),
@@ -126,6 +128,7 @@ package struct GatewayProcess: Sendable {
         "address": "\(address)", "monitor": "\(monitorAddress)",
         "providers": "\(providerNames.joined(separator: ", "))",
       ])
+    defer { accessLog.flush() }
     try await runner.run()
   }
 

@@ -7,7 +7,7 @@ import OTLP
 /// The gateway's request pipeline: the middleware in order, the router, and the response.
 struct GatewayService: Sendable {
   let tracing: RequestTracing
-  let accessLog = AccessLogMiddleware()
+  let accessLog: AccessLogMiddleware
   let errors = ErrorMiddleware()
   let publicRoutes: PublicRoutesMiddleware
   let authentication: AuthenticationMiddleware

@@ -30,6 +30,8 @@ extension MetricCatalog {
       "Failovers to the next provider, by the provider that failed.",
     "cortex_provider_adaptations_total":
       "Requests that succeeded after they were adapted to a provider's refusal.",
+    "cortex_provider_skips_total":
+      "Requests that passed over a provider, by reason: missing_model or unpriced.",
     "cortex_provider_cooldowns_total": "Cooldowns that a provider's 429 response started.",
     "cortex_upstreams_reload_failures_total": "Invalid versions of the upstreams file.",
     "cortex_failing_providers": "Providers that keep failing for at least one model.",
@@ -48,7 +50,7 @@ extension MetricCatalog {
     "cortex_spend_total": "Money spent, in the currency of the prices file, by model and user.",
     "cortex_unpriced_requests_total": "Requests that were served without a price for their model.",
     "cortex_estimated_charges_total":
-      "Charges for which the price of another model or tier stood in for a missing one.",
+      "Charges whose usage or price was estimated.",
     "cortex_prices_outdated": "1 while the latest version of a source of prices cannot be loaded.",
     "cortex_keys_outdated":
       "1 while the keys file is missing or invalid, so that old keys are in use.",

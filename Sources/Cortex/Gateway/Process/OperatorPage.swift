@@ -86,14 +86,19 @@ struct OperatorPage: Sendable {
         ($1.value.cost, $0.key) < ($0.value.cost, $1.key)
       }
       let rows = sorted.map { name, totals -> Row in
-        let counts = [totals.requests, totals.inputTokens, totals.outputTokens].map {
+        let counts = [
+          totals.requests, totals.estimatedRequests, totals.inputTokens, totals.outputTokens,
+        ].map {
           HumanFormat.count($0)
         }
         return ([name] + counts + [overview.currency == nil ? "–" : text(totals.cost)], nil)
       }
       table(
         kind + "s",
-        [kind, "Requests", "Input tokens", "Output tokens", overview.currency ?? "Cost"], rows,
+        [
+          kind, "Requests", "Estimated", "Tokens in", "Tokens out",
+          overview.currency ?? "Cost",
+        ], rows,
         &html)
     }
     let users = overview.accounts.filter { !$0.isTeam }

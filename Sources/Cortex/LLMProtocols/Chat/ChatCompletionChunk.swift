@@ -59,6 +59,9 @@ package struct ChatCompletionChunk: Sendable {
         finishReason: node.member("finish_reason")?.string.flatMap { $0.isEmpty ? nil : $0 },
         node: node)
     }
+    if usage?.output == 0, choices.contains(where: { $0.finishReason == nil }) {
+      usage?.isPreliminary = true
+    }
   }
 
   /// The same in all chunks of a stream.

@@ -5,8 +5,6 @@ import JSON
 package struct ChunkRewriter: Sendable {
   /// Whether to remove usage that only the gateway requested.
   package var hidesUsage: Bool
-  /// Replaces the provider's model name.
-  package var model: String?
 
   /// The first chunk's `id` and `created` are applied to all chunks, because some providers vary
   /// them.
@@ -14,10 +12,7 @@ package struct ChunkRewriter: Sendable {
   private var created: Int?
   private var choicesWithRole: Set<Int> = []
 
-  package init(hidesUsage: Bool, model: String? = nil) {
-    self.hidesUsage = hidesUsage
-    self.model = model
-  }
+  package init(hidesUsage: Bool) { self.hidesUsage = hidesUsage }
 
   /// Returns the event data for the client, or nil to drop the chunk.
   package mutating func rewrite(_ chunk: ChatCompletionChunk, data: [UInt8]) -> [UInt8]? {
@@ -33,7 +28,6 @@ package struct ChunkRewriter: Sendable {
     if hidesUsage, chunk.hasUsageMember { edits.remove("usage") }
     keepIdentity(of: chunk, in: &edits)
     removeRepeatedRoles(of: chunk, in: &edits)
-    if let model, chunk.model != model { edits.set("model", to: model) }
     if edits.isEmpty { return data }
     // A chunk with a duplicate key cannot be edited, so forward it unchanged.
     return (try? edits.applied()) ?? data

@@ -3,23 +3,14 @@ import JSON
 /// Assembles the chunks of a chat completions stream into the equivalent non-streaming response.
 package struct CompletionAccumulator: Sendable {
   /// Bounds the accumulator's memory.
-  package struct Limits: Sendable {
+  struct Limits: Sendable {
     /// The total size of all chunks.
-    package var bytes: Int
-    package var choices: Int
+    var bytes = 16 << 20
+    var choices = 128
     /// The number of tool calls per choice, and the upper bound of the indices in other lists.
-    package var toolCalls: Int
+    var toolCalls = 128
     /// The number of distinct members per object.
-    package var members: Int
-
-    package init(
-      bytes: Int = 16 << 20, choices: Int = 128, toolCalls: Int = 128, members: Int = 256
-    ) {
-      self.bytes = bytes
-      self.choices = choices
-      self.toolCalls = toolCalls
-      self.members = members
-    }
+    var members = 256
   }
 
   private var id: String?
@@ -33,10 +24,10 @@ package struct CompletionAccumulator: Sendable {
   /// The choices in index order.
   package private(set) var choices: [AccumulatedChoice] = []
 
-  private let limits: Limits
+  var limits = Limits()
   private var bytes = 0
 
-  package init(limits: Limits = Limits()) { self.limits = limits }
+  package init() {}
 
   package mutating func add(_ chunk: ChatCompletionChunk) throws(AccumulationError) {
     bytes += chunk.root.rawBytes.count

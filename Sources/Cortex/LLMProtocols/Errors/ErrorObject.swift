@@ -39,6 +39,16 @@ package struct ErrorObject: Sendable, Hashable {
     }
   }
 
+  /// Whether the provider says that it does not have the requested model, or no longer.
+  package var isMissingModel: Bool {
+    let text = ErrorText("\(code ?? "") \(type) : \(message.prefix(1024))")
+    return text.has(
+      "model_not_found", "deploymentnotfound", "not_found_error model", "invalid model",
+      "unknown model", "not a valid model", "model identifier is invalid")
+      || text.has("model*", "deployment")
+        && text.has("not found", "not exist", "decommissioned", "retired")
+  }
+
   /// Whether the prompt does not fit into the model's context window.
   ///
   /// Most providers have no code for this, so the message decides.

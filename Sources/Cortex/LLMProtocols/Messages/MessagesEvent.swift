@@ -50,6 +50,8 @@ struct MessagesUsage: Sendable {
     }
     var message = event.root.member("delta").flatMap { try? JSONValue($0).object } ?? JSONObject()
     message["usage"] = .object(counts)
-    return TokenUsage.find(in: JSONDocument(encoding: .object(message)).root)
+    var total = TokenUsage.find(in: JSONDocument(encoding: .object(message)).root)
+    total?.isPreliminary = event.type == "message_start"
+    return total
   }
 }

@@ -7,8 +7,8 @@ enum MessagesRequestEncoder {
     "Write your final response as one valid JSON object, without Markdown or any other text."
 
   static func encode(_ request: inout ModelRequest) throws(APIError) -> JSONValue {
-    let budget = try thinkingBudget(&request)
-    if budget != nil { removeSampling(from: &request) }
+    let thinking = try thinking(&request)
+    if thinking != nil { removeSampling(from: &request) }
     if let tier = request.serviceTier, tier != "default", tier != "auto" {
       request.ignoredFields.append("service_tier")
     }
@@ -68,8 +68,8 @@ enum MessagesRequestEncoder {
       "stream": request.isStreaming ? true : nil,
       "tools": tools.isEmpty ? nil : .array(sections[0]),
       "tool_choice": tools.isEmpty ? nil : toolChoice(request),
-      "thinking": budget.map { ["type": "enabled", "budget_tokens": JSONValue($0)] },
-      "output_config": outputConfiguration(request.outputFormat),
+      "thinking": thinking,
+      "output_config": outputConfiguration(request),
       "service_tier": request.serviceTier == "default" ? "standard_only" : nil,
       "metadata": request.user.map { ["user_id": .string($0)] },
     ])
@@ -77,23 +77,31 @@ enum MessagesRequestEncoder {
 
   // MARK: Thinking
 
-  /// Returns the budget for the request's effort, or nil if the API allows no thinking here
+  /// Returns the thinking for the request's effort, or nil if the API allows none here
   /// (https://platform.claude.com/docs/en/build-with-claude/extended-thinking).
-  private static func thinkingBudget(_ request: inout ModelRequest) throws(APIError) -> Int? {
-    guard let effort = request.effort, effort != "none" else { return nil }
-    let field = request.api == .chat ? "reasoning_effort" : "reasoning.effort"
+  private static func thinking(_ request: inout ModelRequest) throws(APIError) -> JSONValue? {
+    guard let effort = request.effort else { return nil }
+    let field = request.api.effortField
+    // The API has no lower effort, and the latest models always think.
+    if request.thinksAdaptively, effort == "none" || effort == "minimal" {
+      request.effort = "low"
+      request.ignoredFields.append(field)
+    }
+    guard effort != "none" else { return nil }
     guard let wanted = ThinkingBudget.tokens(forEffort: effort) else {
       throw .invalidRequest(
         "\(field): Input should be none, minimal, low, medium, high, xhigh or max", param: field)
     }
+    let forcesTool = request.toolChoice.map { $0 != .auto && $0 != .none } ?? false
+    if request.thinksAdaptively {
+      if forcesTool { request.ignoredFields.append("thinking") }
+      return forcesTool ? nil : ["type": "adaptive", "display": "summarized"]
+    }
     let limit = request.maximumOutputTokens ?? .max
     let budget = max(min(wanted, limit / 2), ThinkingBudget.minimum)
-    let forcesTool = request.toolChoice.map { $0 != .auto && $0 != .none } ?? false
-    guard budget < limit, !forcesTool, canThink(after: request.messages) else {
-      request.ignoredFields.append(field)
-      return nil
-    }
-    return budget
+    let isAllowed = budget < limit && !forcesTool && canThink(after: request.messages)
+    if !isAllowed || budget < wanted { request.ignoredFields.append(field) }
+    return isAllowed ? ["type": "enabled", "budget_tokens": JSONValue(budget)] : nil
   }
 
   /// A turn that has already begun can continue with thinking only if the client has returned the
@@ -208,9 +216,13 @@ enum MessagesRequestEncoder {
     return choice
   }
 
-  private static func outputConfiguration(_ format: ModelRequest.OutputFormat?) -> JSONValue? {
-    guard case .jsonSchema(_, let schema, _) = format else { return nil }
-    return ["format": ["type": "json_schema", "schema": schema]]
+  private static func outputConfiguration(_ request: ModelRequest) -> JSONValue? {
+    var configuration = JSONObject()
+    if request.thinksAdaptively { configuration["effort"] = request.effort.map(JSONValue.string) }
+    if case .jsonSchema(_, let schema, _) = request.outputFormat {
+      configuration["format"] = ["type": "json_schema", "schema": schema]
+    }
+    return configuration.members.isEmpty ? nil : .object(configuration)
   }
 }
 

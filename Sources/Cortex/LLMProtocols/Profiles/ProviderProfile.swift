@@ -3,57 +3,37 @@ import JSON
 /// How a known provider deviates from the APIs that it implements.
 ///
 /// A profile lists what holds for all of a provider's models, above all what it gets wrong without
-/// an error. The rest is learned from refusals; see ``ProviderQuirks``.
+/// an error. The rest comes from the model catalog or from refusals; see ``ProviderQuirks``.
+/// docs/reference/cortex-api.md has the version and the source of each.
 package struct ProviderProfile: Sendable, Hashable {
-  /// How a profile was checked.
-  package enum Evidence: String, Sendable {
-    /// Against the real server.
-    case run
-    /// Against a scripted provider that behaves as the source describes.
-    case replayed
-  }
-
   package let name: String
-  /// The server's version, or for a hosted API the month of the latest report.
-  package let version: String
-  package let evidence: Evidence
-  package let source: String
   /// The domains that select this profile, with their subdomains.
   let domains: [String]
   package let quirks: ProviderQuirks
 
   package static let all: [Self] = [
     Self(
-      name: "openai", version: "2026-09", evidence: .replayed,
-      source: "https://platform.openai.com/docs/api-reference", domains: ["api.openai.com"],
+      name: "openai", domains: ["api.openai.com"],
       quirks: ProviderQuirks(apis: [.chat, .responses], openAI)),
     Self(
-      name: "azure", version: "2026-07", evidence: .replayed,
-      source: "https://learn.microsoft.com/azure/ai-foundry/openai/how-to/reasoning",
-      domains: ["openai.azure.com"],
+      name: "azure", domains: ["openai.azure.com"],
       // Older versions of the API refuse `max_completion_tokens`, so the field is learned.
       quirks: ProviderQuirks(apis: [.chat, .responses], Array(openAI.dropFirst()))),
     Self(
-      name: "anthropic", version: "2023-06-01", evidence: .replayed,
-      source: "https://platform.claude.com/docs/en/build-with-claude/extended-thinking",
-      domains: ["api.anthropic.com"],
-      quirks: ProviderQuirks(apis: [.messages], [.signedReasoningOnly])),
+      name: "anthropic", domains: ["api.anthropic.com"],
+      quirks: ProviderQuirks(apis: [.messages], [.signedReasoningOnly, .temperatureOrTopP])),
     Self(
-      name: "gemini", version: "v1beta, 2026-08", evidence: .replayed,
-      source: "https://ai.google.dev/gemini-api/docs/thought-signatures",
-      domains: ["generativelanguage.googleapis.com"],
+      name: "gemini", domains: ["generativelanguage.googleapis.com"],
       quirks: ProviderQuirks(
         apis: [.chat],
         [.unsupported("top_k", .chat), .unsupported("store", .chat), .thoughtSignatureRequired])),
     Self(
-      name: "deepseek", version: "V4, 2026-08", evidence: .replayed,
-      source: "https://api-docs.deepseek.com/guides/thinking_mode", domains: ["api.deepseek.com"],
+      name: "deepseek", domains: ["api.deepseek.com"],
       quirks: ProviderQuirks(apis: [.chat], [.maxTokensOnly, .noDeveloperRole, .reasoningRequired])),
     // The Responses APIs of the next two servers lose part of a request's meaning with status 200,
     // so they are used only if the operator lists them. The reference page has the details.
     Self(
-      name: "ollama", version: "0.24.0", evidence: .run,
-      source: "https://docs.ollama.com/api/openai-compatibility", domains: [],
+      name: "ollama", domains: [],
       quirks: ProviderQuirks(
         apis: [.chat, .messages],
         [
@@ -61,8 +41,7 @@ package struct ProviderProfile: Sendable, Hashable {
           .messagesOnlyForTopK, .toolChoiceIgnored,
         ])),
     Self(
-      name: "llama.cpp", version: "9222", evidence: .run,
-      source: "https://github.com/ggml-org/llama.cpp/tree/master/tools/server", domains: [],
+      name: "llama.cpp", domains: [],
       quirks: ProviderQuirks(
         apis: [.chat],
         [
@@ -70,23 +49,21 @@ package struct ProviderProfile: Sendable, Hashable {
           .toolChoiceIgnored,
         ])),
     Self(
-      name: "vllm", version: "0.19 to 0.25", evidence: .replayed,
-      source: "https://github.com/vllm-project/vllm/issues/38488", domains: [],
+      name: "vllm", domains: [],
       quirks: ProviderQuirks(apis: [.chat, .responses], [.reasoningField, .basicResponsesOnly])),
     generic,
   ]
 
   /// The profile of an unknown provider.
   package static let generic = Self(
-    name: "generic", version: "any", evidence: .run,
-    source: "https://platform.openai.com/docs/api-reference", domains: [],
+    name: "generic", domains: [],
     quirks: ProviderQuirks(
       apis: [.chat, .responses], probesOtherAPIs: true,
       [.incompleteResponsesEvents, .unknownReasoningField]))
 
   private static let openAI: [Quirk] = [
     .maxCompletionTokensOnly, .minimumLimit(16, .responses), .unsupported("top_k", .chat),
-    .unsupported("top_k", .responses), .signedReasoningOnly,
+    .unsupported("top_k", .responses), .signedReasoningOnly, .searchNeedsResponses,
   ]
 
   /// Returns the profile of a hosted provider, that of Ollama for its default port, or ``generic``.

@@ -27,8 +27,18 @@ package struct ProviderQuirks: Sendable, Hashable {
   /// Whether forwarded Responses streams need ``ResponsesStreamRepair``.
   package var repairsResponsesEvents: Bool { quirks.contains(.incompleteResponsesEvents) }
 
-  /// Whether the gateway must enforce a `tool_choice` that requires a call.
+  /// Whether the provider accepts a `tool_choice` that requires a call, but does not enforce it.
   package var ignoresToolChoice: Bool { quirks.contains(.toolChoiceIgnored) }
+
+  /// Whether the gateway must enforce such a choice; see ``RequiredCall``.
+  package var lacksToolChoice: Bool { ignoresToolChoice || quirks.contains(.noForcedTools) }
+
+  var hasStructuredOutput: Bool { !quirks.contains(.noStructuredOutput) }
+
+  var thinksAdaptively: Bool {
+    quirks.contains { $0 == .adaptiveThinking || $0 == .adaptiveThinkingOnly }
+      && !quirks.contains(.budgetThinkingOnly)
+  }
 
   /// Whether neither a profile nor a list of APIs is set, so the provider may be any server.
   package var isUnidentified: Bool { probesOtherAPIs && !quirks.contains(.missingAPI(.chat)) }
@@ -43,6 +53,9 @@ package struct ProviderQuirks: Sendable, Hashable {
     self.apis = apis
     probesOtherAPIs = false
   }
+
+  /// Adds what the model catalog says about a model.
+  package mutating func add(_ facts: ModelFacts) { quirks += facts.quirks }
 
   /// Returns the provider's API for a client's request: the client's own if possible.
   package func api(for client: ModelAPI, request: JSONNode) -> ModelAPI {
@@ -79,12 +92,7 @@ package struct ProviderQuirks: Sendable, Hashable {
     let request = RequestDraft(request, api: api, isTranslated: isTranslated)
     guard let diagnosis = Refusal(error, of: request).diagnosis else { return nil }
     var adapted = self
-    for var quirk in diagnosis.quirks {
-      // The replacements have led back to an effort that was refused before.
-      if case .effort(let refused, _) = quirk, quirks.contains(quirk) {
-        quirk = .effort(refused, replacement: nil)
-      }
-      guard !quirks.contains(quirk) else { continue }
+    for quirk in diagnosis.quirks where !quirks.contains(quirk) {
       adapted.quirks.removeAll { $0 == quirk.opposite }
       adapted.quirks.append(quirk)
       if !diagnosis.isLasting { adapted.temporary.insert(quirk) }

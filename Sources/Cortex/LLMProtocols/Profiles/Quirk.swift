@@ -2,7 +2,8 @@ import JSON
 
 /// One way in which a provider or model deviates from an API, and the repair for it.
 ///
-/// ``Refusal`` recognizes the errors that reveal each quirk.
+/// A quirk comes from a ``ProviderProfile`` or from ``ModelFacts``. For a server that neither
+/// describes, ``Refusal`` recognizes the errors that reveal it.
 enum Quirk: Sendable, Hashable {
   // MARK: APIs
 
@@ -11,6 +12,8 @@ enum Quirk: Sendable, Hashable {
   /// Chat Completions refuses tools with an effort. A model that reasons by default also refuses
   /// them without one.
   case toolsNeedResponses(evenWithoutEffort: Bool)
+  /// Only the Responses API can search the web.
+  case searchNeedsResponses
   /// The Responses API knows only function tools and their items, which is too little for Codex.
   case basicResponsesOnly
   /// Only the Messages API obeys `top_k`. It ignores an output format, so it gets only requests
@@ -58,10 +61,16 @@ enum Quirk: Sendable, Hashable {
   case jsonModeNeedsSchema
   /// A `tool_choice` that requires a call is not enforced.
   case toolChoiceIgnored
+  /// Anthropic's `tool_choice` that requires a call is refused.
+  case noForcedTools
+  /// Anthropic's `output_config.format` and strict tools are refused.
+  case noStructuredOutput
   /// The model refuses every request to think.
   case noThinking
   /// One effort is refused. Without a replacement, the model uses its default.
   case effort(String, replacement: String?)
+  /// Anthropic's adaptive thinking is accepted, and so is `budget_tokens`.
+  case adaptiveThinking
   /// Anthropic's `budget_tokens` is refused.
   case adaptiveThinkingOnly
   /// Anthropic's adaptive thinking is refused.
@@ -81,6 +90,12 @@ enum Quirk: Sendable, Hashable {
   case signedReasoningOnly
   /// The reasoning was signed by another provider or account.
   case unverifiableReasoning
+
+  /// An effort that the model lacks becomes the next higher one of `efforts`, or else the highest.
+  static func replacing(effort: String, among efforts: [String]) -> Quirk {
+    let higher = ModelRequest.efforts.drop { $0 != effort }.first(where: efforts.contains)
+    return .effort(effort, replacement: higher ?? efforts.last)
+  }
 
   /// The name of the case without its values, for logs and metric labels.
   var name: String { String("\(self)".prefix { $0 != "(" }) }
@@ -105,6 +120,7 @@ enum Quirk: Sendable, Hashable {
       guard api == .chat, !request.nodes("tools").isEmpty else { return false }
       if let effort = request.effort { return effort != "none" }
       return evenWithoutEffort || (request["thinking"]?["type"] ?? "disabled") != "disabled"
+    case .searchNeedsResponses: return api == .chat && request.isWebSearch
     case .basicResponsesOnly:
       return api == .responses && request.api == .responses && !request.isBasicResponsesRequest
     case .messagesOnlyForTopK:
@@ -118,8 +134,12 @@ enum Quirk: Sendable, Hashable {
   func repair(_ request: inout RequestDraft) {
     switch self {
     case .missingAPI, .basicResponsesOnly, .messagesOnlyForTopK, .incompleteResponsesEvents,
-      .toolChoiceIgnored:
+      .toolChoiceIgnored, .searchNeedsResponses, .noStructuredOutput, .adaptiveThinking:
       break
+    case .noForcedTools:
+      // What is left after ``RequiredCall`` is the choice of a tool that the provider runs.
+      guard request.api == .messages, let type = request["tool_choice"]?["type"] else { return }
+      if type == "any" || type == "tool" { request["tool_choice"] = ["type": "auto"] }
     case .toolsNeedResponses:
       // Such a request reaches Chat Completions only if the provider has no Responses API.
       if request.isTranslated, rulesOut(request.api, for: request) { request.effort = "none" }

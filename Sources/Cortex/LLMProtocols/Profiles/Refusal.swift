@@ -39,7 +39,8 @@ struct Refusal {
   /// teach one quirk and then be cured by another.
   var diagnosis: Diagnosis? {
     let kinds = [
-      contextOverflow, wrongAPI, reasoningInHistory, tokenLimit, thinking, effort, callIDs, roles,
+      contextOverflow, wrongAPI, reasoningInHistory, tokenLimit, forcedTool, thinking, effort,
+      callIDs, roles,
       unsupportedParameters, stringContent, incompleteAPI, anyEffort,
     ]
     for kind in kinds {
@@ -230,23 +231,17 @@ struct Refusal {
       text.has("reasoning_effort", "effort", "reasoning", "think*", "level*"),
       !text.has("temperature", "top_p", "summar*")
     else { return nil }
-    let scale = ModelRequest.efforts
-    guard let position = scale.firstIndex(of: sent) else { return .unrepairable }
+    guard hasValidEffort else { return .unrepairable }
     let listed = listedEfforts
     guard !listed.isEmpty || text.has("effort", "reasoning_effort") && text.has("value") else {
       return nil
     }
-    // Without a list, the next effort towards the middle is tried. Reasoning is never turned off.
-    let middle = scale.count / 2
-    let offered = scale.indices.dropFirst().filter { $0 != position && listed.contains(scale[$0]) }
-    let next =
-      position == middle || listed.contains { $0 != sent }
-      ? nil : position + (middle - position).signum()
-    let nearest = offered.min {
-      (abs($0 - position), abs($0 - middle)) < (abs($1 - position), abs($1 - middle))
-    }
+    // Without a list, a rare effort is replaced by a common one. Reasoning is never turned off.
+    let common = ["low", "medium", "high"]
+    let offered = listed.filter { $0 != sent && $0 != "none" }
+    let efforts = offered.isEmpty && !common.contains(sent) ? common : offered
     return Diagnosis(
-      quirks: [.effort(sent, replacement: (nearest ?? next).map { scale[$0] })],
+      quirks: [.replacing(effort: sent, among: efforts)],
       isLasting: !text.has("tool*", "combination", "disabled"))
   }
 
@@ -307,6 +302,13 @@ struct Refusal {
   }
 
   // MARK: Parameters
+
+  private func forcedTool() -> Diagnosis? {
+    guard text.has("tool_choice"), saysUnsupported, request.isChanged(by: .noForcedTools) else {
+      return nil
+    }
+    return Diagnosis(quirks: [.noForcedTools])
+  }
 
   /// The optional parameters that the error names and that a repair can remove.
   private var namedParameters: [OptionalParameter] {

@@ -72,15 +72,23 @@ struct RequestDraft {
       && messageNodes.allSatisfy { basic.contains($0.member("type")?.string ?? "message") }
   }
 
+  /// Whether a Messages request's only tool is the provider's web search.
+  var isWebSearch: Bool {
+    guard api == .messages, let tools = root.member("tools"), tools.elementCount == 1 else {
+      return false
+    }
+    return tools.containsElement { $0.member("type")?.string?.hasPrefix("web_search_") == true }
+  }
+
   private var conversationField: String { api == .responses ? "input" : "messages" }
 
   // MARK: The output token limit
 
   /// The output token limit. Setting it changes the fields that the request already has.
   var limit: Int? {
-    get { limitFields.compactMap { self[$0]?.integer }.max() }
+    get { api.limitFields.compactMap { self[$0]?.integer }.max() }
     set {
-      for field in limitFields where self[field] != nil {
+      for field in api.limitFields where self[field] != nil {
         self[field] = newValue.map { JSONValue($0) }
       }
       // The thinking budget is part of the limit, and must leave room for the response.
@@ -97,14 +105,6 @@ struct RequestDraft {
     guard api == .chat, let value = self[old] else { return }
     self[new] = self[new] ?? value
     self[old] = nil
-  }
-
-  private var limitFields: [String] {
-    switch api {
-    case .chat: ["max_tokens", "max_completion_tokens"]
-    case .responses: ["max_output_tokens"]
-    case .messages: ["max_tokens"]
-    }
   }
 
   // MARK: The reasoning effort

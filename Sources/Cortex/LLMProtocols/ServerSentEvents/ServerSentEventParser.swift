@@ -39,11 +39,8 @@ package struct ServerSentEventParser: Sendable {
   /// The size of the unfinished line and event.
   package var bufferedBytes: Int { line.count + builder.bytes }
 
-  /// Whether a line or event is unfinished. The standard drops it at the end of the stream, so the
-  /// parser needs no final call.
-  package var isInsideEvent: Bool { bufferedBytes > 0 || isDroppingComment }
-
-  /// Parses the next bytes and returns the elements that they complete.
+  /// Parses the next bytes and returns the elements that they complete. The standard drops an
+  /// unfinished event at the end of the stream, so the parser needs no final call.
   package mutating func parse(
     _ bytes: some Sequence<UInt8>
   ) throws(ServerSentEventError) -> [ServerSentElement] {

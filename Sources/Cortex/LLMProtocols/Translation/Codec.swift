@@ -34,7 +34,7 @@ struct ResponseContext: Sendable {
   var created: Int
   /// The estimated prompt size, for providers that do not report usage.
   var promptTokens: Int
-  /// The client's request without its messages. `model` is the client's name.
+  /// The client's request without its messages. `model` is that of the response.
   var request: ModelRequest
 
   /// Returns the client's name for a tool that the provider called.

@@ -71,6 +71,7 @@ package struct GenerationRequest: Sendable {
     guard let choice = root.member("tool_choice") else { return false }
     let type = choice.string ?? choice.member("type")?.string
     return ["function", "custom", "tool", "required", "any"].contains(type)
+      && !RequestDraft(root, api: api, isTranslated: false).isWebSearch
   }
 
   private static func promptTokens(in root: JSONNode, of api: ModelAPI) -> Int {
@@ -99,11 +100,11 @@ package struct GenerationRequest: Sendable {
   ///   - model: The provider's name for the model. Nil keeps the client's.
   ///   - identity: What the client will see in the response.
   ///   - limits: The model's limits, which the Messages API needs if the client sets none.
-  ///   - enforcesToolChoice: Whether the provider ignores the choice of a tool.
+  ///   - quirks: What is known about the provider and its model.
   /// - Throws: Status 400 with the path of the invalid or untranslatable field in `param`.
   package func translatedBody(
     to provider: ModelAPI, model: String? = nil, identity: ResponseIdentity,
-    limits: ModelLimits = ModelLimits(), enforcesToolChoice: Bool = false
+    limits: ModelLimits = ModelLimits(), quirks: ProviderQuirks = ProviderProfile.generic.quirks
   ) throws(APIError) -> (body: JSONDocument, translation: Translation) {
     var request = try api.codec.decodeRequest(RequestField(body: root), limits: self.limits)
     guard request.messages.contains(where: { $0.role != .system || api != .messages }) else {
@@ -122,8 +123,14 @@ package struct GenerationRequest: Sendable {
     if provider == .messages, sent.maximumOutputTokens == nil {
       sent.maximumOutputTokens = limits.defaultOutput
     }
+    sent.thinksAdaptively = quirks.thinksAdaptively
     let requiredCall =
-      enforcesToolChoice ? RequiredCall(tool: try sent.replaceToolChoiceWithFormat()) : nil
+      quirks.lacksToolChoice && requiresToolCall
+      ? try RequiredCall(adapting: &sent, to: quirks) : nil
+    if provider == .messages {
+      StrictSchemas.adapt(&sent, isSupported: quirks.hasStructuredOutput)
+      if case .jsonObject = sent.outputFormat { request.outputFormat = .jsonObject }
+    }
     var encoded = try provider.codec.encode(&sent)
     // A provider of the client's own API understands the fields that the common model lacks.
     if provider == api {
@@ -162,7 +169,7 @@ package struct GenerationRequest: Sendable {
 package struct ResponseIdentity: Sendable {
   /// Unique for the request, without a prefix such as `msg_`.
   package let id: String
-  /// The client's name for the model.
+  /// The name of the model that responds.
   package let model: String?
   /// Seconds since 1970.
   package let created: Int

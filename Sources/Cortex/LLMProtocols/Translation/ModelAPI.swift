@@ -10,6 +10,24 @@ package enum ModelAPI: String, CaseIterable, Decodable, Sendable {
   /// The path after `/v1/`.
   package var path: String { self == .chat ? "chat/completions" : rawValue }
 
+  /// The path of the request's field with the reasoning effort.
+  package var effortField: String {
+    switch self {
+    case .chat: "reasoning_effort"
+    case .responses: "reasoning.effort"
+    case .messages: "output_config.effort"
+    }
+  }
+
+  /// The request's fields that limit the output.
+  package var limitFields: [String] {
+    switch self {
+    case .chat: ["max_tokens", "max_completion_tokens"]
+    case .responses: ["max_output_tokens"]
+    case .messages: ["max_tokens"]
+    }
+  }
+
   /// The name in error messages.
   package var title: String {
     switch self {

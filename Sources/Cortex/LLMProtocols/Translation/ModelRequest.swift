@@ -23,6 +23,8 @@ struct ModelRequest: Sendable {
   var stopSequences: [String] = []
   /// One of ``efforts``.
   var effort: String?
+  /// Whether the provider takes the effort itself, and not a budget of thinking tokens.
+  var thinksAdaptively = false
   var reasoningDisplay = ReasoningDisplay.shown
   var outputFormat: OutputFormat?
   var isStreaming = false
@@ -64,27 +66,12 @@ struct ModelRequest: Sendable {
     }
   }
 
-  /// Asks for the arguments of the one tool that must be called as JSON of its schema, which local
-  /// servers enforce while they ignore the choice itself.
-  ///
-  /// - Returns: The provider's name for the tool, or nil if the request leaves the model a choice.
-  /// - Throws: Status 400 if the choice names none of the tools.
-  mutating func replaceToolChoiceWithFormat() throws(APIError) -> String? {
-    let isOnlyChoice = toolChoice == .required && tools.count == 1
-    guard let tool = tools.first(where: { isOnlyChoice || toolChoice == .tool($0.name) }) else {
-      guard case .tool = toolChoice else { return nil }
-      throw .invalidRequest(
-        "tool_choice: Input should be one of the request's tools", param: "tool_choice")
+  /// Adds a sentence to the system prompt.
+  mutating func addInstruction(_ text: String) {
+    if messages.first?.role != .system {
+      messages.insert(ModelMessage(role: .system, parts: []), at: 0)
     }
-    let instruction =
-      "Call the function \(tool.name). \(tool.description?.decoded ?? "")\n"
-      + "Respond only with its arguments, as JSON of this schema: "
-      + String(decoding: tool.parameters.encoded, as: UTF8.self)
-    messages.append([.text(JSONString(instruction))], as: .user)
-    outputFormat = .jsonSchema(name: "arguments", schema: tool.parameters, isStrict: nil)
-    tools = []
-    toolChoice = nil
-    return tool.name
+    messages[0].parts.append(.text(JSONString(text)))
   }
 
   /// A function that the model may call and the client runs.

@@ -1,13 +1,51 @@
-/// Checks that a response has the tool call that its request requires, for a provider that does not.
+import JSON
+
+/// Gets the tool call that a request requires from a provider that ignores or refuses `tool_choice`.
+///
+/// If one tool must be called, the model writes its arguments as text in an enforced format. If it
+/// chooses among several, the response is only checked for a call.
 struct RequiredCall: Sendable {
-  /// The provider's name for the tool whose arguments the model writes as its text; see
-  /// ``ModelRequest/replaceToolChoiceWithFormat()``. Nil if the model chooses among several.
-  let tool: String?
+  /// The provider's name for the tool whose arguments the model writes as its text.
+  private var tool: String?
   private var hasCall = false
   private var isInCall = false
   private var arguments = JSONObjectScanner()
 
-  init(tool: String?) { self.tool = tool }
+  /// Replaces the request's choice with what the provider obeys.
+  ///
+  /// - Throws: Status 400 if the choice names none of the tools.
+  init(adapting request: inout ModelRequest, to quirks: ProviderQuirks) throws(APIError) {
+    if case .tool(let name) = request.toolChoice {
+      request.tools.removeAll { $0.name != name }
+      guard !request.tools.isEmpty else {
+        throw .invalidRequest(
+          "tool_choice: Input should be one of the request's tools", param: "tool_choice")
+      }
+    }
+    var schemas = StrictSchemas()
+    guard request.tools.count == 1, let only = request.tools.first,
+      quirks.ignoresToolChoice || quirks.hasStructuredOutput && schemas.add(only.parameters) != nil
+    else {
+      if quirks.ignoresToolChoice { return }
+      request.toolChoice = .auto
+      request.addInstruction(
+        "Respond by calling a tool. A response without a tool call is invalid.")
+      return
+    }
+    let instruction =
+      "Call the function \(only.name). \(only.description?.decoded ?? "")\n"
+      + "Respond only with its arguments, as JSON of this schema: \(only.parameters.text)"
+    request.messages.append([.text(JSONString(instruction))], as: .user)
+    request.outputFormat = .jsonSchema(name: "arguments", schema: only.parameters, isStrict: nil)
+    // The definition stays, because the history may have calls of the tool.
+    request.tools[0].isStrict = nil
+    request.toolChoice = ModelRequest.ToolChoice.none
+    if quirks.ignoresToolChoice {
+      request.tools = []
+      request.toolChoice = nil
+    }
+    tool = only.name
+  }
 
   /// Returns the kind under which the client gets the part that starts.
   mutating func start(_ kind: PartKind) -> PartKind {

@@ -38,6 +38,8 @@ package struct StreamTranslator: Sendable {
   {
     guard !isFinished else { return true }
     var events: [ModelEvent] = []
+    // A report includes the output of its own event, and counts even if that is a failure.
+    defer { for case .usage(let usage) in events { meter.observe(.usage(usage)) } }
     do throws(StreamDecodingError) {
       try decoder.decode(event, into: &events)
       if !hasStarted { encoder.start(into: &output) }
@@ -47,8 +49,6 @@ package struct StreamTranslator: Sendable {
         throw .overflow("it is longer than \(Self.maximumOutputBytes) bytes")
       }
     } catch {
-      // A response that fails at its end is still paid for.
-      for case .usage(let usage) in events { meter.observe(.usage(usage)) }
       switch error {
       case .malformed: return false
       case .provider(let error): failure = error

@@ -37,6 +37,8 @@ package struct TokenUsage: Sendable, Hashable {
   package var variant = PriceVariant()
   /// Whether the provider charges nothing for these tokens.
   package var isWaived = false
+  /// Whether the provider has reported it before it began to generate.
+  package var isPreliminary = false
   /// Unless it is empty, the counts are the sums of these parts, which are priced separately.
   package var parts: [Part] = []
 

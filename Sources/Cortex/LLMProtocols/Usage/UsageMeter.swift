@@ -14,6 +14,9 @@ package struct UsageMeter: Sendable {
       self.usage = usage
       self.isEstimate = isEstimate
     }
+
+    /// Whether there is any output, or a final report. Otherwise the provider has served nothing.
+    package var isServed: Bool { !isEstimate || usage.output > 0 }
   }
 
   /// The number and total size of pieces of generated text.
@@ -44,30 +47,32 @@ package struct UsageMeter: Sendable {
   package init() {}
 
   package mutating func observe(_ chunk: ChatCompletionChunk) {
-    if let usage = chunk.usage { reported = usage }
     serviceTier = serviceTier ?? PriceVariant(chunk.root).serviceTier
-    for choice in chunk.choices { choice.forEachText { count($0) } }
+    for choice in chunk.choices { choice.forEachText { count(bytes: $0.rawContentsCount) } }
+    if let usage = chunk.usage { report(usage) }
   }
 
   mutating func observe(_ text: GeneratedText) {
     generated.pieces += text.pieces
     generated.bytes += text.bytes
+    if text.bytes > 0 { isReportPartial = true }
   }
 
   package mutating func observe(_ event: ResponsesEvent) {
-    if let usage = event.usage { reported = usage }
+    if let usage = event.usage { report(usage) }
     if event.type == "response.created" {
       serviceTier = event.response.flatMap { PriceVariant($0).serviceTier }
     }
+    // Hidden reasoning has no deltas.
+    if event.type == "response.output_item.done", generated.pieces == 0 { count(bytes: 1) }
     if event.type == "response.web_search_call.completed" { webSearches += 1 }
-    if let text = event.delta { count(text) }
+    if let text = event.delta { count(bytes: text.rawContentsCount) }
   }
 
   package mutating func observe(_ event: MessagesEvent) {
-    if let usage = messagesUsage.add(event) {
-      (reported, isReportPartial) = (usage, event.type == "message_start")
-    }
-    if let text = event.delta { count(text) }
+    if let usage = messagesUsage.add(event) { report(usage) }
+    if let text = event.delta { count(bytes: text.rawContentsCount) }
+    if event.type == "content_block_stop", generated.pieces == 0 { count(bytes: 1) }
     guard event.type == "content_block_start", let block = event.root.member("content_block")
     else { return }
     switch block.member("type")?.string {
@@ -86,14 +91,23 @@ package struct UsageMeter: Sendable {
 
   mutating func observe(_ event: ModelEvent) {
     switch event {
-    case .usage(let usage): (reported, isReportPartial) = (usage, true)
-    case .delta(let text): generated.add(byteCount: text.bytes.count)
+    case .usage(let usage): report(usage)
+    case .delta(let text): count(bytes: text.bytes.count)
     case .stop: isReportPartial = false
+    case .partEnd(.some) where generated.pieces == 0: count(bytes: 1)
     case .partStart, .partEnd: break
     }
   }
 
-  private mutating func count(_ text: JSONNode) { generated.add(byteCount: text.rawContentsCount) }
+  private mutating func report(_ usage: TokenUsage) {
+    reported = usage
+    isReportPartial = usage.isPreliminary
+  }
+
+  private mutating func count(bytes: Int) {
+    generated.add(byteCount: bytes)
+    if bytes > 0 { isReportPartial = true }
+  }
 
   /// Returns the usage so far. `promptTokens` is the estimate to use if none was reported.
   package func reading(promptTokens: Int) -> Reading {
@@ -102,8 +116,9 @@ package struct UsageMeter: Sendable {
     if reported != nil, !isReportPartial { return Reading(usage: usage, isEstimate: false) }
     // Most providers send one token per chunk, but some send several.
     let output = max(generated.pieces, TokenEstimate.tokens(utf8Bytes: generated.bytes))
-    usage.total += max(0, output - usage.output)
-    usage.output = max(output, usage.output)
+    // A preliminary report counts a token or two that may never come.
+    usage.output = usage.isPreliminary ? output : max(output, usage.output)
+    usage.total = usage.input + usage.output
     usage.parts = []
     usage.webSearches = max(usage.webSearches, webSearches)
     if !furtherCalls.isEmpty {

@@ -86,9 +86,6 @@ package struct ProviderOptions: ParsableArguments, Sendable {
   /// The proxy for HTTPS providers; `nil` connects directly.
   package var proxies: ProxyRules? { proxy.map { ProxyRules($0, except: proxyExceptions ?? "") } }
 
-  /// How long tokens stay reserved for a request whose usage is never reported.
-  package var maximumResponseTime: Duration { responseTimeout + idleTimeout }
-
   package func validate() {
     // Reject credentials in a flag, because every local user can see process arguments.
     if proxy?.hasCredentials == true, proxyURL != OptionContext.variable("HTTPS_PROXY") {

@@ -59,7 +59,7 @@ package struct GenerationExchange: Sendable {
   /// Returns the longest prompt that all providers of the model are known to accept, in tokens.
   package func inputLimit() async -> Int? {
     var limits: [Int?] = []
-    for provider in (try? pool.providers.candidates(for: call.model)) ?? [] {
+    for provider in (try? pool.providers.candidates(for: call)) ?? [] {
       limits.append(await pool.limits(of: call.model, at: provider, needing: \.input).input)
     }
     return limits.compactMap { $0 }.min()
@@ -68,7 +68,9 @@ package struct GenerationExchange: Sendable {
   /// Sends the request to one provider.
   func send(_ request: GenerationRequest, with sender: ProviderSender) async throws -> ProviderReply
   {
-    let quirks = sender.provider.learned.quirks(for: sender.model, account: call.account)
+    let quirks = sender.provider.learned.quirks(
+      for: sender.model, account: call.account,
+      facts: pool.facts(of: call.model, at: sender.provider))
     return try await send(request, quirks, with: sender)
   }
 
@@ -128,8 +130,7 @@ package struct GenerationExchange: Sendable {
       request.root.document.valueCount * CPUOffload.bytesPerValue)
     return try await CPUOffload.run(byteCount: size) { () throws(APIError) in
       try PreparedRequest(
-        request, for: api, quirks: quirks, model: sender.model, clientModel: call.model,
-        limits: limits,
+        request, for: api, quirks: quirks, model: sender.model, limits: limits,
         isTranslated: receivesTranslations)
     }
   }

@@ -13,38 +13,41 @@ final class PreparedRequest {
   /// `nil` if the provider speaks the request's API.
   let translation: Translation?
   let ignoredFields: [String]
+  let plan: GenerationPlan?
   private let requiresToolCall: Bool
 
   /// - Parameters:
   ///   - model: The provider's name for the model.
-  ///   - clientModel: The name to put into a translated response.
   ///   - limits: The model's limits, if the translation needs them.
   ///   - isTranslated: Whether `request` is itself a translation.
   /// - Throws: Status 400 if the request cannot be translated or repaired.
   init(
     _ request: GenerationRequest, for api: ModelAPI, quirks: ProviderQuirks, model: String?,
-    clientModel: String?, limits: ModelLimits, isTranslated: Bool
+    limits: ModelLimits, isTranslated: Bool
   ) throws(APIError) {
     self.api = api
     path = request.isCompaction && api == .responses ? "responses/compact" : api.path
     self.quirks = quirks
     let draft: JSONDocument
-    requiresToolCall =
-      (quirks.ignoresToolChoice || quirks.isUnidentified) && request.requiresToolCall
-    let enforcesToolChoice = quirks.ignoresToolChoice && requiresToolCall
-    if api == request.api, !enforcesToolChoice {
+    requiresToolCall = (quirks.lacksToolChoice || quirks.isUnidentified) && request.requiresToolCall
+    if api == request.api, !(quirks.lacksToolChoice && requiresToolCall) {
       draft = try request.forwardedBody(model: model)
       translation = nil
     } else {
       let translated = try request.translatedBody(
-        to: api, model: model, identity: ResponseIdentity(model: clientModel), limits: limits,
-        enforcesToolChoice: enforcesToolChoice)
+        to: api, model: model, identity: ResponseIdentity(model: model), limits: limits,
+        quirks: quirks)
       draft = translated.body
       translation = translated.translation
     }
     let repaired = try quirks.repair(
       draft, api: api, isTranslated: isTranslated || translation != nil)
     var removed = repaired.map { Self.fields(of: draft.root, missingIn: $0.root) } ?? []
+    if let repaired, let effort = Self.effort(in: draft.root, of: api),
+      effort != Self.effort(in: repaired.root, of: api)
+    {
+      removed = removed.filter { !api.effortField.hasPrefix($0) } + [request.api.effortField]
+    }
     let marker = #""cache_control":"#
     if translation != nil, api == .messages, repaired?.bytes.contains(text: marker) == false,
       draft.bytes.contains(text: marker)
@@ -52,6 +55,12 @@ final class PreparedRequest {
       removed.append("cache_control")
     }
     body = repaired ?? draft
+    if let choice = repaired?.root.member("tool_choice"),
+      choice.rawBytes != draft.root.member("tool_choice")?.rawBytes
+    {
+      removed.append("tool_choice")
+    }
+    plan = GenerationPlan(body.root, api: api)
     ignoredFields = (translation?.ignoredFields ?? []) + removed
   }
 
@@ -81,6 +90,10 @@ final class PreparedRequest {
       }
     }
     return quirks.adapted(toServer: reply.response.header("server"), start: Array(buffer: start))
+  }
+
+  private static func effort(in root: JSONNode, of api: ModelAPI) -> String? {
+    api.effortField.split(separator: ".").reduce(root) { $0?.member(String($1)) }?.string
   }
 
   /// Returns the top-level fields that a repair removed. A renamed token limit does not count.

@@ -14,6 +14,10 @@ package struct ProviderCall: Sendable {
   package var account = ""
   /// Whether to retry after a delay when all providers have failed. Failover happens either way.
   package var allowsRetries = true
+  /// The names of the upstreams that may serve it; nil if all may.
+  package var upstreams: [String]?
+  /// For how long the response is still read after the task is cancelled.
+  package var readOnTime: Duration?
   var affinity = Affinity()
 
   /// Whether the call creates or refers to something that only one provider and API key can see.
@@ -30,13 +34,15 @@ package struct ProviderCall: Sendable {
   /// `nil` unless the request's trace is exported.
   package var span: GenAISpan?
 
-  /// Creates a call whose model is not known yet.
+  /// Creates a call that any upstream of its model may serve.
   ///
   /// - Parameters:
   ///   - method: The client's method.
   ///   - path: The normalized path after `/v1/`.
   ///   - query: The query string without its `?`.
-  package init(method: HTTPMethod, path: String, query: String? = nil) {
+  ///   - model: Nil if it is not known yet.
+  package init(method: HTTPMethod, path: String, query: String? = nil, model: String? = nil) {
+    self.model = model
     self.method = method
     self.path = path
     self.query = query

@@ -1,7 +1,7 @@
 package import JSON
 package import LLMProtocols
 
-/// Parses and edits the JSON body of a buffered provider response.
+/// Parses the JSON body of a buffered provider response.
 package enum ProviderJSON {
   private static let limits = JSONDocument.Limits(bytes: 64 << 20, depth: 512, values: 1 << 22)
 
@@ -22,17 +22,10 @@ package enum ProviderJSON {
 
   /// Returns the error that a provider has sent with status 200 in place of any output.
   package static func error(in root: JSONNode) -> ErrorObject? {
-    let hasOutput = ["choices", "output", "content", "data"].contains {
-      root.member($0)?.elementCount ?? 0 > 0
-    }
-    return hasOutput ? nil : ErrorObject(root)
+    hasOutput(root) ? nil : ErrorObject(root)
   }
 
-  /// Returns the document with its `model` replaced, or `nil` if it has no such field.
-  package static func replacingModel(in root: JSONNode?, with model: String) -> [UInt8]? {
-    guard let root, root.isObject, root.member("model") != nil else { return nil }
-    var edits = JSONObjectEdits(root)
-    edits.set("model", to: model)
-    return try? edits.applied()
+  package static func hasOutput(_ root: JSONNode) -> Bool {
+    ["choices", "output", "content", "data"].contains { root.member($0)?.elementCount ?? 0 > 0 }
   }
 }

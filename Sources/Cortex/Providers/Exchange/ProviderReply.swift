@@ -8,14 +8,14 @@ package final class ProviderReply: Sendable {
   private let sender: ProviderSender
   private let call: ProviderCall
   package let response: HTTPUpstreamResponse
-  /// The client's name for the model, if the provider uses a different one.
-  package let modelAlias: String?
   /// Set if the request was translated, and so the response must be too.
   package let translation: Translation?
   /// The fields of the request that translation or a repair left out.
   package let ignoredFields: [String]
   /// The tier, speed and region that were sent, which a translation or a repair may have removed.
   package let variant: PriceVariant
+  /// Nil unless it is the response to a streamed generation request.
+  package let plan: GenerationPlan?
   /// The body of an error response, if it has already been read.
   package let errorBody: ByteBuffer?
   /// Whether the events of a forwarded Responses stream may lack required fields.
@@ -29,10 +29,10 @@ package final class ProviderReply: Sendable {
     self.call = call
     self.response = response
     self.errorBody = errorBody
-    modelAlias = sender.provider.upstreamName(of: call.model) == call.model ? nil : call.model
     translation = request?.translation
     ignoredFields = request?.ignoredFields ?? []
     variant = request.map { PriceVariant($0.body.root) } ?? PriceVariant()
+    plan = request?.plan
     repairsResponsesEvents = request?.quirks.repairsResponsesEvents ?? false
   }
 

@@ -37,6 +37,12 @@ package struct ProviderSender: Sendable {
       call, to: provider, headers: &headers, body: body, parsedBody: parsedBody)
     var request = provider.request(
       for: call, key: route.quota.key, headers: headers, body: body, parsedBody: parsedBody)
+    request.cancellationDelay = call.readOnTime
+    // A response that was read on can ask for a failover, which no client waits for.
+    if Task.isCancelled {
+      throw HTTPUpstreamError(
+        .cancelled, provider.origin, "was cancelled", mayHaveBeenProcessed: false)
+    }
     do throws(HTTPUpstreamError) {
       // Requests that run no model need no slot.
       if let slots = provider.slots, call.endpoint != .models,

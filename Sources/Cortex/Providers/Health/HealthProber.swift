@@ -52,7 +52,9 @@ package struct HealthProber: Service {
         return (reply.response.status, fault)
       }
       // The provider is back without the model, or a client has made up its name.
-      if status == 404, [.chat, .embeddings].contains(probe.endpoint) { return }
+      if status == 404 || fault == .missingModel, [.chat, .embeddings].contains(probe.endpoint) {
+        return
+      }
       if fault == nil || fault == .rateLimit {
         if provider.health.recordSuccess(of: probe) {
           provider.monitor.recordHealth(isHealthy: true, model: sender.model)
@@ -75,9 +77,8 @@ package struct HealthProber: Service {
     ]
     var body = JSONObject()
     body["model"] = sender.model.map(JSONValue.string)
-    var call = ProviderCall(
-      method: .POST, path: probe.endpoint == .chat ? "chat/completions" : "embeddings")
-    call.model = sender.model
+    let path = probe.endpoint == .chat ? "chat/completions" : "embeddings"
+    let call = ProviderCall(method: .POST, path: path, model: sender.model)
     switch probe.endpoint {
     case .chat:
       body["messages"] = [["role": "user", "content": "Say OK."]]

@@ -6,6 +6,8 @@ enum ProviderFault {
   case account
   /// The API key has reached a rate limit.
   case rateLimit
+  /// The provider does not have the model, or not for this API key.
+  case missingModel
   /// The provider has refused to begin.
   case overloaded
   /// The provider has failed, possibly after it had begun.
@@ -41,6 +43,9 @@ enum ProviderFault {
     case 403 where message.contains("flagged"): return nil
     // At OpenAI, the request alone exceeds the tokens per minute.
     case 429 where message.hasPrefix("request too large"): return nil
+    case 400, 404, 410:
+      guard failure.error.isMissingModel else { return nil }
+      self = .missingModel
     case 401, 402, 403: self = .account
     case 429: self = .rateLimit
     case 408, 503, 529: self = .overloaded

@@ -14,6 +14,8 @@ package final class ProviderHealth: Sendable {
   enum Failure {
     /// The provider responded with a `ProviderFault`.
     case fault
+    /// The provider lacks the model. Any client can make one up, so that is no outage.
+    case missingModel
     /// The connection failed, or the client gave up waiting.
     case noResponse
     /// The upstream timeout expired, which is too long to wait for a second time.
@@ -31,6 +33,7 @@ package final class ProviderHealth: Sendable {
   private struct Entry {
     var failures = 0
     var isUnresponsive = false
+    var lacksModel = false
     /// The only user for whom it has failed; `nil` if it has failed for others or for a probe too.
     var account: String?
     var lastRequest: Duration
@@ -84,7 +87,9 @@ package final class ProviderHealth: Sendable {
   package var failingModels: [String] {
     let since = time.now - Self.idleTime
     let failing = entries.withLock {
-      $0.filter { $0.value.failures >= Self.threshold && $0.value.lastRequest > since }
+      $0.filter {
+        $0.value.failures >= Self.threshold && $0.value.lastRequest > since && !$0.value.lacksModel
+      }
     }
     return Set(failing.keys.map { $0.quota.model ?? "" }).sorted()
   }
@@ -114,12 +119,13 @@ package final class ProviderHealth: Sendable {
   func record(_ failure: Failure, _ quota: LoadBalancer.Quota, of call: ProviderCall) {
     update(quota, call) { entry in
       entry.account = entry.failures == 0 || entry.account == call.account ? call.account : nil
-      entry.isUnresponsive = failure != .fault
+      entry.isUnresponsive = failure == .noResponse || failure == .timeout
+      entry.lacksModel = failure == .missingModel
       guard entry.failures < Self.threshold else { return }
       entry.failures += failure == .timeout || entry.recoveries > 0 ? Self.threshold : 1
       if entry.failures >= Self.threshold {
         entry.nextProbe = time.now + .seconds([1, 60, 600][min(entry.recoveries, 2)])
-      } else if failure == .fault {
+      } else if !entry.isUnresponsive {
         entry.nextProbe = nil
       }
     }

@@ -21,7 +21,7 @@ struct Failover {
   private var best: ProviderReply?
   /// The last failure without a usable response.
   private var failure: (any Error)?
-  /// The first response from a provider that lacks the path, or the stored state in question.
+  /// The first response from a provider that lacks the path, the model or the stored state.
   private var miss: ProviderReply?
   /// Why the request could not be written for the first provider that was skipped.
   private var refusal: APIError?
@@ -32,7 +32,7 @@ struct Failover {
     _ reply: ProviderReply, _ fault: ProviderFault?, from route: LoadBalancer.Route
   ) -> Step {
     let status = reply.response.status
-    if isMiss(reply) {
+    if fault == .missingModel || isMiss(reply) {
       if miss == nil { miss = reply } else { reply.response.close() }
       return .nextKey
     }
@@ -68,7 +68,7 @@ struct Failover {
 
   private func step(after fault: ProviderFault?) -> Step {
     switch fault {
-    case .account, .rateLimit: .nextKey
+    case .account, .rateLimit, .missingModel: .nextKey
     case .overloaded: .nextProvider
     case .server: call.isRepeatable ? .nextProvider : .stop
     case nil: .stop
@@ -99,7 +99,8 @@ struct Failover {
   /// OpenAI reports an unknown `previous_response_id` or a foreign response ID with status 400.
   private func isMiss(_ reply: ProviderReply) -> Bool {
     switch reply.response.status {
-    case 404, 405, 501: return call.usesStoredState || !call.endpoint.isConversation
+    case 404, 410: return true
+    case 405, 501: return call.usesStoredState || !call.endpoint.isConversation
     case 400 where call.usesStoredState:
       guard let body = reply.errorBody else { return call.path.hasPrefix("responses/") }
       let text = String(decoding: body.readableBytesView.prefix(4096), as: UTF8.self).lowercased()

@@ -1,6 +1,6 @@
 import LLMProtocols
 
-/// Forwards chat completion chunks, restoring the model name and hiding unrequested usage.
+/// Forwards chat completion chunks, hiding unrequested usage.
 struct ChatEventForwarder: EventTranslator {
   private var rewriter: ChunkRewriter
   private var meter = UsageMeter()
@@ -11,9 +11,7 @@ struct ChatEventForwarder: EventTranslator {
   private(set) var isFinished = false
   private(set) var failure: ErrorObject?
 
-  init(hidesUsage: Bool, model: String?) {
-    rewriter = ChunkRewriter(hidesUsage: hidesUsage, model: model)
-  }
+  init(hidesUsage: Bool) { rewriter = ChunkRewriter(hidesUsage: hidesUsage) }
 
   mutating func translate(_ event: ServerSentEvent, into output: inout [ServerSentEvent]) -> Bool {
     guard !isFinished else { return true }

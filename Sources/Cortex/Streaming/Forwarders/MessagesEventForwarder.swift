@@ -1,14 +1,11 @@
 import JSON
 import LLMProtocols
 
-/// Forwards the events of `/v1/messages`, restoring the model name.
+/// Forwards the events of `/v1/messages`.
 struct MessagesEventForwarder: EventTranslator {
-  private let model: String?
   private var meter = UsageMeter()
   private(set) var failure: ErrorObject?
   private(set) var isFinished = false
-
-  init(model: String?) { self.model = model }
 
   mutating func translate(_ event: ServerSentEvent, into output: inout [ServerSentEvent]) -> Bool {
     guard !isFinished else { return true }
@@ -20,8 +17,7 @@ struct MessagesEventForwarder: EventTranslator {
     if let failure, event.name != "error" || parsed.root.isArray {
       output.append(ServerSentEvent(name: "error", data: MessagesError(failure).encoded()))
     } else {
-      let data = parsed.root.replacingModel(in: "message", with: model) ?? event.data
-      output.append(ServerSentEvent(name: event.name, data: data))
+      output.append(ServerSentEvent(name: event.name, data: event.data))
     }
     return true
   }

@@ -15,7 +15,10 @@ struct PassthroughEventForwarder: EventTranslator {
 
   mutating func translate(_ event: ServerSentEvent, into output: inout [ServerSentEvent]) -> Bool {
     if let found = TokenUsage.find(in: event.data) { reportedUsage = found }
-    eventCount += 1
+    let isError =
+      event.data.contains(text: #""error""#)
+      && (try? ResponsesEvent(parsing: event.data))?.error != nil
+    if !isError, event.data != ChunkEncoder.done { eventCount += 1 }
     output.append(ServerSentEvent(name: event.name, data: event.data))
     return true
   }

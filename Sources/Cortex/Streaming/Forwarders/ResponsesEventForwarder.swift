@@ -1,9 +1,8 @@
 import JSON
 import LLMProtocols
 
-/// Forwards the events of `/v1/responses`, restoring the model name.
+/// Forwards the events of `/v1/responses`.
 struct ResponsesEventForwarder: EventTranslator {
-  private let model: String?
   private var repair: ResponsesStreamRepair?
   private(set) var failure: ErrorObject?
   private var meter = UsageMeter()
@@ -11,10 +10,7 @@ struct ResponsesEventForwarder: EventTranslator {
   private(set) var isFinished = false
 
   /// - Parameter repairs: Whether to add required fields that the provider omits.
-  init(model: String? = nil, repairs: Bool = false) {
-    self.model = model
-    repair = repairs ? ResponsesStreamRepair() : nil
-  }
+  init(repairs: Bool = false) { repair = repairs ? ResponsesStreamRepair() : nil }
 
   mutating func translate(_ event: ServerSentEvent, into output: inout [ServerSentEvent]) -> Bool {
     guard !isFinished else { return true }
@@ -28,7 +24,6 @@ struct ResponsesEventForwarder: EventTranslator {
       lastSequenceNumber = parsed.sequenceNumber ?? lastSequenceNumber + 1
       isFinished = parsed.isLast
       failure = parsed.error
-      data = parsed.root.replacingModel(in: "response", with: model) ?? data
       if parsed.root.isArray, let failure { data = failure.encoded }
     }
     output.append(ServerSentEvent(name: event.name, data: data))

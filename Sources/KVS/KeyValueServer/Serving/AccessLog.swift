@@ -15,7 +15,7 @@ struct AccessLog: Sendable {
   func log(_ context: borrowing RequestContext, since start: ContinuousClock.Instant) {
     guard logsEveryRequest || logger.logLevel <= .debug else { return }
     var metadata = Self.metadata(context)
-    context.exchange.addClient(to: &metadata)
+    for (key, text) in context.exchange.clientFields { metadata[key] = text.map { .string($0) } }
     if let credential = access.credential(of: context) { metadata["credential"] = "\(credential)" }
     if let destination = context.destination { metadata["destination"] = "\(destination)" }
     metadata["status"] = "\(context.status?.code ?? 0)"

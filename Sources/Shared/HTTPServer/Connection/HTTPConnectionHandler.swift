@@ -20,6 +20,8 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
   }
 
   let channel: any Channel
+  /// The IP address of the client, which a Unix socket lacks.
+  private(set) lazy var clientAddress = channel.remoteAddress?.ipAddress
   /// The connection's task while it runs. It is cancelled if the client disconnects mid-response.
   var task: UnsafeCurrentTask?
   /// The TLS handler's place in the pipeline; `nil` without TLS.

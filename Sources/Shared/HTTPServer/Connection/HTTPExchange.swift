@@ -13,6 +13,7 @@ package struct HTTPExchange {
   }
 
   package var channel: any Channel { connection.channel }
+  var clientAddress: String? { connection.clientAddress }
 
   /// Records who the client is, so that clients that have not authenticated cannot evict its
   /// connection. See ``HTTPServerLimits/Authentication``.

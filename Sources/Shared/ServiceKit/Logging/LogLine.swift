@@ -2,7 +2,7 @@ import JSON
 import Logging
 
 /// Encodes one log event as a JSON line of bounded length.
-struct LogLine {
+package struct LogLine {
   /// The maximum line length in bytes, including the newline. Container runtimes split at 16 KiB.
   static let limit = 16 * 1024
 
@@ -12,7 +12,7 @@ struct LogLine {
   /// Space reserved for closing brackets, `"truncated":true` and `"lines_dropped"`.
   private static let reserve = 136
 
-  private var writer = JSONWriter(reserving: 320)
+  private var writer = JSONWriter(reserving: 512)
   private var isTruncated = false
 
   /// The bytes that may still be written.
@@ -21,19 +21,38 @@ struct LogLine {
   static func encode(
     _ event: LogEvent, label: String, metadata: Logger.Metadata, time: String
   ) -> [UInt8] {
-    var line = LogLine()
-    line.writer.beginObject()
-    line.writer.field("time", time)
-    line.writer.field("level", event.level.rawValue)
-    line.field("message", event.message.description, atMost: limit / 2)
-    line.field("logger", label)
+    var line = LogLine(event.level, event.message.description, label: label, time: time)
     if let error = event.error { line.field("error", String(describing: error)) }
+    line.add(metadata, hasError: event.error != nil)
+    return line.finish()
+  }
+
+  init(_ level: Logger.Level, _ message: String, label: String, time: String) {
+    writer.beginObject()
+    writer.field("time", time)
+    writer.field("level", level.rawValue)
+    field("message", message, atMost: Self.limit / 2)
+    field("logger", label)
+  }
+
+  /// Adds a field, unless its text is nil. The key must be new, and not a reserved one.
+  package mutating func add(_ key: String, _ text: String?) {
+    if let text { member(key, .string(text), depth: 0) }
+  }
+
+  mutating func add(_ metadata: Logger.Metadata, hasError: Bool = false) {
     for (key, value) in metadata.sorted(by: { $0.key < $1.key }) {
-      line.member(uniqueKey(key, in: metadata, hasError: event.error != nil), value, depth: 0)
+      member(Self.uniqueKey(key, in: metadata, hasError: hasError), value, depth: 0)
     }
-    if line.isTruncated { line.writer.field("truncated", true) }
-    line.writer.endObject()
-    var bytes = line.writer.bytes
+  }
+
+  /// Returns the line, with its newline.
+  consuming func finish() -> [UInt8] {
+    if isTruncated { writer.field("truncated", true) }
+    writer.endObject()
+    var bytes = writer.bytes
+    // The array can then grow in place.
+    writer = JSONWriter(reserving: 0)
     bytes.append(UInt8(ascii: "\n"))
     return bytes
   }

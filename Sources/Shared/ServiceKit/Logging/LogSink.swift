@@ -4,7 +4,7 @@ import Glibc
 package struct LogSink: Sendable {
   private let output: @Sendable ([UInt8]) -> Void
 
-  /// Creates a sink. `output` is called from any thread with one line, including its newline.
+  /// Creates a sink. `output` is called from any thread with whole lines and their newlines.
   package init(_ output: @escaping @Sendable ([UInt8]) -> Void) { self.output = output }
 
   /// Unbuffered standard error, with one `write(2)` for each line of up to 4096 bytes.

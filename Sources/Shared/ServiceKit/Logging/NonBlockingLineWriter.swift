@@ -34,18 +34,18 @@ final class NonBlockingLineWriter: Sendable {
     self.timeout = timeout
   }
 
-  /// Writes or drops `line`, which must be a non-empty JSON object followed by a newline.
+  /// Writes or drops `line`, which must be one or more non-empty JSON objects, each with a newline.
   func write(_ line: [UInt8]) {
     // The lock keeps lines longer than `PIPE_BUF` from interleaving.
     state.withLock { state in
       let isPlain = state.dropped == 0 && !state.isMidLine
-      let line = isPlain ? line : Self.line(line, after: state)
-      let written = line.withUnsafeBytes { write($0) }
-      if written == line.count {
+      let output = isPlain ? line : Self.line(line, after: state)
+      let written = output.withUnsafeBytes { write($0) }
+      if written == output.count {
         state = State()
       } else {
         if written > 0 { state.isMidLine = true }
-        if state.dropped < .max { state.dropped += 1 }
+        state.dropped += line.count { $0 == UInt8(ascii: "\n") }
       }
     }
   }

@@ -27,7 +27,7 @@ package enum SmallFile {
   /// Reads a file piece by piece.
   ///
   /// - Throws: If the file cannot be read, or with the description of an error that `body` throws.
-  package static func forEachChunk(
+  private static func forEachChunk(
     of path: String, _ body: (ArraySlice<UInt8>) throws -> Void
   ) throws(Failure) {
     let descriptor = open(path, O_RDONLY | O_CLOEXEC)

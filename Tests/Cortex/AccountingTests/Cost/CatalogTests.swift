@@ -14,30 +14,41 @@ import Testing
        "input_cost_per_token_above_200k_tokens_flex": 3e-06, "provider_specific_entry": {"fast": 2}},
      "alias": {"alias_of": "a,\"}\\"},
      "negative": {"mode": "chat", "input_cost_per_token": -1, "output_cost_per_token": 0},
+     "zero": {"mode": "chat", "input_cost_per_token": 0, "output_cost_per_token": 0.0},
+     "router": {"mode": "chat", "input_cost_per_token": 1e-07, "output_cost_per_token": 0},
+     "dated": {"mode": "chat", "input_cost_per_token": 1e-06, "output_cost_per_token": 1e-06,
+       "cache_read_input_token_cost": 0, "scheduled_pricing": [
+         {"effective_at": "1970-01-03", "output_cost_per_token": null},
+         {"effective_at": "1970-01-02T01:00:00+01:00", "input_cost_per_token": 3e-06}]},
      "per-query": {"mode": "rerank", "input_cost_per_token": 0, "output_cost_per_token": 0,
        "input_cost_per_query": 0.002},
      "per-image": {"mode": "image_generation", "input_cost_per_token": 0, "output_cost_per_image": 1}}
     """#
 
-  private func read(_ bytes: [UInt8], pieceLength: Int = .max) throws -> ModelCatalog {
-    var reader = CatalogReader()
-    for start in stride(from: 0, to: bytes.count, by: pieceLength) {
-      try reader.add(bytes[start...].prefix(pieceLength))
-    }
-    return try reader.finish()
-  }
+  private func read(_ bytes: [UInt8]) throws -> ModelCatalog { try ModelCatalog(parsing: bytes) }
 
-  @Test(arguments: [1, 2, 7, 4096]) func anySplitGivesTheSameCatalog(pieceLength: Int) throws {
-    let catalog = try read(Array(Self.text.utf8), pieceLength: pieceLength)
-    let prices = try #require(catalog.prices(for: ["unknown", "alias"]))
+  @Test func anAliasHasThePricesAndLimitsOfItsModel() throws {
+    let catalog = try read(Array(Self.text.utf8))
+    let prices = try #require(catalog.prices(for: ["unknown", "alias"], at: 0))
     #expect(prices.cost(of: TokenUsage(input: 1_000_000), tier: "fast").description == "2")
     #expect(prices.cost(of: TokenUsage(input: 1_000_000), tier: "flex").description == "3")
-    #expect(catalog.limits(for: ["alias"]) == ModelLimits(output: 7))
+    #expect(catalog.facts(for: ["alias"])?.limits == ModelLimits(output: 7))
   }
 
-  @Test(arguments: ["negative", "per-image", "per-query"])
+  @Test(arguments: ["negative", "zero", "router", "per-image", "per-query"])
   func aModelWithoutValidTokenPricesHasNone(name: String) throws {
-    #expect(try read(Array(Self.text.utf8)).prices(for: [name]) == nil)
+    #expect(try read(Array(Self.text.utf8)).prices(for: [name], at: 0)?.isComplete != true)
+  }
+
+  @Test(
+    arguments: [(86_399, "1"), (86_400, "3"), (172_799, "3"), (172_800, nil)] as [(Int64, String?)])
+  func scheduledPricesApplyFromTheirTime(time: Int64, cost: String?) throws {
+    let prices = try read(Array(Self.text.utf8)).prices(for: ["dated"], at: time)
+    var usage = TokenUsage(input: 1_000_000)
+    // Its price of 0 for the cache means the input price.
+    usage.cachedInput = 500_000
+    #expect(prices?.isComplete == (cost != nil))
+    if let cost { #expect(prices?.cost(of: usage).description == cost) }
   }
 
   @Test func everyTruncationIsRejected() {
@@ -56,15 +67,9 @@ import Testing
         bytes[.random(in: bytes.indices, using: &random)] =
           original[.random(in: bytes.indices, using: &random)]
       }
-      let prices = (try? read(bytes))?.prices(for: ["alias"])
+      let prices = (try? read(bytes))?.prices(for: ["alias"], at: 0)
       let cost = prices?.cost(of: TokenUsage(input: 1 << 40, output: 1 << 40), tier: "fast")
       #expect(cost?.billionths ?? 0 <= Tokens.maximumPerRequest)
     }
-  }
-
-  @Test func anEndlessEntryIsRejected() {
-    let bytes = Array(#"{"a": ""#.utf8) + [UInt8](repeating: 0x20, count: 2 << 20)
-    let error = #expect(throws: ConfigurationError.self) { try read(bytes, pieceLength: 4096) }
-    #expect(error?.description.hasPrefix("it is larger") == true)
   }
 }

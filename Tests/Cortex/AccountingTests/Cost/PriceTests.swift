@@ -103,7 +103,7 @@ extension PriceTable {
         """)
     let quote = Quote(
       PriceList(table: table), model: "m", RequestCost(promptTokens: 0),
-      providers: try ProviderSet(named: "a", "b", "c").all)
+      providers: try ProviderSet(named: "a", "b", "c").all, needsPrice: false)
     var record = UsageRecord(endpoint: .chat, model: "m", user: "u", start: .zero, promptTokens: 0)
     let total = TokenUsage(input: 4_000_000)
     #expect(quote.charge(for: total, record)?.amount.description == "40")

@@ -1,6 +1,8 @@
 import ArgumentParser
+import JSON
 import LLMProtocols
 import Logging
+import NIOHTTP1
 import Providers
 import Redis
 import ServiceKit
@@ -16,6 +18,8 @@ import Testing
   private let record = UsageRecord(
     endpoint: .chat, model: "m", user: "anonymous", start: .zero, promptTokens: 0)
 
+  private let call = ProviderCall(method: .POST, path: "chat/completions", model: "m")
+
   /// A budget of 10, at a price of 1 per input token.
   private func limiter(per period: Period.Length) throws -> SpendLimiter {
     let options = try UserOptions.parse(
@@ -23,14 +27,14 @@ import Testing
     )
     let table = try PriceTable(entries: #"{"model":"m","input":1e6,"output":0}"#)
     return SpendLimiter(
-      options, holdFor: .seconds(900), prices: { PriceList(table: table) },
+      options, prices: { PriceList(table: table) },
       providers: try ProviderSet(named: "a"),
       store: MemoryTokenBudgetStore(time: clock), time: clock, logger: .silent)
   }
 
   private func admit(_ limiter: SpendLimiter, _ tokens: Int) async throws -> SpendLimiter.Hold {
     try await limiter.admit(
-      limiter.hold(for: .anonymous, model: "m", RequestCost(promptTokens: tokens)))
+      limiter.hold(for: .anonymous, call, RequestCost(promptTokens: tokens)))
   }
 
   private func refusal(_ limiter: SpendLimiter) async -> APIError? {
@@ -42,7 +46,9 @@ import Testing
   @Test(arguments: [(Period.Length.day, 1, "29 Feb"), (.month, 2, "01 Mar")])
   func budgetResetsWithTheCalendar(period: Period.Length, days: Int, date: String) async throws {
     let limiter = try limiter(per: period)
-    _ = await limiter.settle(try await admit(limiter, 1), usage: .init(input: 10), record: record)
+    _ = await limiter.settle(
+      try await admit(limiter, 1), .init(usage: .init(input: 10), isEstimate: false), record: record
+    )
     clock.advance(by: .seconds(days * 86_400 - 1))
     let error = await refusal(limiter)
     #expect(error?.status == 402)
@@ -52,16 +58,61 @@ import Testing
     _ = try await admit(limiter, 1)
   }
 
-  @Test func onlyOneRequestInFlightCanExceedTheBudget() async throws {
+  @Test func aHoldHasAllOfTheLikelyCost() async throws {
     let limiter = try limiter(per: .day)
     let first = try await admit(limiter, 7)
     let second = try await admit(limiter, 7)
     #expect(await refusal(limiter)?.status == 429)
     // The second still holds all of its 7, not only the 3 that were left.
-    _ = await limiter.settle(first, usage: .init(input: 5), record: record)
+    _ = await limiter.settle(
+      first, .init(usage: .init(input: 5), isEstimate: false), record: record)
     #expect(await refusal(limiter)?.status == 429)
     await limiter.release(second)
     _ = try await admit(limiter, 7)
+  }
+
+  @Test func holdsLastWhileTheyAreRenewedAndEndWithinAMinute() async throws {
+    let limiter = try limiter(per: .month)
+    _ = try await admit(limiter, 10)
+    for _ in 0..<10 {
+      clock.advance(by: .seconds(30))
+      await limiter.limiter.renewHolds()
+      #expect(await refusal(limiter)?.status == 429)
+    }
+    clock.advance(by: .seconds(59))
+    _ = try await admit(limiter, 1)
+  }
+
+  /// One person sends requests of any size, and some end at the most that they can cost.
+  @Test(arguments: 1...UInt64(Soak.size(20, soaking: 500)))
+  func nobodyOverspendsByMoreThanEightRequests(seed: UInt64) async throws {
+    var random = SeededRandom(seed: seed)
+    let table = try PriceTable(entries: #"{"model":"m","input":0.001,"output":10}"#)
+    let limiter = SpendLimiter(
+      try UserOptions.parse(["--prices", "unread"], environment: [:]),
+      prices: { PriceList(table: table) }, providers: try ProviderSet(named: "a"),
+      store: MemoryTokenBudgetStore(time: clock), time: clock, logger: .silent)
+    let budget = Int.random(in: 1...60, using: &random)
+    let limits = [#""team": "t""#, #""budget": \#(budget)"#, #""team": "t", "budget": 100"#]
+    let caller = try Caller(
+      keyWith: limits[Int(seed % 3)], teams: #"{"t": {"budget": \#(budget)}}"#)
+    var open: [(hold: SpendLimiter.Hold, tokens: Int)] = []
+    var spent = 0
+    for _ in 0..<400 {
+      let tokens = 1000 << Int.random(in: 0...7, using: &random)
+      let body = try JSONDocument(parsing: Array(#"{"max_tokens": \#(tokens)}"#.utf8)).root
+      let wanted = try limiter.hold(for: caller, call, RequestCost(promptTokens: 1, body: body))
+      if let hold = try? await limiter.admit(wanted) {
+        open.append((hold, tokens))
+        // A million tokens cost 10. Beyond the eight largest, the worst cases must fit.
+        #expect(spent + open.map(\.tokens).sorted().dropLast(8).reduce(0, +) <= budget * 100_000)
+      }
+      guard Int.random(in: 0..<8, using: &random) == 0, let ended = open.popLast() else { continue }
+      spent += ended.tokens
+      let reading = UsageMeter.Reading(usage: TokenUsage(output: ended.tokens), isEstimate: false)
+      _ = await limiter.settle(ended.hold, reading, record: record)
+    }
+    #expect(spent > 0)
   }
 
   @Test(arguments: StoreKind.allCases)
@@ -83,11 +134,13 @@ import Testing
       var reservation = try #require(admission.reservation)
       reservation.ledgerEntry = LedgerEntry(
         account: "user:a", row: LedgerRow(model: "m:\(index)", key: "k", endUser: "u"),
-        time: Self.start)
-      reservation.ledgerEntry?.inputTokens = 3
-      try await store.settle(reservation, used: 5)
+        time: Self.start,
+        totals: SpendTotals(requests: 1, inputTokens: 3, estimatedRequests: index == 0 ? 1 : 0))
       // Repeat the rows that are checked below: the first of each kind, and the last.
-      if index % LedgerRow.maximumCount < 2 { try await store.settle(reservation, used: 5) }
+      reservation.isUnanswered =
+        store is RedisTokenBudgetStore && index % LedgerRow.maximumCount < 2
+      try await store.settle(reservation, used: 5)
+      if reservation.isUnanswered { try await store.settle(reservation, used: 5) }
     }
     for name in ["2028-02", "2028-02-28"] {
       let period = try #require(Period(parsing: name, now: 0))
@@ -96,10 +149,21 @@ import Testing
       #expect(models["m:\(LedgerRow.maximumCount)\tk\t\t\t"]?.requests == 1)
       #expect(
         models["m:0\tk\t\t\tu"]
-          == SpendTotals(cost: Money(billionths: 5), requests: 1, inputTokens: 3))
+          == SpendTotals(
+            cost: Money(billionths: 5), requests: 1, inputTokens: 3, estimatedRequests: 1))
       #expect(models["other"]?.requests == 2)
       #expect(try await ledger.accounts(in: period, after: "", limit: 9) == ["user:a"])
       #expect(try await ledger.accounts(in: period, after: "user:a", limit: 9) == [])
     }
+  }
+}
+
+extension Caller {
+  /// The owner of a key with these fields of the keys file.
+  fileprivate init(keyWith fields: String, teams: String) throws {
+    let hash = SHA256Hash(of: "secret").text
+    let text =
+      #"{"teams": \#(teams), "keys": [{"sha256": "\#(hash)", "owner": "ada", \#(fields)}]}"#
+    self.init(try #require(try APIKeys(parsing: Array(text.utf8), hasPrices: true).all.first))
   }
 }

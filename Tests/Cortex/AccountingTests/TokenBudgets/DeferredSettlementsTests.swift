@@ -13,15 +13,16 @@ import Testing
   /// Settles in memory; the first attempts fail.
   private final class FailingStore: TokenBudgetStore {
     struct State: Sendable {
-      var failures: [BudgetError.Kind]
+      var failures: Int
       var mayHaveRun = false
       var settled: [Int] = []
+      var wasUnanswered = false
     }
 
     let state: Observed<State>
     private let memory = MemoryTokenBudgetStore()
 
-    init(failures: [BudgetError.Kind] = [], mayHaveRun: Bool = false) {
+    init(failures: Int = 0, mayHaveRun: Bool = false) {
       state = Observed(State(failures: failures, mayHaveRun: mayHaveRun))
     }
 
@@ -31,27 +32,33 @@ import Testing
       try await memory.admit(reservation, holdFor: holdFor)
     }
 
-    func settle(
-      _ reservation: TokenReservation, used: Int, keepFor: Duration?
-    ) async throws(BudgetError) -> TokenSettlement {
+    func renew(_ reservation: TokenReservation, holdFor: Duration) async throws(BudgetError) {
+      try await memory.renew(reservation, holdFor: holdFor)
+    }
+
+    func settle(_ reservation: TokenReservation, used: Int) async throws(BudgetError)
+      -> BudgetStatus
+    {
       let error = state.update { state -> BudgetError? in
-        if state.failures.isEmpty { return nil }
+        if state.failures == 0 { return nil }
+        state.failures -= 1
         return BudgetError(
-          state.failures.removeFirst(), "away", mayHaveRun: state.mayHaveRun,
+          "away", mayHaveRun: state.mayHaveRun,
           reservation: reservation)
       }
       if let error { throw error }
-      let settlement = try await memory.settle(reservation, used: used, keepFor: keepFor)
-      state.update { $0.settled.append(used) }
+      let settlement = try await memory.settle(reservation, used: used)
+      state.update {
+        $0.settled.append(used)
+        $0.wasUnanswered = reservation.isUnanswered
+      }
       return settlement
     }
   }
 
-  private func reservation(
-    _ store: FailingStore, holdFor: Duration = .seconds(600)
-  ) async throws -> TokenReservation {
+  private func reservation(_ store: FailingStore) async throws -> TokenReservation {
     try #require(
-      try await store.admit("ann", limit: limit, estimate: 1, holdFor: holdFor).reservation)
+      try await store.admit("ann", limit: limit, estimate: 1, holdFor: .seconds(600)).reservation)
   }
 
   private func running(
@@ -65,7 +72,7 @@ import Testing
   }
 
   @Test func retriesUntilTheStoreRecovers() async throws {
-    let store = FailingStore(failures: [.unavailable, .timedOut, .unavailable])
+    let store = FailingStore(failures: 3)
     let settlements = DeferredSettlements(
       store: store, retryTimeout: .seconds(60), retryDelay: .milliseconds(1), logger: .silent)
     let reservation = try await reservation(store)
@@ -90,27 +97,22 @@ import Testing
     }
   }
 
-  @Test func doesNotRetryIfItCouldCountTwice() async throws {
-    let store = FailingStore(failures: [.timedOut, .unavailable], mayHaveRun: true)
+  @Test func aRetrySaysThatAnEarlierAttemptMayHaveRun() async throws {
+    let store = FailingStore(failures: 1, mayHaveRun: true)
     let settlements = DeferredSettlements(
       store: store, retryTimeout: .seconds(60), retryDelay: .milliseconds(1), logger: .silent)
-    // A reservation whose admission was never confirmed.
-    let unknown = TokenReservation("ann", limit: limit, estimate: 10)
-    let known = try await reservation(store)
     try await running(settlements) {
-      settlements.settle(unknown, used: 7)
-      try await store.state.first { $0.failures.count == 1 ? () : nil }
-      settlements.settle(known, used: 8)
-      try await store.state.first { $0.settled == [8] ? () : nil }
+      settlements.settle(TokenReservation("ann", limit: limit, estimate: 10), used: 7)
+      try await store.state.first { $0.settled == [7] ? () : nil }
     }
-    #expect(settlements.droppedCount == 1)
+    #expect(store.state.current.wasUnanswered)
   }
 
   @Test func dropsSettlementsInALongOutage() async throws {
-    let store = FailingStore(failures: Array(repeating: .unavailable, count: 100_000))
+    let store = FailingStore(failures: 100_000)
     let settlements = DeferredSettlements(
       store: store, retryTimeout: .zero, retryDelay: .milliseconds(1), logger: .silent)
-    let reservation = try await reservation(store, holdFor: .milliseconds(50))
+    let reservation = try await reservation(store)
     try await running(settlements) {
       settlements.settle(reservation, used: 7)
       try await withDeadline(.seconds(60), "it is given up") {
@@ -119,25 +121,8 @@ import Testing
     }
   }
 
-  @Test func retriesAHoldUntilItExpiresWithoutBlockingOthers() async throws {
-    let store = FailingStore(failures: Array(repeating: .unavailable, count: 100_000))
-    let settlements = DeferredSettlements(
-      store: store, retryTimeout: .zero, retryDelay: .milliseconds(1), logger: .silent)
-    let held = try await reservation(store)
-    try await running(settlements) {
-      settlements.settle(held, used: 7)
-      // This one has no hold, so it is tried only once.
-      settlements.settle(TokenReservation("ann", limit: limit, estimate: 10), used: 8)
-      try await waitUntil("it is dropped") { settlements.droppedCount == 1 }
-      try await store.state.first { $0.failures.count <= 99_800 ? () : nil }
-      store.state.update { $0.failures = [] }
-      try await store.state.first { $0.settled == [7] ? () : nil }
-    }
-    #expect(settlements.droppedCount == 1)
-  }
-
   @Test func drainsTheQueueOnShutdown() async throws {
-    let store = FailingStore(failures: [.unavailable, .unavailable])
+    let store = FailingStore(failures: 2)
     let settlements = DeferredSettlements(
       store: store, retryTimeout: .seconds(60), retryDelay: .milliseconds(1), logger: .silent)
     for used in 1...200 { settlements.settle(try await reservation(store), used: used) }

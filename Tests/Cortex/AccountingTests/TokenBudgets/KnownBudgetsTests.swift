@@ -10,7 +10,7 @@ import Testing
 
   private mutating func record(used: Int, isComplete: Bool) {
     let status = BudgetStatus(
-      limit: limit, used: used, held: 0, timeUntilAvailable: nil, timeUntilReset: .zero)
+      limit: limit, used: used, held: 0, timeUntilReset: .zero)
     known.record(status, of: request.user, isComplete: isComplete, now: 0)
   }
 
@@ -27,8 +27,8 @@ import Testing
 
   @Test mutating func aKnownTotalLeavesTheWindow() {
     record(used: 10, isComplete: true)
-    let before = known.admit(request, holdFor: .seconds(1), now: 59_000)
-    let after = known.admit(request, holdFor: .seconds(1), now: 61_000)
+    let before = known.admit(request, now: 59_000)
+    let after = known.admit(request, now: 61_000)
     #expect(before.reservation == nil)
     #expect(after.reservation != nil)
   }

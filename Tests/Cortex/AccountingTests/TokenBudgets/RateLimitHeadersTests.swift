@@ -3,13 +3,17 @@ import Testing
 @testable import Accounting
 
 @Suite struct RateLimitHeadersTests {
+  private func admitted(_ status: BudgetStatus) -> [(name: String, value: String)] {
+    RateLimitHeaders.describing(.admitted(.init("ann", limit: status.limit, estimate: 1), status))
+  }
+
   private let limit = TokenLimit(tokens: 100_000, interval: .seconds(3600))
 
   private func status(
     used: Int, held: Int = 0, timeUntilReset: Duration = .seconds(390)
   ) -> BudgetStatus {
     BudgetStatus(
-      limit: limit, used: used, held: held, timeUntilAvailable: .zero,
+      limit: limit, used: used, held: held,
       timeUntilReset: timeUntilReset)
   }
 
@@ -37,7 +41,7 @@ import Testing
   }
 
   @Test func describesTheBudget() {
-    let headers = RateLimitHeaders(status(used: 30_000, held: 500)).headers
+    let headers = admitted(status(used: 30_000, held: 500))
     #expect(
       headers.map { "\($0.name): \($0.value)" } == [
         "X-RateLimit-Limit-Tokens: 100000", "X-RateLimit-Remaining-Tokens: 69500",
@@ -46,17 +50,15 @@ import Testing
   }
 
   @Test func remainingIsNeverNegative() {
-    #expect(RateLimitHeaders(status(used: 100_001, held: 7)).remaining == "0")
+    #expect(admitted(status(used: 100_001, held: 7))[1].value == "0")
   }
 
   @Test func refusalHasRetryAfter() {
-    let exhausted = TokenRefusal(
-      reason: .exhausted, status: status(used: 100_000), retryAfter: .milliseconds(1500))
-    #expect(RateLimitHeaders(.refused(exhausted)).headers.last?.name == "Retry-After")
-    #expect(RateLimitHeaders(.refused(exhausted)).headers.last?.value == "2")
-    let never = TokenRefusal(
-      reason: .tooLarge, status: status(used: 0), retryAfter: nil)
-    #expect(!RateLimitHeaders(.refused(never)).headers.contains { $0.name == "Retry-After" })
+    let exhausted = TokenRefusal(status: status(used: 100_000), retryAfter: .milliseconds(1500))
+    #expect(RateLimitHeaders.describing(.refused(exhausted)).last?.name == "Retry-After")
+    #expect(RateLimitHeaders.describing(.refused(exhausted)).last?.value == "2")
+    let never = TokenRefusal(status: status(used: 0), retryAfter: nil)
+    #expect(!RateLimitHeaders.describing(.refused(never)).contains { $0.name == "Retry-After" })
   }
 
   @Test(arguments: [

@@ -24,7 +24,7 @@ import Testing
       [], proxies: nil, eventLoopGroup: MultiThreadedEventLoopGroup.singleton, logger: .silent)
     let accountant = try Accountant(
       UserOptions.parse(["--rate-limit-per-interval=1000"], environment: [:]), stores: stores,
-      providers: providers, holdFor: .seconds(600), logger: .silent)
+      providers: providers, logger: .silent)
     let admission = try await accountant.admit(
       ProviderCall(method: .POST, path: "chat/completions"), of: .anonymous,
       cost: RequestCost(promptTokens: 100), start: .zero)

@@ -28,11 +28,11 @@ import Testing
     if case .chunk(let chunk) = try? ChatStreamPayload(parsing: data) { chunk } else { nil }
   }
 
-  @Test(arguments: shapes, [nil, "alias"])
-  func aMatchHasTheResultOfParsing(shape: String, model: String?) throws {
+  @Test(arguments: shapes, ["c", "other"])
+  func aMatchHasTheResultOfParsing(shape: String, firstID: String) throws {
     var random = SeededRandom(seed: 1)
-    var rewriter = ChunkRewriter(hidesUsage: true, model: model)
-    _ = rewriter.rewrite(try #require(parse(Array(#"{"id":"c"}"#.utf8))), data: [])
+    var rewriter = ChunkRewriter(hidesUsage: true)
+    _ = rewriter.rewrite(try #require(parse(Array(#"{"id":"\#(firstID)"}"#.utf8))), data: [])
     let data = chunk(shape, from: Self.texts, &random)
     let first = try #require(parse(data))
     let output = rewriter.rewrite(first, data: data) ?? []

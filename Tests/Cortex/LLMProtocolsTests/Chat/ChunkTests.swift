@@ -90,17 +90,17 @@ import Testing
   }
 
   @Test func allChunksShareOneID() throws {
-    var rewriter = ChunkRewriter(hidesUsage: false, model: "alias")
+    var rewriter = ChunkRewriter(hidesUsage: false)
     let azure = #"{"id":"","created":0,"model":"","choices":[],"prompt_filter_results":[]}"#
     let one = #"{"id":"a","created":1,"model":"x","choices":[]}"#
-    let two = #"{"id":"b","created":2,"model":"y","choices":[]}"#
+    let two = #"{"id":"b","created":2,"model":"x","choices":[]}"#
     #expect(
       rewriter.rewrite(try chunk(azure), data: bytes(azure)).map(text)
-        == azure.replacing(#""model":"""#, with: #""model":"alias""#))
+        == azure)
     for data in [one, two] {
       #expect(
         rewriter.rewrite(try chunk(data), data: bytes(data)).map(text)
-          == #"{"id":"a","created":1,"model":"alias","choices":[]}"#)
+          == #"{"id":"a","created":1,"model":"x","choices":[]}"#)
     }
   }
 

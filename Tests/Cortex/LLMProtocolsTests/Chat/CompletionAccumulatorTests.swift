@@ -1,13 +1,15 @@
 import JSON
-import LLMProtocols
 import TestSupport
 import Testing
+
+@testable import LLMProtocols
 
 @Suite struct CompletionAccumulatorTests {
   private func accumulated(
     _ chunks: [String], limits: CompletionAccumulator.Limits = .init()
   ) throws -> CompletionAccumulator {
-    var accumulator = CompletionAccumulator(limits: limits)
+    var accumulator = CompletionAccumulator()
+    accumulator.limits = limits
     for chunk in chunks { try accumulator.add(ChatCompletionChunk(json(chunk))) }
     return accumulator
   }

@@ -10,8 +10,9 @@ import Testing
     let path = "../../../../docs/reference/cortex-api.md"
     let page = try String(
       contentsOf: URL(filePath: path, relativeTo: URL(filePath: #filePath)), encoding: .utf8)
-    let version = "[\(profile.version)](\(profile.source))"
-    #expect(page.contains("| `\(profile.name)` | \(version) | \(profile.evidence.rawValue) |"))
+    let apis = profile.quirks.apis.map(\.rawValue).joined(separator: ", ")
+    let row = page.split(separator: "\n").first { $0.hasPrefix("| `\(profile.name)` | [") }
+    #expect(row?.contains("| \(apis) |") == true)
   }
 
   @Test(arguments: [

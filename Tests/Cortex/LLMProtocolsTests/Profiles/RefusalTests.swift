@@ -115,7 +115,7 @@ extension ProviderQuirks {
       api: .messages),
     .init(
       #"invalid reasoning value: 'xhigh' (must be "high", "medium", "low", "max", or "none")"#,
-      "'reasoning_effort':'xhigh'", high),
+      "'reasoning_effort':'xhigh'", "'reasoning_effort':'max'"),
     .init(
       "Unsupported value: 'reasoning_effort' does not support 'minimal' with this model. Supported values are: 'none', 'low', 'medium', and 'high'.",
       "'reasoning_effort':'minimal'", "'reasoning_effort':'low'"),
@@ -123,7 +123,7 @@ extension ProviderQuirks {
       "body.reasoning_effort: Input should be 'low', 'medium' or 'high'",
       "'reasoning_effort':'max'", high),
     .init(
-      "Unknown reasoning_effort: max", "'reasoning_effort':'max'", "'reasoning_effort':'xhigh'"),
+      "Unknown reasoning_effort: max", "'reasoning_effort':'max'", high),
     .init("Unsupported reasoning_effort: banana", "'reasoning_effort':'banana'", nil),
     .init(
       #""thinking.type.enabled" is not supported for this model. Use "thinking.type.adaptive" and "output_config.effort" to control thinking behavior."#,

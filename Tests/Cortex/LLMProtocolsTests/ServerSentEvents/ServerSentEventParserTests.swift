@@ -87,10 +87,10 @@ import Testing
     var parser = ServerSentEventParser()
     _ = try parser.parse(Array("id: 1\ndata: a\n\nid: 2\ndata: b\n".utf8))
     #expect(parser.lastEventID == "1")
-    #expect(parser.isInsideEvent)
+    #expect(parser.bufferedBytes > 0)
     _ = try parser.parse(Array("\n".utf8))
     #expect(parser.lastEventID == "2")
-    #expect(!parser.isInsideEvent)
+    #expect(parser.bufferedBytes == 0)
   }
 
   @Test func retryIsANumber() throws {

@@ -48,7 +48,7 @@ import Testing
       }
       var parser = ServerSentEventParser()
       #expect(try parser.parse(output) == expected)
-      #expect(!parser.isInsideEvent)
+      #expect(parser.bufferedBytes == 0)
     }
   }
 

@@ -60,7 +60,7 @@ package final class CatalogSource: Service {
   }
 
   /// - Parameter names: See `Provider.catalogNames(of:)`.
-  package func limits(for names: [String]) -> ModelLimits? { catalog?.limits(for: names) }
+  package func facts(for names: [String]) -> ModelFacts? { catalog?.facts(for: names) }
 
   package func run() async throws {
     await cancelWhenGracefulShutdown { [self] in
@@ -105,9 +105,7 @@ package final class CatalogSource: Service {
 
   private func readFile() throws -> ModelCatalog {
     state.withLock { $0.files = WatchedFiles([location]) }
-    var reader = CatalogReader()
-    try SmallFile.forEachChunk(of: location) { try reader.add($0) }
-    return try reader.finish()
+    return try ModelCatalog(parsing: SmallFile.read(location, limit: ModelCatalog.maximumBytes))
   }
 
   private func download(_ server: (upstream: HTTPUpstream, path: String)) async throws
@@ -118,9 +116,8 @@ package final class CatalogSource: Service {
     guard response.status == 200 else {
       throw ConfigurationError(problems: ["the server responded with status \(response.status)"])
     }
-    var reader = CatalogReader()
-    while let chunk = try await response.next() { try reader.add(chunk.readableBytesView) }
-    let downloaded = try reader.finish()
+    let body = try await response.collect(upTo: ModelCatalog.maximumBytes)
+    let downloaded = try ModelCatalog(parsing: Array(buffer: body))
     // Nobody reviews a download, and a mistake in it would close most models.
     guard 2 * downloaded.pricedCount >= catalog?.pricedCount ?? 0 else {
       throw ConfigurationError(problems: ["it has lost more than half of its models"])

@@ -1,22 +1,28 @@
+import FoundationEssentials
 import JSON
 import LLMProtocols
+import ServiceKit
 
-/// The prices and limits of public models, from LiteLLM's `model_prices_and_context_window.json`
+/// The prices, limits and capabilities of public models, from LiteLLM's `model_prices_and_context_window.json`
 /// (https://docs.litellm.ai/docs/provider_registration/add_model_pricing).
 ///
 /// The table gains fields every week, so unknown ones are ignored.
 struct ModelCatalog: Sendable {
   private struct Entry {
-    let prices: ModelPrices?
-    let limits: ModelLimits
+    /// Each applies from a Unix time on, in ascending order.
+    let prices: [(since: Int64, prices: ModelPrices?)]
+    let facts: ModelFacts
   }
 
+  private typealias Fields = [String: JSONNode]
+
+  static let maximumBytes = 32 << 20
   static let currency = "USD"
   /// The values that a factor of prices can have.
   static let factors = 0.01...100
 
   /// The start of each field with a price per token. A name comes before those that it starts with.
-  private static let fields: KeyValuePairs<String, ModelPrices.Kind> = [
+  private static let rateFields: KeyValuePairs<String, ModelPrices.Kind> = [
     "input_cost_per_token": .input, "output_cost_per_token": .output,
     "output_cost_per_reasoning_token": .reasoning, "cache_read_input_token_cost": .cachedInput,
     "cache_creation_input_token_cost_above_1hr": .longCacheWrite,
@@ -31,29 +37,54 @@ struct ModelCatalog: Sendable {
   /// The number of models that have prices.
   private(set) var pricedCount = 0
 
-  /// Adds a member of the table. It is skipped unless it describes a model.
-  mutating func add(_ name: String, _ node: JSONNode) {
-    if let target = node.member("alias_of")?.string { aliases[name] = target }
-    guard name != "sample_spec", let mode = node.member("mode")?.string else { return }
-    var prices = Self.prices(node, mode: mode)
-    prices?.alwaysSearches = ["-search-preview", "-search-api"].contains(where: name.contains)
-    let limits = ModelLimits(node)
-    prices?.outputLimit = limits.output
-    if prices != nil { pricedCount += 1 }
-    entries[name] = Entry(prices: prices, limits: limits)
+  /// - Throws: If the text is not a JSON object, or has no model with prices.
+  init(parsing bytes: [UInt8]) throws(ConfigurationError) {
+    let limits = JSONDocument.Limits(bytes: Self.maximumBytes, values: 1 << 22)
+    guard let root = try? JSONDocument(parsing: bytes, limits: limits).root else {
+      throw ConfigurationError(problems: ["it is not a complete JSON object"])
+    }
+    for (name, value) in root.members { add(name, value) }
+    guard pricedCount > 0 else {
+      throw ConfigurationError(problems: ["it has no model with prices in LiteLLM's format"])
+    }
   }
 
-  /// - Parameter names: The names that a model may have in the table; the first known one counts.
-  func limits(for names: [String]) -> ModelLimits? { entry(for: names)?.limits }
+  /// Adds a member of the table. It is skipped unless it describes a model.
+  private mutating func add(_ name: String, _ node: JSONNode) {
+    if let target = node.member("alias_of")?.string { aliases[name] = target }
+    guard name != "sample_spec", let mode = node.member("mode")?.string else { return }
+    let facts = ModelFacts(node, name: name)
+    let prices = Self.schedule(node).map { since, fields in
+      var prices = Self.prices(fields, mode: mode)
+      prices?.alwaysSearches = ["-search-preview", "-search-api"].contains(where: name.contains)
+      prices?.outputLimit = facts.limits.output
+      prices?.reasons = facts.reasonsByDefault
+      return (since: since, prices: prices)
+    }
+    if prices.contains(where: { $0.prices?.isComplete == true }) { pricedCount += 1 }
+    entries[name] = Entry(prices: prices, facts: facts)
+  }
+
+  /// Returns the facts under the first known of `names`. They are inherited as prices are, except
+  /// for the limits, which the provider itself can tell.
+  func facts(for names: [String]) -> ModelFacts? {
+    if let entry = entry(for: names) { return entry.facts }
+    var facts = entry(for: names.flatMap(Self.earlierVersions))?.facts
+    facts?.limits = ModelLimits()
+    return facts
+  }
 
   /// Returns the prices under the first known of `names`.
   ///
   /// Claude Code uses a new minor version of Claude on the day of its release, before any table has
   /// it. So such a version inherits the prices of the one before.
-  func prices(for names: [String]) -> ModelPrices? {
-    if let entry = entry(for: names) { return entry.prices }
-    var prices = entry(for: names.flatMap(Self.earlierVersions))?.prices
-    prices?.isInherited = true
+  ///
+  /// - Parameter time: Unix seconds.
+  func prices(for names: [String], at time: Int64) -> ModelPrices? {
+    let own = entry(for: names)
+    let entry = own ?? entry(for: names.flatMap(Self.earlierVersions))
+    var prices = entry?.prices.last { $0.since <= time }?.prices
+    prices?.isInherited = own == nil
     return prices
   }
 
@@ -77,34 +108,60 @@ struct ModelCatalog: Sendable {
 
   // MARK: Prices
 
-  /// Returns nil if a price is invalid, or the model is not priced by tokens.
-  private static func prices(_ node: JSONNode, mode: String) -> ModelPrices? {
-    var prices = ModelPrices(rates: mediaRates(node, mode: mode))
-    for (name, value) in node.members where !value.isNull {
-      if let (kind, tier, promptAbove) = rateField(name) {
-        guard let price = amount(value, times: 1e6) else { return nil }
-        prices.rates.append(.init(kind: kind, tier: tier, promptAbove: promptAbove, price: price))
-      } else if name.hasPrefix("regional_processing_uplift_multiplier_") {
-        prices.regionFactors[String(name.suffix(2))] = factor(value)
+  /// Returns an entry's fields at first, and after each change in its `scheduled_pricing`.
+  private static func schedule(_ node: JSONNode) -> [(Int64, Fields)] {
+    let changes = (node.member("scheduled_pricing")?.firstElements(64) ?? []).compactMap { change in
+      let text = change.member("effective_at")?.string ?? ""
+      let timestamp = text.utf8.count == 10 ? text + "T00:00:00Z" : text
+      return (try? Date(timestamp, strategy: .iso8601)).map {
+        (Int64($0.timeIntervalSince1970), change)
       }
     }
-    if mode == "embedding" { prices.rates.append(.init(kind: .output, price: .zero)) }
-    let specific = node.member("provider_specific_entry")
-    prices.fastFactor = factor(specific?.member("fast"))
-    if let factor = factor(specific?.member("us")) { prices.regionFactors["us"] = factor }
-    prices.regionFactors["regional"] = factor(node.member("regional_endpoint_uplift_multiplier"))
+    var fields = Fields()
+    return ([(.min, node)] + changes.sorted { $0.0 < $1.0 }).map { since, change in
+      for (name, value) in change.members { fields[name] = value.isNull ? nil : value }
+      return (since, fields)
+    }
+  }
+
+  /// Returns nil if a price is invalid.
+  ///
+  /// The table has 0 for much that is paid for in other ways, so that is no price.
+  private static func prices(_ fields: Fields, mode: String) -> ModelPrices? {
+    var prices = ModelPrices(rates: mediaRates(fields, mode: mode))
+    let tiers = (fields["tiered_pricing"]?.elements ?? []).map { tier in
+      let start = tier.member("range")?.elements.first?.number.flatMap { Double($0) }
+      return (start: start.flatMap { Int(exactly: $0) } ?? 0, members: tier.members)
+    }
+    for (start, members) in tiers + [(0, fields.sorted { $0.key < $1.key })] {
+      for (name, value) in members where !value.isNull {
+        guard let (kind, tier, promptAbove) = rateField(name) else { continue }
+        guard let price = amount(value, times: 1e6) else { return nil }
+        prices.rates.append(
+          .init(kind: kind, tier: tier, promptAbove: max(start, promptAbove), price: price))
+      }
+    }
+    prices.rates.removeAll { $0.price == .zero }
+    let isBilledByInput =
+      mode == "embedding" || mode == "rerank"
+      || mode.hasPrefix("audio_") && fields["input_cost_per_token"] == nil
+    if isBilledByInput { prices.rates.append(.init(kind: .output, price: .zero)) }
+    for region in ["eu", "us"] {
+      prices.regionFactors[region] = factor(
+        fields["provider_specific_entry"]?.member(region)
+          ?? fields["regional_processing_uplift_multiplier_\(region)"])
+    }
+    prices.regionFactors["regional"] = factor(fields["regional_endpoint_uplift_multiplier"])
+    prices.fastFactor = factor(fields["provider_specific_entry"]?.member("fast"))
     prices.webSearch = amount(
-      node.member("search_context_cost_per_query")?.member("search_context_size_medium"))
-    // A model that is priced by queries or images can have the price 0 for its tokens.
-    let hasOtherUnit =
-      prices.isFree
-      && node.members.contains { $0.contains("cost") && amount($1, times: 1e6) != .zero }
-    return prices.isComplete && !hasOtherUnit ? prices : nil
+      fields["search_context_cost_per_query"]?.member("search_context_size_medium"))
+    return prices
   }
 
   /// Reads a name such as `input_cost_per_token_above_272k_tokens_priority`.
   private static func rateField(_ name: String) -> (ModelPrices.Kind, String?, Int)? {
-    guard let (start, kind) = fields.first(where: { name.utf8.starts(with: $0.key.utf8) }) else {
+    guard let (start, kind) = rateFields.first(where: { name.utf8.starts(with: $0.key.utf8) })
+    else {
       return nil
     }
     var words = name.dropFirst(start.utf8.count).split(separator: "_")[...]
@@ -120,22 +177,21 @@ struct ModelCatalog: Sendable {
 
   /// Models for images and audio rarely say what their tokens are, and some report none. Prices per
   /// second or character are converted with the ratios of ``UsageEstimator``.
-  private static func mediaRates(_ node: JSONNode, mode: String) -> [ModelPrices.Rate] {
+  private static func mediaRates(_ fields: Fields, mode: String) -> [ModelPrices.Rate] {
     func rate(_ kind: ModelPrices.Kind, _ field: String, perToken units: Double = 1)
       -> [ModelPrices.Rate]
     {
-      amount(node.member(field), times: units * 1e6).map { [.init(kind: kind, price: $0)] } ?? []
+      amount(fields[field], times: units * 1e6).map { [.init(kind: kind, price: $0)] } ?? []
     }
-    let freeOutput = [ModelPrices.Rate(kind: .output, price: .zero)]
-    switch (mode, node.member("input_cost_per_token") != nil) {
+    switch (mode, fields["input_cost_per_token"] != nil) {
     case ("image_generation", _):
       return rate(.output, "output_cost_per_image_token")
         + rate(.textOutput, "output_cost_per_token")
     case ("audio_speech", true): return rate(.output, "output_cost_per_audio_token")
     case ("audio_speech", false):
-      return rate(.input, "input_cost_per_character", perToken: 4) + freeOutput
+      return rate(.input, "input_cost_per_character", perToken: 4)
     case ("audio_transcription", false):
-      return rate(.input, "input_cost_per_second", perToken: 0.1) + freeOutput
+      return rate(.input, "input_cost_per_second", perToken: 0.1)
     default: return []
     }
   }

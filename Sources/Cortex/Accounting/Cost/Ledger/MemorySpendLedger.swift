@@ -9,38 +9,37 @@ final class MemorySpendLedger: SpendLedger {
   private struct Page {
     var accounts: [String: [String: SpendTotals]] = [:]
     var rows = 0
-    var expiry = Duration.zero
+    let expiry: Duration
 
-    mutating func add(_ entry: LedgerEntry, cost: Money) {
+    mutating func add(_ charge: SpendTotals, of entry: LedgerEntry, named name: String) {
+      if accounts[entry.account]?[name]?.add(charge) != nil { return }
       var account = entry.account
-      var name = entry.row.name
+      var name = name
       let count = accounts[account]?.count ?? 0
-      if accounts[account]?[name] == nil, count >= LedgerRow.maximumCount || rows >= maximumRows {
+      if count >= LedgerRow.maximumCount || rows >= maximumRows {
         name = entry.row.nameWithoutEndUser
       }
       if accounts[account]?[name] == nil {
         if count >= 2 * LedgerRow.maximumCount || rows >= 2 * maximumRows { name = LedgerRow.other }
         if rows >= 2 * maximumRows { account = LedgerRow.other }
       }
-      let totals = accounts[account]?[name] ?? SpendTotals()
-      if totals.requests == 0 { rows += 1 }
-      accounts[account, default: [:]][name] =
-        totals
-        + SpendTotals(
-          cost: cost, requests: 1, inputTokens: entry.inputTokens, cachedTokens: entry.cachedTokens,
-          outputTokens: entry.outputTokens)
+      if accounts[account]?[name] == nil { rows += 1 }
+      accounts[account, default: [:]][name, default: SpendTotals()].add(charge)
     }
   }
 
   private let pages = Mutex<[Period: Page]>([:])
 
   func record(_ entry: LedgerEntry, cost: Money) {
-    let now = SystemTime().now
+    let name = entry.row.name
+    let charge = entry.totals + SpendTotals(cost: cost)
     pages.withLock { pages in
       for period in entry.periods {
-        if pages[period] == nil { pages = pages.filter { $0.value.expiry > now } }
-        pages[period, default: Page()].add(entry, cost: cost)
-        pages[period]?.expiry = now + period.length.retention
+        if pages[period]?.add(charge, of: entry, named: name) != nil { continue }
+        let now = SystemTime().now
+        pages = pages.filter { $0.value.expiry > now }
+        pages[period] = Page(expiry: now + period.length.maximum + period.length.retention)
+        pages[period]?.add(charge, of: entry, named: name)
       }
     }
   }

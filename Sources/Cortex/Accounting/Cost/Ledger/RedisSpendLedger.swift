@@ -3,24 +3,21 @@ import Redis
 /// Keeps the spend of all replicas in Redis.
 ///
 /// Each period has a sorted set of accounts, and a hash per account. Its fields are `cost:ROW`
-/// (in billionths), `requests:ROW`, `input:ROW`, `cached:ROW` and `output:ROW`.
+/// (in billionths), `requests:ROW`, `input:ROW`, `cached:ROW` and `output:ROW`, and `estimated:ROW`
+/// if there were estimates.
 struct RedisSpendLedger: SpendLedger {
   /// The prefix of the ledger and of money budgets.
   static let keyPrefix = "cortex:spend:"
   private static let timeout = Duration.seconds(2)
 
-  /// Defines `record(cost)` for the settlement script, which passes a receipt's key as KEYS 4,
-  /// each period's hash from KEYS 5 and `arguments(for:)` from ARGV 11. It does nothing without them.
-  ///
-  /// It returns false if the receipt shows that the cost is already recorded. Charges are retried
-  /// for much longer than a hold lasts, so the hold alone cannot reveal a repetition.
+  /// Defines `record(cost)` for the settlement script, which passes each period's hash from KEYS 5
+  /// and `arguments(for:)` from ARGV 7. It does nothing without them.
   ///
   /// A sum that would overflow keeps its value: `pcall` ignores that error.
   static let recording = """
     local function record(cost)
-      if KEYS[4] and not redis.call('SET', KEYS[4], 1, 'NX', 'PX', ARGV[15]) then return false end
       for index = 5, #KEYS do
-        local totals, row = KEYS[index], ARGV[11]
+        local totals, row = KEYS[index], ARGV[7]
         local function overflows(rows)
           return redis.call('HEXISTS', totals, 'cost:' .. row) == 0
             and redis.call('HLEN', totals) >= 5 * rows
@@ -31,12 +28,12 @@ struct RedisSpendLedger: SpendLedger {
         end
         redis.pcall('HINCRBY', totals, 'cost:' .. row, text(cost))
         redis.pcall('HINCRBY', totals, 'requests:' .. row, 1)
-        redis.pcall('HINCRBY', totals, 'input:' .. row, ARGV[12])
-        redis.pcall('HINCRBY', totals, 'output:' .. row, ARGV[13])
-        redis.pcall('HINCRBY', totals, 'cached:' .. row, ARGV[14])
-        redis.call('PEXPIRE', totals, ARGV[15 + index - 5])
+        redis.pcall('HINCRBY', totals, 'input:' .. row, ARGV[8])
+        redis.pcall('HINCRBY', totals, 'output:' .. row, ARGV[9])
+        redis.pcall('HINCRBY', totals, 'cached:' .. row, ARGV[10])
+        if ARGV[11] == '1' then redis.pcall('HINCRBY', totals, 'estimated:' .. row, 1) end
+        redis.call('PEXPIRE', totals, ARGV[12 + index - 5])
       end
-      return true
     end
 
     """
@@ -59,13 +56,13 @@ struct RedisSpendLedger: SpendLedger {
     "\(keyPrefix){\(account.text)}:"
   }
 
-  /// The row, the input, output and cached tokens, and each period's retention in ms.
+  /// The row, the input, output and cached tokens, 1 for an estimate, and each period's retention in ms.
   static func arguments(for entry: LedgerEntry) -> [RESPArgument] {
-    [
-      .string(entry.row.name), .integer(Int64(entry.inputTokens)),
-      .integer(Int64(entry.outputTokens)), .integer(Int64(entry.cachedTokens)),
+    let totals = entry.totals
+    let counts = [
+      totals.inputTokens, totals.outputTokens, totals.cachedTokens, totals.estimatedRequests,
     ]
-      + retentions(of: entry)
+    return [.string(entry.row.name)] + counts.map { .integer(Int64($0)) } + retentions(of: entry)
   }
 
   /// Makes `accounts(in:after:limit:)` find the entry's account.
@@ -90,6 +87,7 @@ struct RedisSpendLedger: SpendLedger {
       case "input": rows[row, default: SpendTotals()].inputTokens = value
       case "cached": rows[row, default: SpendTotals()].cachedTokens = value
       case "output": rows[row, default: SpendTotals()].outputTokens = value
+      case "estimated": rows[row, default: SpendTotals()].estimatedRequests = value
       default: continue
       }
     }

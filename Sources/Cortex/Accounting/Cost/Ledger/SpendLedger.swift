@@ -12,20 +12,22 @@ protocol SpendLedger: Sendable {
   func accounts(in period: Period, after cursor: String, limit: Int) async throws -> [String]
 }
 
-/// What the ledger records about one charge, besides its amount.
-struct LedgerEntry: Sendable, Hashable {
+/// What the ledger records about one charge, besides its amount. It is a class, because
+/// reservations are copied often.
+final class LedgerEntry: Sendable {
   let account: String
-  var row: LedgerRow
+  let row: LedgerRow
   /// The day and the month in which the request was admitted.
   let periods: [Period]
-  var inputTokens = 0
-  var cachedTokens = 0
-  var outputTokens = 0
+  /// The counts of this one charge.
+  let totals: SpendTotals
 
   /// - Parameter time: Unix seconds.
-  init(account: String, row: LedgerRow, time: Int64) {
+  init(account: String, row: LedgerRow, time: Int64, totals: SpendTotals = SpendTotals(requests: 1))
+  {
     self.account = account
     self.row = row
+    self.totals = totals
     periods = Period.Length.allCases.map { Period($0, containing: time) }
   }
 }
@@ -39,6 +41,10 @@ package struct SpendTotals: Sendable, Hashable {
   /// The part of `inputTokens` that was read from a prompt cache.
   package var cachedTokens = 0
   package var outputTokens = 0
+  /// The part of `requests` whose usage or price was estimated.
+  package var estimatedRequests = 0
+
+  mutating func add(_ other: Self) { self = self + other }
 
   /// Saturates instead of overflowing.
   package static func + (left: Self, right: Self) -> Self {
@@ -46,6 +52,7 @@ package struct SpendTotals: Sendable, Hashable {
       cost: left.cost + right.cost, requests: left.requests + right.requests,
       inputTokens: left.inputTokens + min(right.inputTokens, .max - left.inputTokens),
       cachedTokens: left.cachedTokens + min(right.cachedTokens, .max - left.cachedTokens),
-      outputTokens: left.outputTokens + min(right.outputTokens, .max - left.outputTokens))
+      outputTokens: left.outputTokens + min(right.outputTokens, .max - left.outputTokens),
+      estimatedRequests: left.estimatedRequests + right.estimatedRequests)
   }
 }

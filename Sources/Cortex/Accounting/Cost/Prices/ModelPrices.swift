@@ -50,6 +50,8 @@ struct ModelPrices: Sendable {
   var regionFactors: [String: Double] = [:]
   /// The most tokens that one call can generate, if that is known.
   var outputLimit: Int?
+  /// Whether the model reasons without being asked to; nil if that is unknown.
+  var reasons: Bool?
   /// Whether these are the prices of an earlier version of the model.
   var isInherited = false
 

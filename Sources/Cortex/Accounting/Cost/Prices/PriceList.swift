@@ -1,3 +1,4 @@
+import Core
 import Providers
 
 /// The prices that apply at one time: the operator's file on top of the model catalog.
@@ -6,6 +7,8 @@ struct PriceList: Sendable {
   /// Nil without one, or until it has been loaded.
   var catalog: ModelCatalog?
   var isCatalogPending = false
+  /// Unix seconds.
+  var time = Int64(SystemTime().unixSeconds)
 
   var currency: String { table?.currency ?? ModelCatalog.currency }
 
@@ -13,7 +16,7 @@ struct PriceList: Sendable {
   ///
   /// - Parameter model: The client's name for it.
   func prices(of model: String?, at provider: Provider) -> ModelPrices? {
-    let listed = catalog?.prices(for: provider.catalogNames(of: model))
+    let listed = catalog?.prices(for: provider.catalogNames(of: model), at: time)
     let names = [provider.upstreamName(of: model), model].compactMap { $0 }
     let prices = table?.entry(for: names, at: provider.name)?.prices.overriding(listed) ?? listed
     return prices?.isComplete == true ? prices : nil

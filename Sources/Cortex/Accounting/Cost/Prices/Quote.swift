@@ -14,7 +14,7 @@ final class Quote: Sendable {
 
   /// Something that a request asks for, and that has no price.
   struct Gap {
-    let upstream: String
+    let provider: Provider
     let model: String?
     /// The field of the request and its value; nil if the model has no price at all.
     var variant: (field: String, value: String)?
@@ -30,37 +30,52 @@ final class Quote: Sendable {
   /// What to assume of a model whose output limit is unknown.
   private static let outputLimit = 32_000
 
+  /// For each upstream that lacks a price which the request needs, the first such price.
+  let gaps: [Gap]
   private let list: PriceList
   private let model: String?
   private let otherModels: [String?]
   private let offers: [Offer]
 
-  init(_ list: PriceList, model: String?, _ cost: RequestCost, providers: [Provider]) {
+  /// - Parameter needsPrice: Whether to leave out the upstreams that have ``gaps``.
+  init(
+    _ list: PriceList, model: String?, _ cost: RequestCost, providers: [Provider], needsPrice: Bool
+  ) {
     otherModels = cost.otherModels
     self.list = list
     self.model = model
-    offers = providers.map {
-      Offer(
-        provider: $0, prices: list.prices(of: model, at: $0), requested: $0.accepted(cost.variant))
+    var gaps: [Gap] = []
+    offers = providers.compactMap { provider in
+      let offer = Offer(
+        provider: provider, prices: list.prices(of: model, at: provider),
+        requested: provider.accepted(cost.variant))
+      guard let gap = Self.gap(of: offer, model: model, others: cost.otherModels, in: list) else {
+        return offer
+      }
+      gaps.append(gap)
+      return needsPrice ? nil : offer
     }
+    self.gaps = gaps
   }
 
+  /// The names of the upstreams that may serve the request.
+  var upstreams: [String] { offers.map(\.provider.name) }
   var isFree: Bool { otherModels.isEmpty && offers.allSatisfy { $0.prices?.isFree == true } }
+  var reasons: Bool? { offers.first?.prices?.reasons }
 
-  /// The first price that the request needs and an upstream lacks.
-  var gap: Gap? {
-    for offer in offers {
-      var gap = Gap(upstream: offer.provider.name, model: model)
-      guard let prices = offer.prices else { return gap }
-      if !prices.covers(tier: offer.requested.tier), let tier = offer.requested.tier {
-        gap.variant = (offer.requested.speed == nil ? "service_tier" : "speed", tier)
-      } else if !prices.covers(region: offer.requested.region), let name = offer.requested.region {
-        gap.variant = ("inference_geo", name)
-      }
-      if gap.variant != nil { return gap }
-      for case let other? in otherModels where list.prices(of: other, at: offer.provider) == nil {
-        return Gap(upstream: offer.provider.name, model: other)
-      }
+  private static func gap(of offer: Offer, model: String?, others: [String?], in list: PriceList)
+    -> Gap?
+  {
+    var gap = Gap(provider: offer.provider, model: model)
+    guard let prices = offer.prices else { return gap }
+    if !prices.covers(tier: offer.requested.tier), let tier = offer.requested.tier {
+      gap.variant = (offer.requested.speed == nil ? "service_tier" : "speed", tier)
+    } else if !prices.covers(region: offer.requested.region), let name = offer.requested.region {
+      gap.variant = ("inference_geo", name)
+    }
+    if gap.variant != nil { return gap }
+    for case let other? in others where list.prices(of: other, at: offer.provider) == nil {
+      return Gap(provider: offer.provider, model: other)
     }
     return nil
   }

@@ -1,5 +1,4 @@
 import Core
-import HeapModule
 import Synchronization
 
 /// Keeps each user's LLM token budget in memory, for a single replica: a sliding window of usage,
@@ -15,8 +14,7 @@ final class MemoryTokenBudgetStore: TokenBudgetStore {
     var maximumHolds = 10_000
   }
 
-  /// How often to check a window that has holds.
-  static let sweepInterval = Duration.seconds(60)
+  private static let sweepMilliseconds: Int64 = 10_000
 
   private struct Key: Hashable, Sendable {
     let user: SHA256Hash
@@ -28,37 +26,15 @@ final class MemoryTokenBudgetStore: TokenBudgetStore {
     }
   }
 
-  /// When to check whether a window has become empty.
-  private struct Sweep: Comparable {
-    let due: Int64
-    let key: Key
-
-    static func < (lhs: Sweep, rhs: Sweep) -> Bool { lhs.due < rhs.due }
-  }
-
   private struct State {
     var windows: [Key: TokenWindow] = [:]
-    /// Exactly one entry per window.
-    var sweeps = Heap<Sweep>()
+    var nextSweep: Int64 = 0
 
-    /// Checks only a few windows per call, to keep the lock short.
     mutating func evictIdleUsers(now: Int64) {
-      for _ in 0..<16 {
-        guard let next = sweeps.min, next.due <= now else { return }
-        let key = sweeps.removeMin().key
-        windows[key]?.removeExpired(now: now)
-        if let window = windows[key], !window.isEmpty {
-          scheduleSweep(key, window, now: now)
-        } else {
-          windows[key] = nil
-        }
-      }
-    }
-
-    /// A window with requests in flight is checked sooner, because they may settle with no usage.
-    mutating func scheduleSweep(_ key: Key, _ window: TokenWindow, now: Int64) {
-      let soon = window.held > 0 ? now + sweepInterval.millisecondsRoundedUp : .max
-      sweeps.insert(Sweep(due: min(window.occupiedUntil, soon), key: key))
+      guard now >= nextSweep else { return }
+      nextSweep = now + sweepMilliseconds
+      for index in windows.values.indices { windows.values[index].removeExpired(now: now) }
+      windows = windows.filter { !$0.value.isEmpty }
     }
   }
 
@@ -87,23 +63,21 @@ final class MemoryTokenBudgetStore: TokenBudgetStore {
     }
   }
 
-  func settle(
-    _ reservation: TokenReservation, used: Int, keepFor: Duration?
-  ) async throws(BudgetError) -> TokenSettlement {
-    let (settlement, charged) = try withWindow(for: reservation) { window, now in
-      window.removeExpired(now: now)
-      let before = window.used
-      let next = window.settle(
-        reservation, used: Tokens.clamped(used), keepFor: keepFor?.clampedMilliseconds, now: now)
-      let settlement = TokenSettlement(
-        reservation: next.held(for: next.isHeld ? keepFor : nil),
-        status: window.status(reservation.limit, now: now))
-      return (settlement, window.used - before)
+  func renew(_ reservation: TokenReservation, holdFor: Duration) async throws(BudgetError) {
+    try withWindow(for: reservation) { $0.renew(reservation, holdFor: holdFor, now: $1) }
+  }
+
+  @discardableResult
+  func settle(_ reservation: TokenReservation, used: Int) async throws(BudgetError) -> BudgetStatus
+  {
+    let status = try withWindow(for: reservation) { window, now in
+      window.settle(reservation, used: used, now: now)
+      return window.status(reservation.limit, now: now)
     }
-    if let entry = reservation.ledgerEntry, charged > 0 || used == 0 {
-      ledger?.record(entry, cost: Money(billionths: charged))
+    if let entry = reservation.ledgerEntry {
+      ledger?.record(entry, cost: Money(billionths: Tokens.clamped(used)))
     }
-    return settlement
+    return status
   }
 
   private func withWindow<Result: Sendable>(
@@ -122,11 +96,9 @@ final class MemoryTokenBudgetStore: TokenBudgetStore {
       if window.isEmpty { return result }
       guard state.windows.count < configuration.maximumUsers else {
         throw BudgetError(
-          .tooManyUsers,
           "token budgets: the limit of \(configuration.maximumUsers) users is reached",
           reservation: reservation)
       }
-      state.scheduleSweep(key, window, now: now)
       state.windows[key] = window
       return result
     }

@@ -13,11 +13,7 @@ struct TokenWindow: Sendable {
 
   private struct Hold: Sendable {
     let tokens: Int
-    var charged = 0
     var expiresAt: Int64
-
-    /// The tokens that are held and not yet charged.
-    var outstanding: Int { max(0, tokens - charged) }
   }
 
   let windowMilliseconds: Int64
@@ -37,11 +33,6 @@ struct TokenWindow: Sendable {
 
   var isEmpty: Bool { buckets.isEmpty && holds.isEmpty }
 
-  /// The earliest time at which the window can become empty without a settlement.
-  var occupiedUntil: Int64 {
-    max(buckets.last.map { expiry($0.index) } ?? 0, holds.isEmpty ? 0 : earliestExpiry)
-  }
-
   /// The time at which a bucket leaves the window.
   func expiry(_ index: Int64) -> Int64 { (index + 1) * bucketMilliseconds + windowMilliseconds }
 
@@ -50,49 +41,33 @@ struct TokenWindow: Sendable {
   ) -> TokenAdmission {
     removeExpired(now: now)
     let limit = reservation.limit
-    func refuse(_ reason: TokenRefusal.Reason) -> TokenAdmission {
+    let rest = min(limit.tokens - used, reservation.sharedRest)
+    guard holds.count < maximumHolds, held + reservation.requiredTokens <= rest else {
       let wait = timeUntilAvailable(reservation.requiredTokens, limit, now: now)
-      return .refused(
-        TokenRefusal(reason: reason, status: status(limit, now: now), retryAfter: wait))
+      return .refused(TokenRefusal(status: status(limit, now: now), retryAfter: wait))
     }
-    if reservation.requiredTokens > limit.tokens { return refuse(.tooLarge) }
-    if holds.count >= maximumHolds { return refuse(.tooManyInFlight) }
-    if used + held + reservation.requiredTokens > limit.tokens { return refuse(.exhausted) }
-    var admitted = reservation.held(for: holdFor)
-    admitted.expiresAt = now + holdFor.clampedMilliseconds
-    holds[reservation.id] = Hold(tokens: reservation.tokens, expiresAt: admitted.expiresAt)
-    held += reservation.tokens
-    earliestExpiry = min(earliestExpiry, admitted.expiresAt)
+    let share = (rest - 1) / reservation.parallelRequests + 1
+    let hold = Hold(
+      tokens: max(reservation.tokens, min(reservation.worstCase, share)),
+      expiresAt: now + holdFor.clampedMilliseconds)
+    holds[reservation.id] = hold
+    held += hold.tokens
+    earliestExpiry = min(earliestExpiry, hold.expiresAt)
+    var admitted = reservation
+    admitted.isHeld = true
     return .admitted(admitted, status(limit, now: now))
   }
 
-  /// Returns the updated reservation.
-  mutating func settle(
-    _ reservation: TokenReservation, used: Int, keepFor: Int64?, now: Int64
-  ) -> TokenReservation {
+  mutating func renew(_ reservation: TokenReservation, holdFor: Duration, now: Int64) {
     removeExpired(now: now)
-    var next = reservation
-    next.expiresAt = 0
-    if var hold = holds[reservation.id] {
-      held -= hold.outstanding
-      charge(max(0, used - hold.charged), now: now)
-      hold.charged = max(hold.charged, used)
-      next.charged = hold.charged
-      if let keepFor {
-        hold.expiresAt = now + keepFor
-        earliestExpiry = min(earliestExpiry, hold.expiresAt)
-        next.expiresAt = hold.expiresAt
-        held += hold.outstanding
-        holds[reservation.id] = hold
-      } else {
-        holds[reservation.id] = nil
-      }
-    } else {
-      // A hold that is gone before its expiry was already settled, so this is a repetition.
-      if now >= reservation.expiresAt { charge(max(0, used - reservation.charged), now: now) }
-      next.charged = max(reservation.charged, used)
-    }
-    return next
+    holds[reservation.id]?.expiresAt = now + holdFor.clampedMilliseconds
+    earliestExpiry = min(earliestExpiry, now + holdFor.clampedMilliseconds)
+  }
+
+  mutating func settle(_ reservation: TokenReservation, used: Int, now: Int64) {
+    removeExpired(now: now)
+    held -= holds.removeValue(forKey: reservation.id)?.tokens ?? 0
+    charge(Tokens.clamped(used), now: now)
   }
 
   mutating func charge(_ tokens: Int, now: Int64) {
@@ -115,7 +90,7 @@ struct TokenWindow: Sendable {
     buckets.removeFirst(expired.count)
     if now >= earliestExpiry {
       for (id, hold) in holds where hold.expiresAt <= now {
-        held -= hold.outstanding
+        held -= hold.tokens
         holds[id] = nil
       }
       earliestExpiry = holds.values.reduce(Int64.max) { min($0, $1.expiresAt) }
@@ -128,7 +103,6 @@ struct TokenWindow: Sendable {
     let latest = held > 0 ? now / bucketMilliseconds : buckets.last?.index
     return BudgetStatus(
       limit: limit, used: used, held: held,
-      timeUntilAvailable: timeUntilAvailable(1, limit, now: now),
       timeUntilReset: .milliseconds(latest.map { expiry($0) - now } ?? 0))
   }
 

@@ -1,13 +1,13 @@
+import LLMProtocols
 import Synchronization
 
 /// The Redis keys of one budget. All keys of an account share a hash tag, so that one script can
 /// write them on a cluster.
 final class BudgetKeys: Sendable {
-  /// The scripts' KEYS:
+  /// The scripts' first KEYS:
   /// - `used`: A hash of tokens by bucket number, with their sum `used` and the `first` and `last`
   ///   bucket numbers.
-  /// - `holds`: A hash of `"tokens charged"` by reservation ID, with their outstanding total `held`
-  ///   and a random `generation` that changes if the hash is lost.
+  /// - `holds`: A hash of tokens by reservation ID, with their total `held`.
   /// - `ends`: A sorted set of reservation IDs by expiry, in Unix milliseconds.
   let all: [String]
   /// The start of the account's receipts and totals.
@@ -24,5 +24,9 @@ final class BudgetKeys: Sendable {
     start += "\(limit.windowMilliseconds)/\(TokenLimit.bucketCount):"
     all = [start + "used", start + "holds", start + "ends"]
     ledgerPrefix = RedisSpendLedger.prefix(prefix, of: account)
+  }
+
+  func receipt(of reservation: TokenReservation) -> String {
+    ledgerPrefix + "receipt:" + reservation.id.text
   }
 }

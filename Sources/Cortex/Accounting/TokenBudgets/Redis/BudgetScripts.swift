@@ -5,21 +5,22 @@ import Redis
 /// requests.
 ///
 /// `admit` reserves a request's estimated tokens in a *hold*. `settle` charges the real usage to
-/// the current time bucket and releases the hold. KEYS are a hash of tokens by bucket number, a
-/// hash of holds (`"tokens charged"`) by reservation ID, and a sorted set of those IDs by expiry.
+/// the current time bucket and releases the hold. KEYS 1 to 3 are ``BudgetKeys/all``. KEYS 4 is the
+/// reservation's *receipt*, which exists if it is settled and another command for it may arrive.
 ///
-/// ARGV 1 to 4 are the interval and bucket length in ms, the limit, and the reservation ID. Both
-/// scripts return: decision, used, held, ms until one token fits (or -1), ms until reset, ms until
-/// the request fits (or -1), charged, expiry of the hold, and generation of the holds. These are
-/// packed into one string of big-endian doubles, which is cheaper to read than an array.
+/// ARGV 1 to 4 are the interval and bucket length in ms, the limit, and the reservation ID. All
+/// scripts return: decision, used, held, ms until reset, and ms until a refused request fits (or
+/// -1). These are packed into one string of big-endian doubles, which is cheaper to read than an
+/// array.
 struct BudgetScripts: Sendable {
-  /// ARGV 5 to 8: the tokens to hold, the hold duration in ms, the maximum number of holds, and the
-  /// tokens that must be free.
-  /// The decision is 1 (admitted), 0 (exhausted), -1 (too large) or -2 (too many in flight).
+  /// ARGV 5 to 11: the tokens to hold, the hold duration in ms, the maximum number of holds, the
+  /// tokens that must be free, the worst case, the rest of shared budgets, and the parallel requests.
+  /// The decision is 1 (admitted) or 0 (refused).
   let admit: RedisScript
-  /// ARGV 5 to 10: the tokens used, the tokens already charged, the hold's expiry, ms to keep the
-  /// remainder (or -1), the hold's generation, and the tombstone's TTL in ms. The decision is
-  /// always 1. Further KEYS and ARGV are for `RedisSpendLedger.recording`.
+  /// ARGV 5: the hold duration in ms.
+  let renew: RedisScript
+  /// ARGV 5 and 6: the tokens used, and how long to keep a receipt in ms, or 0 for none. Further
+  /// KEYS and ARGV are for `RedisSpendLedger.recording`.
   let settle: RedisScript
 
   static let atServerTime = BudgetScripts(
@@ -33,6 +34,7 @@ struct BudgetScripts: Sendable {
   init(clock: String) {
     let prelude = clock + Self.prelude + Self.expiring + Self.helpers
     admit = RedisScript(name: "admit", source: prelude + Self.admitting)
+    renew = RedisScript(name: "renew", source: prelude + Self.renewing)
     settle = RedisScript(
       name: "settle", source: prelude + RedisSpendLedger.recording + Self.settling)
   }
@@ -42,9 +44,8 @@ struct BudgetScripts: Sendable {
   /// - `used`, `first`, `last`: The sum and the range of the buckets. They are stored, so that most
   ///   calls need to read only the current `bucket`.
   /// - `held`, `ownHold`: The total of all holds, and this request's hold.
-  /// - `generation`: A random ID of the holds hash, which reveals data loss; `nil` without holds.
   private static let prelude = """
-    local usage, holds, expiries = KEYS[1], KEYS[2], KEYS[3]
+    local usage, holds, expiries, receipt = KEYS[1], KEYS[2], KEYS[3], KEYS[4]
     local interval, bucketLength = tonumber(ARGV[1]), tonumber(ARGV[2])
     local limit, id = tonumber(ARGV[3]), ARGV[4]
     local current = math.floor(now / bucketLength)
@@ -53,8 +54,9 @@ struct BudgetScripts: Sendable {
     local stored = redis.call('HMGET', usage, 'used', 'first', 'last', text(current))
     local used, bucket = tonumber(stored[1] or '0'), tonumber(stored[4] or '0')
     local first, last = tonumber(stored[2]), tonumber(stored[3])
-    stored = redis.call('HMGET', holds, 'held', id, 'generation')
-    local held, ownHold, generation = tonumber(stored[1] or '0'), stored[2], tonumber(stored[3])
+    stored = redis.call('HMGET', holds, 'held', id)
+    local function size(hold) return hold and tonumber(string.match(hold, '^%d+')) end
+    local held, ownHold = tonumber(stored[1] or '0'), size(stored[2])
 
     """
 
@@ -108,8 +110,7 @@ struct BudgetScripts: Sendable {
       if #ended > 0 then
         local released = 0
         for index, hold in ipairs(redis.call('HMGET', holds, unpack(ended))) do
-          local tokens, charged = string.match(hold or '', '^(%d+) (%d+)$')
-          if tokens then released = released + math.max(0, tokens - charged) end
+          released = released + (size(hold) or 0)
           if ended[index] == id then ownHold = false end
         end
         -- Delete first: once a script has written, Redis no longer rejects its commands for OOM.
@@ -122,27 +123,23 @@ struct BudgetScripts: Sendable {
     if held ~= 0 and inFlight == 0 then
       -- One of the keys was evicted or deleted.
       redis.call('DEL', holds)
-      held, ownHold, generation = 0, false, nil
+      held, ownHold = 0, false
     end
 
     """
 
   /// Defines:
-  /// - `hold(ownHold, ttl)`: Stores the request's hold and `held`. Both keys get the same expiry,
+  /// - `hold(tokens, ttl)`: Stores the request's hold and `held`. Both keys get the same expiry,
   ///   at most a minute after that of the longest hold.
   /// - `waitFor(tokens)`: The ms until the tokens fit, ignoring holds; -1 means never.
   private static let helpers = """
-    local function hold(ownHold, ttl)
+    local function hold(tokens, ttl)
       redis.call('ZADD', expiries, text(now + ttl), id)
-      redis.call('HSET', holds, id, ownHold, 'held', text(held))
-      if inFlight == 0 or not generation or redis.call('PTTL', expiries) < ttl then
+      -- Replicas of earlier versions expect the second number.
+      redis.call('HSET', holds, id, text(tokens) .. ' 0', 'held', text(held))
+      if inFlight == 0 or redis.call('PTTL', holds) < ttl then
         redis.call('PEXPIRE', expiries, text(ttl + 60000))
         redis.call('PEXPIRE', holds, text(ttl + 60000))
-      end
-      if not generation then
-        -- Derived from the random ID. A timestamp could repeat if the clock is set back.
-        generation = tonumber(string.sub(id, 1, 12), 16)
-        redis.call('HSET', holds, 'generation', text(generation))
       end
     end
     local function waitFor(tokens)
@@ -155,61 +152,46 @@ struct BudgetScripts: Sendable {
       end
       return 0
     end
-    local function reply(decision, tokens, charged, expiresAt)
+    local function reply(decision, wait)
       local latest, reset = last, 0
       if held > 0 then latest = current end
       if latest then reset = expiry(latest) - now end
-      local oneTokenWait = waitFor(1)
-      local wait = oneTokenWait
-      if tokens ~= 1 then wait = waitFor(tokens) end
-      return struct.pack(
-        '>ddddddddd', decision, used, held, oneTokenWait, reset, wait, charged, expiresAt,
-        generation or 0)
+      return struct.pack('>ddddd', decision, used, held, reset, wait)
     end
 
     """
 
   private static let admitting = """
-    local tokens, ttl, required = tonumber(ARGV[5]), tonumber(ARGV[6]), tonumber(ARGV[8])
+    local tokens, required = tonumber(ARGV[5]), tonumber(ARGV[8])
     -- The admission arrived after its own settlement; the caller has already timed out.
-    if ownHold then return reply(1, 1, 0, 0) end
-    if required > limit then return reply(-1, required, 0, 0) end
-    if inFlight >= tonumber(ARGV[7]) then return reply(-2, required, 0, 0) end
-    if used + held + required > limit then return reply(0, required, 0, 0) end
+    if ownHold or redis.call('EXISTS', receipt) == 1 then return reply(1, 0) end
+    local rest = math.min(limit - used, tonumber(ARGV[10]))
+    if inFlight >= tonumber(ARGV[7]) or held + required > rest then
+      return reply(0, waitFor(required))
+    end
+    local share = math.ceil(rest / tonumber(ARGV[11]))
+    tokens = math.max(tokens, math.min(tonumber(ARGV[9]), share))
     held = held + tokens
-    hold(text(tokens) .. ' 0', ttl)
-    return reply(1, 1, 0, now + ttl)
+    hold(tokens, tonumber(ARGV[6]))
+    return reply(1, 0)
+    """
+
+  private static let renewing = """
+    if ownHold then hold(ownHold, tonumber(ARGV[5])) end
+    return reply(1, 0)
     """
 
   private static let settling = """
-    local amount, priorCharge = tonumber(ARGV[5]), tonumber(ARGV[6])
-    local expiresAt, ttl = tonumber(ARGV[7]), tonumber(ARGV[8])
-    local tombstone = tonumber(ARGV[10])
-    local function book(tokens)
-      if (tokens > 0 or KEYS[4]) and record(tokens) then charge(tokens) end
-    end
-    if not ownHold and tombstone > 0 then ownHold = '0 ' .. text(priorCharge) end
-    if not ownHold then
-      -- Charge if the hold expired or the server lost it. Otherwise this is a repetition.
-      if now >= expiresAt or generation ~= tonumber(ARGV[9]) then book(amount - priorCharge) end
-      return reply(1, 1, math.max(priorCharge, amount), 0)
-    end
-    local tokens, charged = string.match(ownHold, '^(%d+) (%d+)$')
-    local before = math.max(0, tokens - charged)
-    local sum = math.max(charged, amount)
-    expiresAt, held = 0, held - before
-    if ttl >= 0 then
-      expiresAt, held = now + ttl, held + math.max(0, tokens - sum)
-      hold(tokens .. ' ' .. text(sum), ttl)
-    elseif tombstone > 0 and (tokens == '0' or sum > 0) then
-      -- Leave a tombstone: the admission may still arrive, and this settlement may be repeated.
-      hold('0 ' .. text(sum), tombstone)
-    else
+    if ownHold then
+      held = held - ownHold
       redis.call('ZREM', expiries, id)
       redis.call('HDEL', holds, id)
       redis.call('HSET', holds, 'held', text(held))
     end
-    book(amount - charged)
-    return reply(1, 1, sum, expiresAt)
+    if ARGV[6] ~= '0' and redis.call('SET', receipt, 1, 'NX', 'PX', ARGV[6]) then
+      record(tonumber(ARGV[5]))
+      charge(tonumber(ARGV[5]))
+    end
+    return reply(1, 0)
     """
 }

@@ -27,6 +27,9 @@ final class RedisTokenBudgetStore: TokenBudgetStore {
     func hash(into hasher: inout Hasher) { hasher.combine(user) }
   }
 
+  /// Longer than any settlement is retried.
+  private static let receiptLifetime = Duration.seconds(7 * 86_400)
+
   private let clients: PerEventLoop<RedisClient>
   private let configuration: Configuration
   private let scripts: BudgetScripts
@@ -46,53 +49,45 @@ final class RedisTokenBudgetStore: TokenBudgetStore {
   func admit(
     _ reservation: TokenReservation, holdFor: Duration
   ) async throws(BudgetError) -> TokenAdmission {
-    let reservation = reservation.held(for: holdFor)
-    do throws(BudgetError) {
-      let reply = try await run(
-        scripts.admit, reservation, keys: keys(of: reservation).all,
-        [
-          .integer(Int64(reservation.tokens)), .integer(holdFor.clampedMilliseconds),
-          .integer(Int64(configuration.maximumHolds)), .integer(Int64(reservation.requiredTokens)),
-        ])
-      return reply.admission(of: reservation)
-    } catch {
-      var error = error
-      if !error.mayHaveRun { error.reservation.mayBeHeldUntil = nil }
-      throw error
-    }
+    let keys = keys(of: reservation)
+    let reply = try await run(
+      scripts.admit, reservation, keys: keys.all + [keys.receipt(of: reservation)],
+      [
+        reservation.tokens, Int(holdFor.clampedMilliseconds), configuration.maximumHolds,
+        reservation.requiredTokens, reservation.worstCase, reservation.sharedRest,
+        reservation.parallelRequests,
+      ].map { .integer(Int64($0)) })
+    return reply.admission(of: reservation)
   }
 
-  func settle(
-    _ reservation: TokenReservation, used: Int, keepFor: Duration?
-  ) async throws(BudgetError) -> TokenSettlement {
-    var arguments: [RESPArgument] = [
-      .integer(Int64(Tokens.clamped(used))), .integer(Int64(reservation.charged)),
-      .integer(reservation.expiresAt), .integer(keepFor?.clampedMilliseconds ?? -1),
-      .integer(reservation.generation), .integer(reservation.tombstoneMilliseconds),
-    ]
+  func renew(_ reservation: TokenReservation, holdFor: Duration) async throws(BudgetError) {
+    _ = try await run(
+      scripts.renew, reservation, keys: keys(of: reservation).all,
+      [.integer(holdFor.clampedMilliseconds)])
+  }
+
+  @discardableResult
+  func settle(_ reservation: TokenReservation, used: Int) async throws(BudgetError) -> BudgetStatus
+  {
     let keys = keys(of: reservation)
-    var ledgerKeys: [String] = []
-    if let entry = reservation.ledgerEntry {
-      let prefix = keys.ledgerPrefix
-      arguments += RedisSpendLedger.arguments(for: entry)
-      ledgerKeys =
-        [prefix + "receipt:" + reservation.id.text] + entry.periods.map { prefix + $0.name }
-    }
-    let reply: BudgetReply
-    do throws(BudgetError) {
-      reply = try await run(scripts.settle, reservation, keys: keys.all + ledgerKeys, arguments)
-    } catch {
-      var error = error
-      if error.mayHaveRun { error.reservation.mayBeSettled = true }
-      throw error
-    }
-    // The receipt is needed only if another attempt may still arrive. Otherwise it wastes memory.
-    if let receipt = ledgerKeys.first, !reservation.mayBeSettled {
+    let receipt = keys.receipt(of: reservation)
+    let entry = reservation.ledgerEntry
+    let needsReceipt = used > 0 || entry != nil || reservation.isUnanswered
+    let arguments: [RESPArgument] = [
+      .integer(Int64(Tokens.clamped(used))),
+      .integer(needsReceipt ? Self.receiptLifetime.clampedMilliseconds : 0),
+    ]
+    let reply = try await run(
+      scripts.settle, reservation,
+      keys: keys.all + [receipt] + (entry?.periods ?? []).map { keys.ledgerPrefix + $0.name },
+      arguments + (entry.map(RedisSpendLedger.arguments) ?? []))
+    // Unless another command may still arrive, the receipt only wastes memory.
+    if needsReceipt, !reservation.isUnanswered {
       clients[clients.currentIndex].post(
         RESPCommand("DEL", .string(receipt)), timeout: configuration.timeout)
     }
-    if let entry = reservation.ledgerEntry { await listAccount(of: entry, keys) }
-    return reply.settlement(of: reservation, keepFor: keepFor)
+    if let entry { await listAccount(of: entry, keys) }
+    return reply.status(reservation.limit)
   }
 
   private func keys(of reservation: TokenReservation) -> BudgetKeys {
@@ -140,21 +135,21 @@ final class RedisTokenBudgetStore: TokenBudgetStore {
     }
     guard let reply = BudgetReply(value) else {
       throw BudgetError(
-        .unavailable, "token budgets: unexpected reply to the script '\(script.name)'",
+        "token budgets: unexpected reply to the script '\(script.name)'",
         mayHaveRun: true, reservation: reservation)
     }
     return reply
   }
 }
 
-/// The reply of `BudgetScripts`, which documents the nine numbers.
+/// The reply of `BudgetScripts`, which documents the five numbers.
 private struct BudgetReply: Sendable {
   private let numbers: [Int64]
 
   init?(_ reply: RESPValue) {
-    guard let bytes = reply.bytes, bytes.readableBytes == 9 * 8 else { return nil }
+    guard let bytes = reply.bytes, bytes.readableBytes == 5 * 8 else { return nil }
     numbers = bytes.withUnsafeReadableBytes { bytes in
-      (0..<9).map { index in
+      (0..<5).map { index in
         let bits = bytes.loadUnaligned(fromByteOffset: 8 * index, as: UInt64.self).bigEndian
         return Int64(exactly: Double(bitPattern: bits)) ?? .min
       }
@@ -164,40 +159,19 @@ private struct BudgetReply: Sendable {
 
   func admission(of reservation: TokenReservation) -> TokenAdmission {
     let status = status(reservation.limit)
-    let reason: TokenRefusal.Reason
-    switch numbers[0] {
-    case 1: return .admitted(settled(reservation), status)
-    case -1: reason = .tooLarge
-    case -2: reason = .tooManyInFlight
-    default: reason = .exhausted
+    guard numbers[0] == 1 else {
+      let wait: Duration? = numbers[4] < 0 ? nil : .milliseconds(numbers[4])
+      return .refused(TokenRefusal(status: status, retryAfter: wait))
     }
-    return .refused(
-      TokenRefusal(reason: reason, status: status, retryAfter: duration(numbers[5])))
+    var admitted = reservation
+    admitted.isHeld = true
+    return .admitted(admitted, status)
   }
 
-  func settlement(of reservation: TokenReservation, keepFor: Duration?) -> TokenSettlement {
-    let next = settled(reservation)
-    return TokenSettlement(
-      reservation: next.held(for: next.isHeld ? keepFor : nil),
-      status: status(reservation.limit))
-  }
-
-  private func settled(_ reservation: TokenReservation) -> TokenReservation {
-    var next = reservation
-    next.charged = Int(numbers[6])
-    next.expiresAt = numbers[7]
-    next.generation = numbers[8]
-    return next
-  }
-
-  private func status(_ limit: TokenLimit) -> BudgetStatus {
+  func status(_ limit: TokenLimit) -> BudgetStatus {
     BudgetStatus(
       limit: limit, used: Int(numbers[1]), held: Int(numbers[2]),
-      timeUntilAvailable: duration(numbers[3]), timeUntilReset: .milliseconds(numbers[4]))
-  }
-
-  private func duration(_ milliseconds: Int64) -> Duration? {
-    milliseconds < 0 ? nil : .milliseconds(milliseconds)
+      timeUntilReset: .milliseconds(numbers[3]))
   }
 }
 
@@ -209,14 +183,8 @@ extension BudgetError {
   ]
 
   fileprivate init(_ error: RedisError, _ script: RedisScript, _ reservation: TokenReservation) {
-    let kind: Kind =
-      switch error.kind {
-      case .cancelled: .cancelled
-      case .timedOut: .timedOut
-      default: .unavailable
-      }
     self.init(
-      kind, "token budgets: cannot \(script.name): \(error)",
+      "token budgets: cannot \(script.name): \(error)",
       mayHaveRun: error.mayHaveRun && !Self.isRejection(error), reservation: reservation)
   }
 

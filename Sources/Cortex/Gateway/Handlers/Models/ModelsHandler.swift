@@ -2,6 +2,7 @@ import Accounting
 import AgentService
 import Core
 import LLMProtocols
+import NIOHTTP1
 import Providers
 
 /// Serves `GET /v1/models` and `/v1/models/{id}` in OpenAI's or Anthropic's format, with the models
@@ -29,7 +30,7 @@ struct ModelsHandler: Sendable {
       return .json(context.usesAnthropicFormat ? ModelsPage.encoded(model) : model.openAIEntry)
     }
     let query = try ModelsQuery(context.call.query)
-    let candidates = try providers.candidates(for: nil)
+    let candidates = providers.all
     var models = try await mergedList(of: candidates, query: forwardedQuery, client)
       .filter { context.caller.mayUse($0.id) }
     models += models.filter { agents.refusal(of: $0.id, for: context.caller) == nil }.map(
@@ -50,7 +51,8 @@ struct ModelsHandler: Sendable {
   private func find(
     _ name: String, query: String?, _ client: ModelClient
   ) async throws -> ModelList.Model {
-    let candidates = try providers.candidates(for: name)
+    let candidates = try providers.candidates(
+      for: ProviderCall(method: .GET, path: "models", model: name))
     do {
       var model = try await Self.withTimeout(among: candidates) {
         try await client.model(named: name, query: query)

@@ -1,4 +1,3 @@
-import Glibc
 import LLMProtocols
 import NIOCore
 
@@ -14,6 +13,8 @@ struct MultipartForm {
 
   /// From the first boundary to the last. A provider could take what surrounds them for JSON.
   private let parts: ArraySlice<UInt8>
+  /// The contents of the parts that a provider could take for the file.
+  private(set) var files: [ArraySlice<UInt8>] = []
   private var modelRange: Range<Int>?
 
   var model: String? { modelRange.map { String(decoding: parts[$0], as: UTF8.self) } }
@@ -33,16 +34,16 @@ struct MultipartForm {
   ///   different model in it.
   init(_ body: [UInt8], contentType: String) throws(APIError) {
     let delimiter = Array("--\(try Self.boundary(contentType))".utf8)
-    guard let first = Self.position(of: delimiter, in: body, from: 0) else { throw Self.malformed }
+    guard let first = body.position(of: delimiter, from: 0) else { throw Self.malformed }
     var head = first + delimiter.count
     for _ in 0..<Self.maximumParts {
       if body[head...].starts(with: "--".utf8) {
         parts = body[first..<head + 2]
         return
       }
-      guard let next = Self.position(of: delimiter, in: body, from: head), case let end = next - 2,
+      guard let next = body.position(of: delimiter, from: head), case let end = next - 2,
         body[end..<next].elementsEqual("\r\n".utf8),
-        let headEnd = Self.position(of: Array("\r\n\r\n".utf8), in: body, from: head),
+        let headEnd = body.position(of: Array("\r\n\r\n".utf8), from: head),
         headEnd < end, headEnd - head <= Self.maximumHeaderBytes
       else { throw Self.malformed }
       if try Self.isModelPart(body[head..<headEnd]) {
@@ -52,6 +53,9 @@ struct MultipartForm {
         // Without a body, the provider's name for the model would be written among the headers.
         guard headEnd + 4 <= end else { throw Self.malformed }
         modelRange = headEnd + 4..<end
+      }
+      if Self.ascii(body[head..<headEnd]).lowercased().contains("file") {
+        files.append(body[headEnd..<end].dropFirst(4))
       }
       head = next + delimiter.count
     }
@@ -104,25 +108,5 @@ struct MultipartForm {
   /// Replaces non-ASCII bytes with `~`. A combining character could otherwise hide a separator.
   private static func ascii(_ bytes: some Collection<UInt8>) -> String {
     String(decoding: bytes.map { $0 < 0x80 ? $0 : UInt8(ascii: "~") }, as: UTF8.self)
-  }
-
-  private static func position(of pattern: [UInt8], in bytes: [UInt8], from start: Int) -> Int? {
-    bytes.withUnsafeBytes { bytes in
-      guard let base = bytes.baseAddress else { return nil }
-      var index = start
-      // Files are large, so skip from one candidate to the next with `memchr`.
-      while index + pattern.count <= bytes.count,
-        let found = memchr(base + index, Int32(pattern[0]), bytes.count - index)
-      {
-        index = UnsafeRawPointer(found) - base
-        if index + pattern.count <= bytes.count,
-          memcmp(base + index, pattern, pattern.count) == 0
-        {
-          return index
-        }
-        index += 1
-      }
-      return nil
-    }
   }
 }

@@ -17,8 +17,9 @@ struct PassthroughHandler: Sendable {
     let isEmpty =
       context.call.method == .HEAD || response.status == 204
       || response.header("content-length") == "0"
+    let isJSON = reply.isJSON || context.endpoint == .embeddings
     let isSmallEnough = reply.contentLength ?? 0 <= BufferedResponseReader.maximumBytes
-    guard response.status >= 400 || (!isEmpty && reply.isJSON && isSmallEnough) else {
+    guard response.status >= 400 || (!isEmpty && isJSON && isSmallEnough) else {
       return responder.unparsed(reply, context: context)
     }
     return try await responder.buffered(reply, context: context)

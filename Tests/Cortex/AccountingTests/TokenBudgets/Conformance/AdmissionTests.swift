@@ -15,15 +15,12 @@ import Testing
     #expect(first.status.remaining == 40)
     #expect(first.reservation?.isHeld == true)
     let second = try await fixture.admit("ann", limit, 41)
-    #expect(second.refusal?.reason == .exhausted)
     #expect(second.status == first.status)
     // Only the first request's hold is in the way.
     #expect(second.refusal?.retryAfter == .zero)
     let settled = try await fixture.settle(try #require(first.reservation), 25)
-    #expect(settled.status.used == 25)
-    #expect(settled.status.held == 0)
-    #expect(settled.reservation.charged == 25)
-    #expect(!settled.reservation.isHeld)
+    #expect(settled.used == 25)
+    #expect(settled.held == 0)
     #expect(try await fixture.admit("ann", limit, 75).status.remaining == 0)
   }
 
@@ -36,7 +33,7 @@ import Testing
     ]
     for name in names { try await fixture.use(name, limit, 100) }
     for name in names {
-      #expect(try await fixture.admit(name, limit, 1).refusal?.reason == .exhausted)
+      #expect(try await fixture.admit(name, limit, 1).refusal != nil)
     }
     // Another interval is a separate budget. Another token limit applies to the same budget.
     let longer = TokenLimit(tokens: 100, interval: .seconds(7200))
@@ -53,26 +50,23 @@ import Testing
     for estimate in [nil, 0, -7] {
       open.append(try await fixture.hold("ann", limit, estimate))
     }
-    #expect(try await fixture.admit("ann", limit).refusal?.reason == .exhausted)
+    #expect(try await fixture.admit("ann", limit).refusal != nil)
     // Requests in flight can use more than they hold.
     for reservation in open { _ = try await fixture.settle(reservation, 50) }
     let after = try await fixture.admit("ann", limit)
     #expect(after.status.used == 247)
     #expect(after.status.remaining == 0)
-    #expect(after.refusal?.reason == .exhausted)
+    #expect(after.refusal != nil)
   }
 
   @Test(arguments: StoreKind.allCases)
   func anEstimateAboveTheLimitIsNeverAdmitted(kind: StoreKind) async throws {
     let fixture = try await kind.fixture()
-    let refusal = try await fixture.admit("ann", limit, 101).refusal
-    #expect(refusal?.reason == .tooLarge)
-    #expect(refusal?.retryAfter == nil)
-    #expect(refusal?.status.timeUntilAvailable == .zero)
+    let refusal = try #require(try await fixture.admit("ann", limit, 101).refusal)
+    #expect(refusal.retryAfter == nil)
     let nothing = TokenLimit(tokens: 0, interval: .seconds(3600))
     let none = try await fixture.admit("ann", nothing)
-    #expect(none.refusal?.reason == .tooLarge)
-    #expect(none.status.timeUntilAvailable == nil)
+    #expect(try #require(none.refusal).retryAfter == nil)
     #expect(none.status.timeUntilReset == .zero)
   }
 
@@ -89,7 +83,8 @@ import Testing
     let wait = try #require(refusal.retryAfter)
     // The second charge is 45 minutes old, so it expires in 15 minutes plus part of a bucket.
     #expect((.seconds(900)...(.seconds(960))).contains(wait))
-    #expect(try #require(refusal.status.timeUntilAvailable) <= wait - .seconds(300))
+    let smaller = try await fixture.admit("ann", limit, 1).refusal
+    #expect(try #require(smaller?.retryAfter) <= wait - .seconds(300))
     try await fixture.advance(by: wait - .milliseconds(1))
     #expect(try await fixture.admit("ann", limit, 20).reservation == nil)
     try await fixture.advance(by: .milliseconds(1))
@@ -103,7 +98,7 @@ import Testing
     let fixture = try await kind.fixture()
     try await fixture.use("ann", limit, 10)
     try await fixture.advance(by: .seconds(700))
-    let status = try await fixture.use("ann", limit, 20).status
+    let status = try await fixture.use("ann", limit, 20)
     #expect((.seconds(3600)...(.seconds(3660))).contains(status.timeUntilReset))
     try await fixture.advance(by: status.timeUntilReset - .milliseconds(1))
     #expect(try await fixture.admit("ann", limit, 1000).status.used == 20)

@@ -10,42 +10,32 @@ import Testing
   func failedRequestReleasesItsHold(kind: StoreKind) async throws {
     let fixture = try await kind.fixture()
     let settlement = try await fixture.settle(try await fixture.hold("ann", limit, 100), 0)
-    #expect(settlement.status.remaining == 100)
-    #expect(settlement.status.timeUntilReset == .zero)
+    #expect(settlement.remaining == 100)
+    #expect(settlement.timeUntilReset == .zero)
   }
 
-  @Test(arguments: StoreKind.allCases)
-  func repeatedSettlementCountsOnce(kind: StoreKind) async throws {
-    let fixture = try await kind.fixture()
-    let reservation = try await fixture.hold("ann", limit, 50)
+  @Test(arguments: [StoreKind.redis6, .redis7, .redis8], [0, 3000])
+  func unansweredSettlementCountsOnce(kind: StoreKind, pause: Int) async throws {
+    let fixture = try await kind.fixture("unanswered-\(pause)")
+    var reservation = try await fixture.hold("ann", limit, 50, holdFor: .seconds(1))
+    reservation.isUnanswered = true
     for _ in 0..<3 {
-      let settlement = try await fixture.settle(reservation, 30)
-      #expect(settlement.status.used == 30)
-      #expect(settlement.status.held == 0)
-      #expect(settlement.reservation.charged == 30)
+      try await fixture.advance(by: .milliseconds(pause))
+      let status = try await fixture.settle(reservation, 30)
+      #expect(status.used == 30)
+      #expect(status.held == 0)
     }
-    // Later settlements can only raise the total.
-    let settled = try await fixture.settle(reservation, 30).reservation
-    let more = try await fixture.settle(settled, 45)
-    #expect(more.status.used == 45)
-    #expect(try await fixture.settle(more.reservation, 10).status.used == 45)
   }
 
   @Test(arguments: StoreKind.allCases)
-  func settlesIncrementally(kind: StoreKind) async throws {
+  func renewalKeepsAHoldButRevivesNone(kind: StoreKind) async throws {
     let fixture = try await kind.fixture()
-    var reservation = try await fixture.hold("ann", limit, 50, holdFor: .seconds(60))
-    for (used, held) in [(10, 40), (10, 40), (35, 15), (60, 0), (55, 0)] {
-      try await fixture.advance(by: .seconds(50))
-      let settlement = try await fixture.settle(reservation, used, keepFor: .seconds(60))
-      #expect(settlement.status.held == held)
-      #expect(settlement.status.used == max(used, reservation.charged))
-      reservation = settlement.reservation
-      #expect(reservation.isHeld)
+    let reservation = try await fixture.hold("ann", limit, 50, holdFor: .seconds(60))
+    for (seconds, held) in [(50, 50), (50, 50), (59, 50), (60, 0), (1, 0)] {
+      try await fixture.advance(by: .seconds(seconds))
+      try await fixture.store.renew(reservation, holdFor: .seconds(60))
+      #expect(try await fixture.admit("ann", limit, 101).status.held == held)
     }
-    let last = try await fixture.settle(reservation, 61)
-    #expect(last.status.used == 61)
-    #expect(!last.reservation.isHeld)
   }
 
   @Test(arguments: StoreKind.allCases)
@@ -62,13 +52,10 @@ import Testing
   func lateSettlementStillCounts(kind: StoreKind) async throws {
     let fixture = try await kind.fixture()
     let reservation = try await fixture.hold("ann", limit, 50, holdFor: .seconds(30))
-    let bucket = try await fixture.settle(reservation, 10, keepFor: .seconds(30))
     try await fixture.advance(by: .seconds(30))
-    let more = try await fixture.settle(bucket.reservation, 25, keepFor: .seconds(30))
-    #expect(more.status.used == 25)
-    #expect(more.status.held == 0)
-    #expect(!more.reservation.isHeld)
-    #expect(try await fixture.settle(more.reservation, 40).status.used == 40)
+    let status = try await fixture.settle(reservation, 25)
+    #expect(status.used == 25)
+    #expect(status.held == 0)
   }
 
   @Test(arguments: StoreKind.allCases)
@@ -76,7 +63,7 @@ import Testing
     let fixture = try await kind.fixture()
     let reservation = try await fixture.hold("ann", limit, 50, holdFor: .seconds(7200))
     try await fixture.advance(by: .seconds(7000))
-    let status = try await fixture.settle(reservation, 50).status
+    let status = try await fixture.settle(reservation, 50)
     #expect(status.used == 50)
     #expect(status.timeUntilReset >= .seconds(3600))
   }
@@ -93,7 +80,6 @@ import Testing
       var open: [TokenReservation] = []
       for _ in 0..<3 { open.append(try await fixture.hold("ann", limit)) }
       let refusal = try await fixture.admit("ann", limit).refusal
-      #expect(refusal?.reason == .tooManyInFlight)
       #expect(refusal?.retryAfter == .zero)
       #expect(try await fixture.admit("bob", limit).reservation != nil)
       _ = try await fixture.settle(open[0], 1)

@@ -15,7 +15,6 @@ import Testing
     var schedule = Schedule(seed: seed, limit: limit)
     var runner = ScheduleRunner(fixture, limit)
     var model = ExactModel()
-    var last: (TokenReservation, used: Int)?
     for step in 0..<600 {
       let next = schedule.next()
       let known = runner.reservations
@@ -29,28 +28,26 @@ import Testing
       let most = model.used(in: limit.windowMilliseconds + limit.bucketMilliseconds, now: now)
       switch next {
       case .advance: continue
-      case .admit(_, let tokens, _):
+      case .admit(_, let tokens, let worstCase, let sharedRest, let holdFor):
         let need = max(1, tokens ?? 1)
         if runner.reservations.count > known.count {
-          #expect(least + held + need <= limit.tokens, "\(index)")
-          model.admitted(runner.reservations[known.count])
-        } else if outcome.reason == .exhausted {
-          #expect(most + held + need > limit.tokens, "\(index)")
+          #expect(held + need <= min(limit.tokens - least, sharedRest), "\(index)")
+          let rest = min(limit.tokens - (try #require(outcome.status)).used, sharedRest)
+          model.admitted(
+            runner.reservations[known.count], tokens: max(need, min(worstCase, (rest + 7) / 8)),
+            until: now + holdFor.clampedMilliseconds)
+        } else if outcome.retryAfter != nil {
+          #expect(held + need > min(limit.tokens - most, sharedRest), "\(index)")
         } else {
-          #expect(outcome.reason == .tooLarge && need > limit.tokens, "\(index)")
+          #expect(need > limit.tokens, "\(index)")
         }
-      case .settle(let back, let fraction, let keepFor):
-        guard back < known.count else { continue }
-        let before = known[known.count - 1 - back]
-        last = (before, before.tokens * fraction / 100)
-        model.settled(
-          before, used: before.tokens * fraction / 100,
-          keptUntil: keepFor == nil ? nil : outcome.expiresAt, now: now)
-      case .repeatSettlement:
-        guard let last else { continue }
-        model.settled(
-          last.0, used: last.used, keptUntil: outcome.expiresAt > 0 ? outcome.expiresAt : nil,
-          now: now)
+      case .settle(let back, let fraction):
+        guard let before = known.dropLast(back).last else { continue }
+        model.settled(before, used: before.tokens * fraction / 100, now: now)
+      case .renew(let back, let holdFor):
+        guard let before = known.dropLast(back).last else { continue }
+        model.renewed(before, until: now + holdFor.clampedMilliseconds, now: now)
+        continue
       }
 
       let status = try #require(outcome.status)

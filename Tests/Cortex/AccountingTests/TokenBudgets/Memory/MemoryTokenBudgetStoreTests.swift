@@ -19,11 +19,8 @@ import Testing
     let time = ManualTime(.seconds(1_000_000))
     let store = store(time: time)
     let limit = TokenLimit(tokens: 100, interval: .seconds(3600))
-    /// Each call evicts only a few users.
     func sweep() async throws {
-      for _ in 0..<100 {
-        _ = try await store.admit("other", limit: limit, estimate: 1000, holdFor: .seconds(1))
-      }
+      _ = try await store.admit("other", limit: limit, estimate: 1000, holdFor: .seconds(1))
     }
     for number in 0..<1000 {
       let admission = try await store.admit(
@@ -31,7 +28,7 @@ import Testing
       try await store.settle(try #require(admission.reservation), used: number % 2)
     }
     #expect(store.userCount == 1000)
-    time.advance(by: MemoryTokenBudgetStore.sweepInterval)
+    time.advance(by: .seconds(10))
     try await sweep()
     #expect(store.userCount == 500)
     time.advance(by: limit.interval + limit.granularity)
@@ -49,8 +46,8 @@ import Testing
     let error = await #expect(throws: BudgetError.self) {
       try await store.admit("more", limit: limit, estimate: 1, holdFor: .seconds(30))
     }
-    #expect(error?.kind == .tooManyUsers)
-    #expect(error?.isRepeatable == true)
+    #expect(error?.message.contains("users is reached") == true)
+    #expect(error?.mayHaveRun == false)
     // Existing users are unaffected.
     let known = try await store.admit("user-3", limit: limit, estimate: 1, holdFor: .seconds(30))
     #expect(known.reservation != nil)
@@ -66,14 +63,9 @@ import Testing
     var now: Int64 = 0
     for _ in 0..<20_000 {
       now += 7
-      var reservation = TokenReservation("ann", limit: limit, estimate: 5)
-      guard
-        let expiresAt = window.admit(
-          reservation, holdFor: .seconds(1), maximumHolds: 10, now: now
-        ).reservation?.expiresAt
-      else { return #expect(Bool(false), "refused") }
-      reservation.expiresAt = expiresAt
-      _ = window.settle(reservation, used: 3, keepFor: nil, now: now)
+      let wanted = TokenReservation("ann", limit: limit, estimate: 5)
+      let admission = window.admit(wanted, holdFor: .seconds(1), maximumHolds: 10, now: now)
+      window.settle(try #require(admission.reservation), used: 3, now: now)
     }
     #expect(window.buckets.count <= TokenLimit.bucketCount + 1)
     #expect(window.held == 0)

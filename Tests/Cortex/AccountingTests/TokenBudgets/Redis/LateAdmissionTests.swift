@@ -22,11 +22,15 @@ import Testing
       try await store.admit(reservation, holdFor: holdFor)
     }
 
-    func settle(
-      _ reservation: TokenReservation, used: Int, keepFor: Duration?
-    ) async throws(BudgetError) -> TokenSettlement {
+    func renew(_ reservation: TokenReservation, holdFor: Duration) async throws(BudgetError) {
+      try await store.renew(reservation, holdFor: holdFor)
+    }
+
+    func settle(_ reservation: TokenReservation, used: Int) async throws(BudgetError)
+      -> BudgetStatus
+    {
       do throws(BudgetError) {
-        let settlement = try await store.settle(reservation, used: used, keepFor: keepFor)
+        let settlement = try await store.settle(reservation, used: used)
         successes.update { $0 += 1 }
         return settlement
       } catch {
@@ -72,7 +76,7 @@ import Testing
       try await store(client, timeout: .seconds(3)).admit(
         "ann", limit: limit, estimate: 500, holdFor: .seconds(900))
     }
-    #expect(error?.kind == .timedOut)
+    #expect(error?.message.contains("in time") == true)
     #expect(error?.mayHaveRun == true)
     return try #require(error?.reservation)
   }
@@ -81,13 +85,13 @@ import Testing
     try await withServer { server, shortTimeout, longTimeout in
       let recording = RecordingStore(store: store(shortTimeout, timeout: .milliseconds(300)))
       let settlements = DeferredSettlements(
-        store: recording, retryTimeout: .zero, retryDelay: .milliseconds(10), logger: .silent)
+        store: recording, retryTimeout: .seconds(200), retryDelay: .milliseconds(10),
+        logger: .silent)
       try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask { try await settlements.run() }
         defer { group.cancelAll() }
         try await server.pause()
         settlements.settle(try await admitWithoutReply(shortTimeout), used: 7)
-        // The retry timeout has passed after the first failure.
         try await recording.failures.first { $0 >= 1 ? () : nil }
         server.resume()
         while recording.successes.current == 0, settlements.droppedCount == 0 {
@@ -106,21 +110,14 @@ import Testing
   @Test func anAdmissionThatArrivesAfterItsSettlementHoldsNothing() async throws {
     try await withServer { _, _, client in
       let store = store(client, timeout: .seconds(60))
-      let reservation = TokenReservation("ann", limit: limit, estimate: 500)
-        .held(for: .seconds(900))
+      var reservation = TokenReservation("ann", limit: limit, estimate: 500)
+      reservation.isUnanswered = true
       // Settle twice, as if the first reply had been lost.
       for _ in 0..<2 {
-        #expect(try await store.settle(reservation, used: 7).status.used == 7)
+        #expect(try await store.settle(reservation, used: 7).used == 7)
       }
       // The admission arrives late, as if over a slower connection.
-      _ = try await client.evaluate(
-        BudgetScripts.atServerTime.admit,
-        keys: BudgetKeys(prefix: "cortex:", user: reservation.user, limit: limit).all,
-        arguments: [
-          .integer(limit.windowMilliseconds), .integer(limit.bucketMilliseconds),
-          .integer(Int64(limit.tokens)),
-          .string(reservation.id.text), .integer(500), .integer(900_000), .integer(10_000),
-        ], timeout: .seconds(60))
+      _ = try await store.admit(reservation, holdFor: .seconds(900))
       let status = try await store.admit(
         "ann", limit: limit, estimate: 1, holdFor: .seconds(60)
       ).status

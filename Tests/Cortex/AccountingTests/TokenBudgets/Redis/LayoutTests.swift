@@ -1,6 +1,7 @@
 import LLMProtocols
 import LocalServers
 import Redis
+import TestSupport
 import Testing
 
 @testable import Accounting
@@ -38,9 +39,9 @@ import Testing
     let buckets = try #require(try await redis.command("HLEN", keys[0]).integer)
     // The hash also has the fields `used`, `first` and `last`.
     #expect((60...62).contains(buckets - 3))
-    // Only the total of all holds, which is 0, and their generation remain.
+    // Only the total of all holds, which is 0, remains.
     #expect(try await redis.command("HGETALL", keys[1])["held"]?.integer == 0)
-    #expect(try await redis.command("HLEN", keys[1]).integer == 2)
+    #expect(try await redis.command("HLEN", keys[1]).integer == 1)
     #expect(try await redis.command("EXISTS", keys[2]).integer == 0)
   }
 
@@ -52,8 +53,8 @@ import Testing
     for key in BudgetKeys(prefix: "lost:", user: SHA256Hash(of: "ann"), limit: limit).all {
       try await redis.command("DEL", key)
     }
-    #expect(try await fixture.settle(first, 100).status.used == 100)
-    #expect(try await fixture.settle(second, 200).status.used == 300)
+    #expect(try await fixture.settle(first, 100).used == 100)
+    #expect(try await fixture.settle(second, 200).used == 300)
     #expect(try await fixture.admit("ann", limit, 1).status.held == 1)
   }
 
@@ -65,11 +66,10 @@ import Testing
       try await redis.command("DEL", key)
     }
     let next = try await fixture.hold("ann", limit, 40)
-    let status = try await fixture.settle(lost, 500).status
+    let status = try await fixture.settle(lost, 500)
     #expect(status.used == 500)
     #expect(status.held == 40)
-    // A repetition is still detected for a hold that was not lost.
-    for _ in 0..<2 { #expect(try await fixture.settle(next, 30).status.used == 530) }
+    #expect(try await fixture.settle(next, 30).used == 530)
   }
 
   @Test func receiptOutlivesTheHoldOnlyIfAReplyWasLost() async throws {
@@ -78,10 +78,10 @@ import Testing
     var answered = try await fixture.hold("ann", limit, 500)
     var unanswered = try await fixture.hold("ann", limit, 500)
     answered.ledgerEntry = LedgerEntry(account: "ann", row: LedgerRow(model: "m"), time: 0)
-    (unanswered.ledgerEntry, unanswered.mayBeSettled) = (answered.ledgerEntry, true)
+    (unanswered.ledgerEntry, unanswered.isUnanswered) = (answered.ledgerEntry, true)
     _ = try await fixture.settle(answered, 100)
     for _ in 0..<3 {
-      #expect(try await fixture.settle(unanswered, 20).status.used == 120)
+      #expect(try await fixture.settle(unanswered, 20).used == 120)
       try await fixture.advance(by: .seconds(601))
     }
     let prefix = "receipt:{\(unanswered.account.text)}:receipt:"
@@ -137,13 +137,26 @@ import Testing
     #expect(status.used == 0)
   }
 
+  @Test func holdsOfAnEarlierVersionExpire() async throws {
+    let redis = try redis()
+    let fixture = try await StoreFixture(redis: redis, name: "earlier")
+    let keys = BudgetKeys(prefix: "earlier:", user: SHA256Hash(of: "ann"), limit: limit).all
+    try await redis.command("HSET", keys[1], "held", "70", "generation", "5", "id", "70 0")
+    try await redis.command(
+      "ZADD", keys[2], "\(fixture.time.now.millisecondsRoundedDown + 1)", "id")
+    let reservation = try await fixture.hold("ann", limit, 5)
+    #expect(try await redis.command("HGET", keys[1], reservation.id.text).string == "5 0")
+    try await fixture.advance(by: .seconds(1))
+    #expect(try await fixture.admit("ann", limit, 1).status.held == 6)
+  }
+
   @Test func largeNumbersAreExact() async throws {
     let redis = try redis()
     let fixture = try await StoreFixture(redis: redis, name: "large")
     let limit = TokenLimit(tokens: .max, interval: .seconds(3600))
     let most = Tokens.maximumPerRequest
     for count in 1...3 {
-      let status = try await fixture.use("ann", limit, most - 1).status
+      let status = try await fixture.use("ann", limit, most - 1)
       #expect(status.used == count * (most - 1))
       #expect(status.remaining == limit.tokens - count * (most - 1))
     }

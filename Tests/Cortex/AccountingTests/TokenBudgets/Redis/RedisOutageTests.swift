@@ -36,15 +36,13 @@ import Testing
           _ = try await store.admit("someone", limit: limit, estimate: 10, holdFor: .seconds(60))
         }
       }
-      #expect(error?.kind == .unavailable)
       #expect(error?.message.contains("someone") == false)
       let reservation = try #require(error?.reservation)
       #expect(!reservation.isHeld)
       try await server.restart()
       try await client.waitUntilReady()
       let settlement = try await store.settle(reservation, used: 123)
-      #expect(settlement.status.used == 123)
-      #expect(settlement.reservation.charged == 123)
+      #expect(settlement.used == 123)
     }
   }
 
@@ -59,21 +57,20 @@ import Testing
       let admitting = await #expect(throws: BudgetError.self) {
         try await shortTimeout.admit("ann", limit: limit, estimate: 500, holdFor: .seconds(600))
       }
-      #expect(admitting?.kind == .timedOut)
+      #expect(admitting?.message.contains("in time") == true)
       #expect(admitting?.mayHaveRun == true)
       let settling = await #expect(throws: BudgetError.self) {
         try await shortTimeout.settle(try #require(known.reservation), used: 7)
       }
-      #expect(settling?.kind == .timedOut)
-      #expect(settling?.isRepeatable == true)
-      #expect(settling?.reservation.mayBeSettled == true)
+      #expect(settling?.message.contains("in time") == true)
+      #expect(settling?.reservation.isUnanswered == true)
       server.resume()
       try await client.waitUntilReady()
       // Both commands ran late. The admission succeeded, so its hold must be released.
       let reservation = try #require(admitting?.reservation)
       try await store.settle(reservation, used: 0)
       let again = try #require(settling?.reservation)
-      let status = try await store.settle(again, used: 7).status
+      let status = try await store.settle(again, used: 7)
       #expect(status.used == 7)
       #expect(status.held == 0)
     }
@@ -87,7 +84,7 @@ import Testing
       }
       task.cancel()
       let error = await #expect(throws: BudgetError.self) { try await task.value }
-      #expect(error?.kind == .cancelled)
+      #expect(error?.message.contains("cancelled") == true)
       server.resume()
     }
   }
@@ -103,9 +100,8 @@ import Testing
       let error = await #expect(throws: BudgetError.self) {
         try await store.admit("ann", limit: limit, estimate: 1, holdFor: .seconds(60))
       }
-      #expect(error?.kind == .unavailable)
       #expect(error?.message.contains("OOM") == true)
-      let status = try await store.settle(reservations[0], used: 25).status
+      let status = try await store.settle(reservations[0], used: 25)
       #expect(status.used == 25)
       #expect(status.held == 60)
       try await client.command("CONFIG", "SET", "maxmemory", "0")
@@ -122,7 +118,6 @@ import Testing
         let error = await #expect(throws: BudgetError.self) {
           try await store.admit("ann", limit: limit, estimate: 1, holdFor: .seconds(60))
         }
-        #expect(error?.kind == .unavailable)
         #expect(error?.message.contains("WRONGTYPE") == true)
         try await client.command("DEL", key)
       }
@@ -136,7 +131,7 @@ import Testing
           "ann", limit: limit, estimate: 10, holdFor: .seconds(60))
         try await client.command("SCRIPT", "FLUSH")
         let settlement = try await store.settle(try #require(admission.reservation), used: 10)
-        #expect(settlement.status.used == 10 * count)
+        #expect(settlement.used == 10 * count)
       }
     }
   }

@@ -24,9 +24,9 @@ import Testing
       try await store.settle(neverAdmitted, used: 123)
     }
     #expect(settling?.message.contains(code) == true)
-    #expect(settling?.isRepeatable == true)
+    #expect(settling?.mayHaveRun == false)
     try await undo()
-    let status = try await store.settle(neverAdmitted, used: 123).status
+    let status = try await store.settle(neverAdmitted, used: 123)
     #expect(status.used == 123)
     #expect(status.held == 0)
   }

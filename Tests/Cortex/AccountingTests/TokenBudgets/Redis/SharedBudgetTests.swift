@@ -47,13 +47,13 @@ import Testing
         let admitted = try await send(stores, 1000)
         #expect(admitted.count == 10)
         // Settle across replicas with no usage, so that the next round admits 10 again.
-        let settlements = try await withThrowingTaskGroup(of: TokenSettlement.self) { group in
+        let settlements = try await withThrowingTaskGroup(of: BudgetStatus.self) { group in
           for (number, reservation) in admitted.enumerated() {
             group.addTask { try await stores[number % 2].settle(reservation, used: 0) }
           }
           return try await group.reduce(into: []) { $0.append($1) }
         }
-        #expect(settlements.contains { $0.status.remaining == 10_000 }, "round \(round)")
+        #expect(settlements.contains { $0.remaining == 10_000 }, "round \(round)")
       }
       let sevens = try await send(stores, 700)
       #expect(sevens.count == 14)
@@ -103,7 +103,7 @@ import Testing
     try await withReplicas { stores, _ in
       let first = try await stores[0].admit(
         "ann", limit: short, estimate: 10, holdFor: .seconds(600))
-      let status = try await stores[0].settle(try #require(first.reservation), used: 10).status
+      let status = try await stores[0].settle(try #require(first.reservation), used: 10)
       #expect(status.timeUntilReset <= short.interval + short.granularity)
       try await withDeadline(.seconds(60), "the window has room again") {
         while try await stores[1].admit(

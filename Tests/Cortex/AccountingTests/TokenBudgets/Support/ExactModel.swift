@@ -11,7 +11,6 @@ struct ExactModel {
 
   struct Hold {
     let tokens: Int
-    var charged = 0
     var expiresAt: Int64
   }
 
@@ -24,30 +23,19 @@ struct ExactModel {
   }
 
   func held(now: Int64) -> Int {
-    holds.values.filter { $0.expiresAt > now }.reduce(0) { $0 + max(0, $1.tokens - $1.charged) }
+    holds.values.filter { $0.expiresAt > now }.reduce(0) { $0 + $1.tokens }
   }
 
-  mutating func admitted(_ reservation: TokenReservation) {
-    holds[reservation.id] = Hold(tokens: reservation.tokens, expiresAt: reservation.expiresAt)
+  mutating func admitted(_ reservation: TokenReservation, tokens: Int, until end: Int64) {
+    holds[reservation.id] = Hold(tokens: tokens, expiresAt: end)
   }
 
-  /// - Parameters:
-  ///   - before: The reservation passed to the store.
-  ///   - keptUntil: `nil` for a final settlement.
-  mutating func settled(
-    _ before: TokenReservation, used: Int, keptUntil: Int64?, now: Int64
-  ) {
-    var counted = before.charged
-    if var hold = holds[before.id], hold.expiresAt > now {
-      counted = hold.charged
-      hold.charged = max(hold.charged, used)
-      if let keptUntil { hold.expiresAt = keptUntil }
-      holds[before.id] = keptUntil == nil ? nil : hold
-    } else {
-      holds[before.id] = nil
-      // The hold was already settled, so this is a repetition.
-      if now < before.expiresAt { return }
-    }
-    if used > counted { charges.append(Charge(time: now, tokens: used - counted)) }
+  mutating func renewed(_ reservation: TokenReservation, until end: Int64, now: Int64) {
+    if holds[reservation.id]?.expiresAt ?? 0 > now { holds[reservation.id]?.expiresAt = end }
+  }
+
+  mutating func settled(_ reservation: TokenReservation, used: Int, now: Int64) {
+    holds[reservation.id] = nil
+    charges.append(Charge(time: now, tokens: used))
   }
 }

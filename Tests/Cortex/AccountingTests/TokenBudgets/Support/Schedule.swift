@@ -7,12 +7,11 @@ struct Schedule {
   enum Step: Sendable {
     case advance(Duration)
     /// Estimates are often close to the remaining budget.
-    case admit(user: Int, tokens: Int?, holdFor: Duration)
+    case admit(user: Int, tokens: Int?, worstCase: Int, sharedRest: Int, holdFor: Duration)
     /// Settles the reservation `back` positions before the last, with `fraction` percent of its
     /// tokens.
-    case settle(back: Int, fraction: Int, keepFor: Duration?)
-    /// Repeats the last settlement with its original reservation.
-    case repeatSettlement
+    case settle(back: Int, fraction: Int)
+    case renew(back: Int, holdFor: Duration)
   }
 
   let limit: TokenLimit
@@ -47,15 +46,18 @@ struct Schedule {
         }
       return .admit(
         user: Int.random(in: 0..<users, using: &random), tokens: tokens,
+        worstCase: .random(in: 0...limit.tokens / 4, using: &random),
+        sharedRest: .random(in: 0...limit.tokens * 4, using: &random),
         holdFor: duration(limit.windowMilliseconds / 4))
-    case 12..<19:
+    case 12..<17:
       let isOver = Int.random(in: 0..<6, using: &random) == 0
       return .settle(
         back: Int.random(in: 0..<6, using: &random),
-        fraction: Int.random(in: 0...(isOver ? 200 : 100), using: &random),
-        keepFor: Int.random(in: 0..<3, using: &random) == 0
-          ? duration(limit.windowMilliseconds / 4) : nil)
-    default: return .repeatSettlement
+        fraction: Int.random(in: 0...(isOver ? 200 : 100), using: &random))
+    default:
+      return .renew(
+        back: Int.random(in: 0..<6, using: &random), holdFor: duration(limit.windowMilliseconds / 4)
+      )
     }
   }
 }
@@ -64,17 +66,15 @@ struct Schedule {
 struct ScheduleRunner {
   /// The result of a step, in a form that is comparable between stores.
   struct Outcome: Equatable {
-    var reason: TokenRefusal.Reason?
+    var isRefused = false
     var retryAfter: Duration?
     var status: BudgetStatus?
-    var charged = 0
-    var expiresAt: Int64 = 0
   }
 
   let fixture: StoreFixture
   let limit: TokenLimit
+  /// Those that are admitted and not settled.
   private(set) var reservations: [TokenReservation] = []
-  private var last: (TokenReservation, used: Int, keepFor: Duration?)?
 
   init(_ fixture: StoreFixture, _ limit: TokenLimit) {
     self.fixture = fixture
@@ -86,35 +86,26 @@ struct ScheduleRunner {
     case .advance(let duration):
       try await fixture.advance(by: duration)
       return Outcome()
-    case .admit(let user, let tokens, let holdFor):
-      switch try await fixture.admit("user-\(user)", limit, tokens, holdFor: holdFor) {
+    case .admit(let user, let tokens, let worstCase, let sharedRest, let holdFor):
+      var wanted = TokenReservation("user-\(user)", limit: limit, estimate: tokens)
+      wanted.worstCase = worstCase
+      wanted.sharedRest = sharedRest
+      switch try await fixture.store.admit(wanted, holdFor: holdFor) {
       case .admitted(let reservation, let status):
         reservations.append(reservation)
-        return Outcome(status: status, expiresAt: reservation.expiresAt)
+        return Outcome(status: status)
       case .refused(let refusal):
-        return Outcome(
-          reason: refusal.reason, retryAfter: refusal.retryAfter, status: refusal.status)
+        return Outcome(isRefused: true, retryAfter: refusal.retryAfter, status: refusal.status)
       }
-    case .settle(let back, let fraction, let keepFor):
+    case .settle(let back, let fraction):
       guard back < reservations.count else { return Outcome() }
-      let index = reservations.count - 1 - back
-      let reservation = reservations[index]
-      let used = reservation.tokens * fraction / 100
-      last = (reservation, used, keepFor)
-      let settlement = try await fixture.settle(reservation, used, keepFor: keepFor)
-      reservations[index] = settlement.reservation
-      return Outcome(settlement)
-    case .repeatSettlement:
-      guard let last else { return Outcome() }
-      return Outcome(try await fixture.settle(last.0, last.used, keepFor: last.keepFor))
+      let reservation = reservations.remove(at: reservations.count - 1 - back)
+      return Outcome(
+        status: try await fixture.settle(reservation, reservation.tokens * fraction / 100))
+    case .renew(let back, let holdFor):
+      guard back < reservations.count else { return Outcome() }
+      try await fixture.store.renew(reservations[reservations.count - 1 - back], holdFor: holdFor)
+      return Outcome()
     }
-  }
-}
-
-extension ScheduleRunner.Outcome {
-  fileprivate init(_ settlement: TokenSettlement) {
-    status = settlement.status
-    charged = settlement.reservation.charged
-    expiresAt = settlement.reservation.expiresAt
   }
 }

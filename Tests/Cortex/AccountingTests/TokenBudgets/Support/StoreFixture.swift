@@ -61,23 +61,17 @@ struct StoreFixture: Sendable {
     return try #require(admission.reservation, sourceLocation: sourceLocation)
   }
 
-  func settle(
-    _ reservation: TokenReservation, _ used: Int, keepFor: Duration? = nil
-  ) async throws -> TokenSettlement {
-    try await store.settle(reservation, used: used, keepFor: keepFor)
+  func settle(_ reservation: TokenReservation, _ used: Int) async throws -> BudgetStatus {
+    try await store.settle(reservation, used: used)
   }
 
   /// Admits and settles `tokens` at once.
   @discardableResult
   func use(
     _ user: String = "ann", _ limit: TokenLimit, _ tokens: Int
-  ) async throws -> TokenSettlement {
+  ) async throws -> BudgetStatus {
     try await settle(try await hold(user, limit, tokens), tokens)
   }
-}
-
-extension TokenAdmission {
-  var refusal: TokenRefusal? { if case .refused(let refusal) = self { refusal } else { nil } }
 }
 
 extension TokenBudgetStore {
