@@ -80,17 +80,21 @@ final class ClusterCache: Service {
   /// All entries of the queue. Do not keep the result, or each change copies them.
   var queue: QueueSnapshot? { isQueueKnown ? update { $0.queue } : nil }
 
-  /// How many entries of a namespace wait. Nil until the queue has been listed, which never happens if
-  /// the webhook lacks the rights.
+  /// How many entries of a namespace are known to wait. Nil if the webhook lacks the rights to run the
+  /// queue.
+  ///
+  /// A replica that has no list yet must still gate Pods: the leader relies on that when it suspends a
+  /// Job whose Pod it has not seen.
   func waitingCount(in namespace: String) -> Int? {
-    isQueueKnown ? state.withLock { $0.queue.waitingCount(in: namespace) } : nil
+    if pods.isForbidden || jobs.isForbidden || priorityClasses.isForbidden { return nil }
+    return state.withLock { $0.queue.waitingCount(in: namespace) }
   }
 
   /// The Pods that have the sidecar for a key.
   func pods(of key: NamespacedKey) -> [ManagedPod] { state.withLock { $0.pods[key] } }
 
-  /// Keeps a new replica from admitting Jobs past the queue. Without the rights to list, it is ready
-  /// after a few seconds all the same, and Pods wait on their nodes.
+  /// Gives a new replica a few seconds to list the queue, or to learn that it may not. Without the
+  /// rights, Pods wait on their nodes.
   var healthCheck: HealthCheck {
     let end = time.now + .seconds(5)
     return HealthCheck("queue") { [self] in

@@ -55,6 +55,23 @@ import Testing
     #expect(seen.cache == ["a": "uid-a", "b": "uid-b2"])
   }
 
+  @Test(arguments: [(403, true), (503, false)])
+  func aRefusedListIsToldFromAFailedOne(status: Int, isForbidden: Bool) async throws {
+    try await StubAPIServer.with([.json(status, "{}")]) { client, _ in
+      let hasFailed = Observed(false)
+      let informer = Informer<String>(
+        client, .pods(label: ""), time: ManualTime(),
+        logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() },
+        onFailure: { hasFailed.update { $0 = true } }, decode: { _ in nil })
+      try await withThrowingTaskGroup(of: Void.self) { group in
+        group.addTask { try await informer.run() }
+        try await hasFailed.first { $0 ? () : nil }
+        #expect(informer.isForbidden == isForbidden)
+        group.cancelAll()
+      }
+    }
+  }
+
   @Test(arguments: ["broken", "ignored"])
   func anObjectThatIsNotDecodedLeavesTheCacheAndStopsNothing(field: String) async throws {
     let spec = #"{"\#(field)":true}"#

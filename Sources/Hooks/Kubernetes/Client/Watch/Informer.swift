@@ -63,6 +63,7 @@ package final class Informer<Object: Sendable>: Service {
   private let subscribers = Mutex<[@Sendable (Change) -> Void]>([])
   private let restart = WakeupSignal()
   private let listCount = Observed(0)
+  private let wasForbidden = Observed(false)
 
   /// Creates an informer, which does nothing until ``run()``.
   ///
@@ -80,8 +81,11 @@ package final class Informer<Object: Sendable>: Service {
     decode: @escaping @Sendable (JSONNode) throws -> Object?
   ) {
     reflector = Reflector(
-      client: client, selector: selector, time: time, logger: logger, onFailure: onFailure
-    ) { node in
+      client: client, selector: selector, time: time, logger: logger
+    ) { [wasForbidden] error in
+      wasForbidden.update { $0 = error.kind == .forbidden }
+      onFailure()
+    } decode: { node in
       func text(_ name: String) -> String { (try? node.field("metadata", name))?.string ?? "" }
       let id = ID(namespace: text("namespace"), name: text("name"))
       do {
@@ -97,6 +101,9 @@ package final class Informer<Object: Sendable>: Service {
 
   /// Whether a list has ever been completed, so that a missing object means something.
   package var isSynced: Bool { state.withLock { $0.isSynced } }
+
+  /// Whether it has no list because the API server refuses one, and not merely because that is away.
+  package var isForbidden: Bool { !isSynced && wasForbidden.current }
 
   /// Whether the cache is being compared with a new list.
   package var isListing: Bool { state.withLock { $0.unlisted != nil } }

@@ -25,7 +25,7 @@ package struct Reflector<Object: Sendable>: Sendable {
   let time: any TimeSource
   let logger: Logger
   /// Called after each failed list or watch request.
-  var onFailure: @Sendable () -> Void = {}
+  var onFailure: @Sendable (KubernetesError) -> Void = { _ in }
   let decode: @Sendable (JSONNode) throws(KubernetesError) -> Object
 
   /// The server-side timeout of a watch request, which bounds how long a dead connection goes
@@ -68,7 +68,7 @@ package struct Reflector<Object: Sendable>: Sendable {
         if error.kind != .unreachable, error.kind != .tooManyRequests { version = nil }
         // An expired version is normal, so relist at once, unless it came from a fresh list.
         if error.kind == .expired, let listedAt, start - listedAt > Self.freshListAge { continue }
-        onFailure()
+        onFailure(error)
         logger.warning(
           "\(selector.resource) could not be watched", metadata: ["reason": "\(error)"])
       }
