@@ -7,8 +7,7 @@ import ServiceLifecycle
 /// Wraps a store, and keeps the promises that Bazel expects from a remote cache.
 ///
 /// Bazel takes a cached action as a promise that it can download the outputs later, and fails if it
-/// cannot. An action whose outputs are gone is therefore missing, and a hit counts as a use of its
-/// outputs.
+/// cannot. An action whose outputs are gone is therefore missing.
 ///
 /// These rules apply only to the keys of build caches. Any other value is opaque, even if its key
 /// looks like one of Bazel's, as those of restic's packs do. In a build cache, uncached reads pass
@@ -23,32 +22,37 @@ package struct BazelCacheStore: ObjectStore {
 
   private let base: any ObjectStore
   private let rebuildableKeys: KeyPrefixes
-  private let renewer: Renewer
+  private let onAction: @Sendable (_ isHit: Bool) -> Void
   private let outputs: OutputCheck
   /// Separate from the limiter of trees, whose permits the holders of these wait for.
   private let limiter = MessageLimiter()
 
   /// - Parameters:
   ///   - rebuildableKeys: The keys of build caches.
-  ///   - hasLifecycle: Whether the store may remove values by their age, as a bucket can.
-  ///   - hasLocalCache: Whether `base` is a `CachingObjectStore`.
+  ///   - memory: How long an output counts as existing without asking `base` again. It must be zero
+  ///     for a store that evicts by use.
+  ///   - onAction: Called for each read of an action.
   package init(
-    _ base: any ObjectStore, rebuildableKeys: KeyPrefixes, hasLifecycle: Bool, hasLocalCache: Bool,
-    clock: any TimeSource = SystemTime(), logger: Logger
+    _ base: any ObjectStore, rebuildableKeys: KeyPrefixes, memory: Duration,
+    clock: any TimeSource = SystemTime(), logger: Logger,
+    onAction: @escaping @Sendable (_ isHit: Bool) -> Void = { _ in }
   ) {
     self.base = base
     self.rebuildableKeys = rebuildableKeys
-    renewer = Renewer(
-      base, keys: rebuildableKeys, hasLifecycle: hasLifecycle, clock: clock, logger: logger)
-    outputs = OutputCheck(
-      store: base, renewer: renewer, limiter: MessageLimiter(),
-      copiedKeys: hasLocalCache ? rebuildableKeys : KeyPrefixes([]), logger: logger)
+    self.onAction = onAction
+    outputs = OutputCheck(store: base, memory: memory, clock: clock, logger: logger)
   }
 
   package func read<Result: Sendable>(
     _ key: ObjectKey, _ request: ReadRequest, _ use: (ReadResult) async throws -> Result
   ) async throws -> Result {
-    guard isAction(key, request) else { return try await base.read(key, request, use) }
+    guard rebuildableKeys.contains(key) else { return try await base.read(key, request, use) }
+    guard isAction(key, request) else {
+      return try await base.read(key, request) { result in
+        if case .missing = result { outputs.blobIsGone(key) }
+        return try await use(result)
+      }
+    }
     return switch try await action(key) {
     case .missing: try await use(ReadResult(withoutContent: request.evaluate(against: nil)))
     case .buffered(let info, let bytes): try await use(ReadResult(of: bytes, info, request))
@@ -65,7 +69,11 @@ package struct BazelCacheStore: ObjectStore {
   package func head(
     _ key: ObjectKey, _ request: ReadRequest
   ) async throws(ObjectStoreError) -> HeadResult {
-    guard isAction(key, request) else { return try await base.head(key, request) }
+    guard isAction(key, request) else {
+      let result = try await base.head(key, request)
+      if result == .missing { outputs.blobIsGone(key) }
+      return result
+    }
     return switch try await action(key) {
     case .missing: request.evaluate(against: nil)
     case .buffered(let info, _), .large(let info): request.evaluate(against: info)
@@ -73,25 +81,27 @@ package struct BazelCacheStore: ObjectStore {
   }
 
   private func isAction(_ key: ObjectKey, _ request: ReadRequest) -> Bool {
-    request.cacheUse != .never && rebuildableKeys.contains(key) && BazelKey(key, as: .action) != nil
+    !request.isUncached && rebuildableKeys.contains(key) && BazelKey(key, as: .action) != nil
   }
 
   /// Reads an action, and checks its outputs.
   private func action(_ key: ObjectKey) async throws(ObjectStoreError) -> Action {
     do {
-      return try await base.read(key, ReadRequest()) { result in
+      let action: Action = try await base.read(key, ReadRequest()) { result in
         guard case .content(let info, _, let content) = result else { return .missing }
         guard info.size <= OutputList.maximumBytes else { return .large(info) }
         return try await limiter.withMessage(ofSize: info.size) {
           let bytes = try await content.collect()
-          if let list = try? OutputList(actionResult: bytes, of: key) {
-            guard try await outputs.allExist(list),
-              await renewer.use(key, info, extendsExpiry: false)
-            else { return .missing }
+          if let list = try? OutputList(actionResult: bytes, of: key),
+            try await !outputs.allExist(list)
+          {
+            return .missing
           }
           return info.size <= MessageLimiter.smallBytes ? .buffered(info, bytes) : .large(info)
         }
       }
+      if case .missing = action { onAction(false) } else { onAction(true) }
+      return action
     } catch {
       throw error as? ObjectStoreError ?? .cancelled
     }
@@ -115,7 +125,13 @@ package struct BazelCacheStore: ObjectStore {
   package func delete(
     _ key: ObjectKey, if condition: WriteCondition
   ) async throws(ObjectStoreError) {
+    defer { if rebuildableKeys.contains(key) { outputs.forgetAll() } }
     try await base.delete(key, if: condition)
+  }
+
+  package func dropCopies(below prefix: String) async {
+    outputs.forgetAll()
+    await base.dropCopies(below: prefix)
   }
 
   package func list(_ request: ListRequest) async throws(ObjectStoreError) -> ListPage {
@@ -124,11 +140,5 @@ package struct BazelCacheStore: ObjectStore {
 
   package func check() async throws(ObjectStoreError) { try await base.check() }
 
-  package func run() async throws {
-    try await withThrowingTaskGroup(of: Void.self) { group in
-      group.addTask { await renewer.run() }
-      defer { group.cancelAll() }
-      try await base.run()
-    }
-  }
+  package func run() async throws { try await base.run() }
 }

@@ -3,77 +3,105 @@ import Logging
 import NIOCore
 import ObjectStore
 
-/// Finds out whether the outputs of an action can still be served, and marks them as used.
+/// Finds out whether the outputs of an action exist. It reads only their metadata, and the lists of
+/// output directories. In a directory store, that also marks them as used.
 struct OutputCheck: Sendable {
-  /// Outputs up to this size are copied to the local cache, which then answers the next check.
-  private static let maximumCopiedBytes = 4 << 20
-  /// The most requests to the store that one check has in flight.
-  private static let concurrency = 16
+  /// What the store has confirmed.
+  private enum Fact: Hashable {
+    /// A blob's digest also fixes its size.
+    case exists(ObjectKey)
+    case hasAllFiles(tree: ObjectKey)
+  }
 
-  let store: any ObjectStore
-  let renewer: Renewer
-  let limiter: MessageLimiter
-  /// The keys whose local copies are served without asking the bucket.
-  let copiedKeys: KeyPrefixes
-  let logger: Logger
+  private let store: any ObjectStore
+  private let clock: any TimeSource
+  private let logger: Logger
+  private let facts: Confirmations<Fact>
+  private let limiter = MessageLimiter()
+  /// All checks together use fewer connections than a bucket's client has, which leaves some to others.
+  private let requests = AsyncSemaphore(concurrency: 96)
+
+  /// - Parameter memory: How long an output counts as existing without asking the store again.
+  init(store: any ObjectStore, memory: Duration, clock: any TimeSource, logger: Logger) {
+    self.store = store
+    self.clock = clock
+    self.logger = logger
+    facts = Confirmations(maximumAge: memory, clock: clock)
+  }
 
   /// - Throws: An error of the store. It must not be taken for a missing output.
   func allExist(_ outputs: OutputList) async throws -> Bool {
-    guard try await allExist(outputs.files) else { return false }
-    for tree in outputs.trees {
-      guard try await directoryExists(tree) else { return false }
-    }
-    return true
+    guard try await oldest(of: outputs.files, limit: 48, confirmFile) != nil else { return false }
+    return try await oldest(of: outputs.trees, limit: 8, confirmTree) != nil
   }
 
-  private func directoryExists(_ tree: OutputList.Blob) async throws -> Bool {
+  /// Notes that a blob is missing. If it was remembered, everything is forgotten:
+  /// directories may have it too, and what has removed it has probably removed others.
+  func blobIsGone(_ key: ObjectKey) {
+    if facts.time(of: .exists(key)) != nil { forgetAll() }
+  }
+
+  func forgetAll() { facts.forgetAll() }
+
+  /// Confirms up to `limit` blobs at once.
+  ///
+  /// - Returns: The time of the oldest confirmation, or nil if a blob is missing.
+  private func oldest(
+    of blobs: Set<OutputList.Blob>, limit: Int,
+    _ confirm: @escaping @Sendable (OutputList.Blob) async throws -> Duration?
+  ) async throws -> Duration? {
+    try await withThrowingTaskGroup(of: Duration?.self) { group in
+      defer { group.cancelAll() }
+      var oldest = clock.now
+      var waiting = blobs.makeIterator()
+      for _ in 0..<limit {
+        if let blob = waiting.next() { group.addTask { try await confirm(blob) } }
+      }
+      while let result = try await group.next() {
+        guard let time = result else { return nil }
+        oldest = min(oldest, time)
+        if let blob = waiting.next() { group.addTask { try await confirm(blob) } }
+      }
+      return oldest
+    }
+  }
+
+  private func confirmFile(_ blob: OutputList.Blob) async throws -> Duration? {
+    if let time = facts.time(of: .exists(blob.key)) { return time }
+    let start = clock.now
+    let info = try await requests.withPermit { try await store.head(blob.key, .uncached).info }
+    guard info?.size == blob.size else { return nil }
+    facts.confirm(.exists(blob.key), at: start)
+    return start
+  }
+
+  private func confirmTree(_ tree: OutputList.Blob) async throws -> Duration? {
     guard tree.size <= OutputList.maximumBytes else {
       logger.warning(
         "an output directory has too many files to check, so its action is a miss",
         metadata: ["key": "\(tree.key)"])
-      return false
+      return nil
     }
+    if let time = facts.time(of: .hasAllFiles(tree: tree.key)) { return time }
     return try await limiter.withMessage(ofSize: tree.size) {
-      let found: (info: ObjectInfo, bytes: ByteBuffer)? = try await store.read(
-        tree.key, ReadRequest(.whileLasting)
-      ) { result in
-        guard case .content(let info, _, let content) = result, info.size == tree.size else {
-          return nil
-        }
-        return (info, try await content.collect())
+      let start = clock.now
+      guard let files = try await requests.withPermit({ try await files(in: tree) }),
+        let time = try await oldest(of: files, limit: 48, confirmFile)
+      else { return nil }
+      facts.confirm(.exists(tree.key), at: start)
+      facts.confirm(.hasAllFiles(tree: tree.key), at: min(start, time))
+      return min(start, time)
+    }
+  }
+
+  /// Returns nil if the tree is missing or invalid.
+  private func files(in tree: OutputList.Blob) async throws -> Set<OutputList.Blob>? {
+    try await store.read(tree.key, .uncached) { result in
+      guard case .content(let info, _, let content) = result, info.size == tree.size else {
+        return nil
       }
-      guard let found, let outputs = try? OutputList(tree: found.bytes, of: tree.key),
-        try await allExist(outputs.files)
-      else { return false }
-      return await renewer.use(tree.key, found.info, extendsExpiry: true)
-    }
-  }
-
-  private func allExist(_ blobs: Set<OutputList.Blob>) async throws -> Bool {
-    try await withThrowingTaskGroup(of: Bool.self) { group in
-      defer { group.cancelAll() }
-      for (index, blob) in blobs.enumerated() {
-        if index >= Self.concurrency, try await group.next() == false { return false }
-        group.addTask { try await exists(blob) }
-      }
-      return try await group.allSatisfy { $0 }
-    }
-  }
-
-  private func exists(_ blob: OutputList.Blob) async throws -> Bool {
-    guard let info = try await lookUp(blob), info.size == blob.size else { return false }
-    return await renewer.use(blob.key, info, extendsExpiry: true)
-  }
-
-  private func lookUp(_ blob: OutputList.Blob) async throws -> ObjectInfo? {
-    let request = ReadRequest(.whileLasting)
-    guard blob.size <= Self.maximumCopiedBytes, copiedKeys.contains(blob.key) else {
-      return try await store.head(blob.key, request).info
-    }
-    return try await store.read(blob.key, request) { result in
-      guard case .content(let info, _, let content) = result else { return nil }
-      if info.size == blob.size { try await content.finishCopy() }
-      return info
+      let bytes = try await content.collect()
+      return try? OutputList(tree: bytes, of: tree.key).files
     }
   }
 }

@@ -35,6 +35,9 @@ package protocol ObjectStore: Service {
   /// Deletes a value. A missing key is not an error unless `condition` requires a value.
   func delete(_ key: ObjectKey, if condition: WriteCondition) async throws(ObjectStoreError)
 
+  /// Drops what this process remembers of the keys with a prefix, which another may have deleted.
+  func dropCopies(below prefix: String) async
+
   /// Returns one page of keys, in byte order.
   func list(_ request: ListRequest) async throws(ObjectStoreError) -> ListPage
 
@@ -43,6 +46,8 @@ package protocol ObjectStore: Service {
 }
 
 extension ObjectStore {
+  package func dropCopies(below prefix: String) async {}
+
   /// Deletes a value if the condition holds, and otherwise does nothing.
   package func delete(_ key: ObjectKey, onlyIf condition: WriteCondition)
     async throws(ObjectStoreError)

@@ -78,10 +78,10 @@ class Workspace:
             raise AssertionError(f"bazel {arguments[0]} ended with {done.returncode}:\n{done.stdout}")
         return done.stdout
 
-    def build(self, cache):
+    def build(self, cache, retries=0):
         """Builds from scratch, as a new machine would. Returns the number of cache hits, and the last output.
 
-        Raises AssertionError if Bazel warns, or has lost an input: it may not retry.
+        Raises AssertionError if Bazel warns, or has lost an input and needs more retries.
         """
         modules = [f"--override_module={name}={self.root / name}" for name in MODULES]
         modules += ["--registry=file:///nowhere", "--incompatible_autoload_externally="]
@@ -89,10 +89,11 @@ class Workspace:
         target = f"step{self.actions - 1}"
         output = self.run(
             "build", f"//:{target}", *modules, "--host_platform=//:host", "--platforms=//:host", "--spawn_strategy=local",
-            "--action_env=LD_LIBRARY_PATH=lib", f"--remote_cache={cache}", "--experimental_remote_cache_eviction_retries=0")
-        if "WARNING" in output:
+            "--action_env=LD_LIBRARY_PATH=lib", f"--remote_cache={cache}",
+            f"--experimental_remote_cache_eviction_retries={retries}")
+        if "WARNING" in output and not retries:
             raise AssertionError(output)
-        hits = re.search(r"(\d+) remote cache hit", output)
+        hits = re.search(r"(\d+) remote cache hit", output.rpartition("retrying the build")[2])
         return int(hits[1]) if hits else 0, (self.folder / f"bazel-bin/{target}.out").read_text()
 
 

@@ -1,4 +1,4 @@
-"""Real Bazel builds correctly, and never loses an input, while its cache loses blobs."""
+"""Real Bazel builds correctly while its cache loses blobs."""
 
 import itertools
 import os
@@ -13,11 +13,11 @@ class Bazel(ServerTest):
         self.workspace = self.enterContext(Workspace(4, source_bytes=20_000))
         self.edits = itertools.count()
 
-    def build_with_a_new_last_source(self, server):
+    def build_with_a_new_last_source(self, server, retries=0):
         """Makes Bazel download the input of the last action. Returns the number of cache hits."""
         text = f"edit {next(self.edits)}\n"
         self.workspace.edit(3, text)
-        hits, output = self.workspace.build(f"{server.url}/bazel")
+        hits, output = self.workspace.build(f"{server.url}/bazel", retries)
         expected = [f"{number}\n".rjust(20_000, ".") for number in range(3)] + ["second\n", text]
         self.assertEqual(sorted(output.splitlines(keepends=True)), sorted(expected))
         return hits
@@ -35,12 +35,12 @@ class Bazel(ServerTest):
 
     def test_a_build_succeeds_after_the_blobs_have_been_removed_from_the_bucket(self):
         store = self.enterContext(MinIO())
-        # The local cache still has the blobs, so its actions stay hits.
-        for options, hits in ([], 0), (["--cache-dir", self.folder()], 3):
+        # A replica that remembers outputs costs one retry, unless it has a copy of the one that Bazel needs.
+        for options, retries, hits in (["--build-cache-max-age", "0s"], 0, 0), ([], 1, 0), (["--cache-dir", self.folder()], 0, 3):
             bucket = store.new_bucket()
             server = self.start("--store", f"s3://{bucket}", "--build-cache-prefix", "bazel/", *options,
                                 environment=store.environment)
             self.assertEqual([self.build_with_a_new_last_source(server) for _ in range(2)], [0, 3])
             for entry in store.client.list_objects_v2(Bucket=bucket, Prefix="bazel/cas/")["Contents"]:
                 store.client.delete_object(Bucket=bucket, Key=entry["Key"])
-            self.assertEqual([self.build_with_a_new_last_source(server) for _ in range(2)], [hits, 3])
+            self.assertEqual([self.build_with_a_new_last_source(server, allowed) for allowed in (retries, 0)], [hits, 3])

@@ -46,17 +46,53 @@ class InABucket(BazelTest):
         self.replay(server, "repeat")
         self.assertEqual(self.take_requests(), [])
 
-    def test_an_action_is_served_locally_only_with_outputs_that_can_be_served(self):
+    def test_a_replica_forgets_all_outputs_when_one_turns_out_to_be_gone(self):
         warm, cold = (self.replica("--cache-dir", self.folder()) for _ in range(2))
         strict = self.replica("--cache-dir", self.folder(), "--build-cache-max-age", "0s")
         self.replay(warm, "store")
         for server in warm, strict:
-            self.replay(server, "repeat")
+            self.assertEqual({server.status("GET", action) for action in ACTIONS}, {200})
         for path in VALUES.keys() - ACTIONS:
             self.store.client.delete_object(Bucket=self.bucket, Key=f"team{path}")
         for action in ACTIONS:
             self.assertEqual([server.status("GET", action) for server in (warm, cold, strict)], [200, 404, 404])
-            self.assertEqual({warm.status("GET", output) for output in outputs(action)}, {200})
+        self.assertEqual(warm.status("GET", min(outputs(ACTIONS[0]))), 404)
+        self.assertEqual({warm.status("GET", action) for action in ACTIONS}, {404})
+        self.assertEqual([cold.metric(f'kvs_action_reads_total{{result="{result}"}}') for result in ("hit", "miss")], [0, 10])
+        self.assertEqual(strict.metric('kvs_action_reads_total{result="hit"}'), 10)
+
+    def test_a_hit_reads_no_output_file_and_writes_nothing(self):
+        writer = self.replica()
+        self.replay(writer, "store")
+        trees = {output for action in ACTIONS for output in outputs(action) if outputs(output)}
+        for options in [], ["--cache-dir", self.folder()]:
+            server = self.replica(*options)
+            self.assertEqual({server.status("GET", action) for action in ACTIONS}, {200})
+            transfers = {request.decode() for request in self.take_requests() if not request.startswith(b"HEAD")}
+            self.assertEqual(transfers, {f"GET /{self.bucket}/team{path}" for path in {*ACTIONS, *trees}})
+
+    def test_deleting_a_directory_drops_the_copies_of_each_replica_that_is_asked(self):
+        caches = [self.folder() for _ in range(2)]
+        replicas = [self.replica("--cache-dir", cache) for cache in caches]
+        self.replay(replicas[0], "store")
+        self.assertEqual(replicas[0].status("PUT", "/bazel-other/kept", b"value"), 200)
+        for server in replicas:
+            self.assertEqual({server.status("GET", path) for path in (*VALUES, "/bazel-other/kept")}, {200})
+        self.assertEqual([server.status("DELETE", "/bazel/") for server in replicas], [200, 404])
+        for server, cache in zip(replicas, caches, strict=True):
+            self.assertEqual(len([path for path in cache.glob("*/values/**/*") if path.is_file()]), 1)
+            self.assertEqual({server.status("GET", path) for path in VALUES}, {404})
+
+    def test_outside_a_prefix_a_range_costs_one_request(self):
+        server = self.replica()
+        for directory in "/backup/data/ac/", "/lfs/objects/ac/ac/", "/ac/", "/gradle/":
+            for value in VALUES[ACTIONS[0]], b"\x12" + os.urandom(64 << 10), b"\x1a" + os.urandom(16 << 20):
+                path = directory + os.urandom(32).hex()
+                self.assertEqual(server.status("PUT", path, value), 200)
+                self.take_requests()
+                self.assertEqual(server.request("GET", path, headers={"Range": "bytes=3-9"}).body, value[3:10])
+                self.assertEqual([request for request in self.take_requests() if b".http-kvs" not in request],
+                                 [f"GET /{self.bucket}/team{path}".encode()])
 
     def test_an_upload_replaces_wrong_bytes_and_starts_the_age_again(self):
         def modified():

@@ -8,6 +8,7 @@ metrics:
   kvs_connections: "Open client connections."
   kvs_store_errors_total{kind}: "Failed store operations: `full` (no space), `denied` (access refused), `unavailable` (no response), `busy` (throttling or contention), `corrupt` (invalid data) or `cancelled` (client disconnect or shutdown)."
   kvs_evictions_total: "Values evicted to stay within `--max-store-bytes` or `--max-cache-bytes`, or because the disk was full."
+  kvs_action_reads_total{result}: "Reads of Bazel's actions below a `--build-cache-prefix`: `hit`, or `miss` if the action or one of its outputs is missing."
   kvs_cache_reads_total{result}: "Reads with `--cache-dir`: `hit` (served without asking the bucket), `revalidated` (served after the bucket confirmed the copy) or `miss`."
   kvs_cache_errors_total: "Failed operations on `--cache-dir`. The reads were served from the bucket."
   kvs_tokens_file_errors_total: "Failed reloads of the tokens file."

@@ -73,6 +73,8 @@ struct WriteHandler {
     let value = try await store.head(directory, .uncached).info
     if value != nil, !access.allows(.list, directory.text, for: context) { return false }
     try access.check(.list, directory.text, for: context)
+    // Another replica may have deleted the keys already.
+    await store.dropCopies(below: directory.text)
     let keys = try await listing.allKeys(below: directory.text)
     if keys.allSatisfy({ $0 == directory }) { return false }
     // An empty value with a trailing slash is how other tools mark a directory.

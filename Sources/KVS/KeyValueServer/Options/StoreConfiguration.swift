@@ -28,9 +28,10 @@ package struct StoreConfiguration: Sendable, CustomStringConvertible {
   var maximumBytes: Int?
   /// The keys of build caches.
   var rebuildableKeys = KeyPrefixes([])
-  /// The directory of a bucket's local cache, its size limit in bytes, and how long it serves a
-  /// build cache's value without asking the bucket.
-  var cache: (directory: String, maximumBytes: Int, maximumAge: Duration)?
+  /// How long an answer of the bucket about one of those keys lasts.
+  var maximumAge = Duration.zero
+  /// The directory of a bucket's local cache, and its size limit in bytes.
+  var cache: (directory: String, maximumBytes: Int)?
 
   /// The size limit, from which OpenTofu and Terraform state locks are exempt.
   var sizeLimit: SizeLimit? {
@@ -39,6 +40,8 @@ package struct StoreConfiguration: Sendable, CustomStringConvertible {
     }
   }
 
+  /// For this long after an output is gone from the bucket, its action can still be a hit.
+  private static let outputMemory = Duration.seconds(300)
   private static let evictions = Counter(label: "kvs_evictions_total")
 
   /// The location in the syntax of `--store`, followed by a custom S3 endpoint.
@@ -64,9 +67,13 @@ package struct StoreConfiguration: Sendable, CustomStringConvertible {
     // Exports the counter before the first eviction.
     Self.evictions.increment(by: 0)
     if !prefix.isEmpty { store = PrefixedObjectStore(store, prefix: prefix) }
+    let actions = ["miss", "hit"].map {
+      Counter(label: "kvs_action_reads_total", dimensions: [("result", $0)])
+    }
     return BazelCacheStore(
       addingCache(to: store, logger: logger), rebuildableKeys: rebuildableKeys,
-      hasLifecycle: location.bucket != nil, hasLocalCache: cache != nil, logger: logger)
+      memory: min(maximumAge, Self.outputMemory), logger: logger
+    ) { actions[$0 ? 1 : 0].increment() }
   }
 
   private func addingCache(to store: any ObjectStore, logger: Logger) -> any ObjectStore {
@@ -77,7 +84,7 @@ package struct StoreConfiguration: Sendable, CustomStringConvertible {
     files.sizeLimit = SizeLimit(bytes: cache.maximumBytes) { Self.evictions.increment() }
     let counters = CacheCounters()
     return CachingObjectStore(
-      store, in: files, rebuildableKeys: rebuildableKeys, maximumAge: cache.maximumAge,
+      store, in: files, rebuildableKeys: rebuildableKeys, maximumAge: maximumAge,
       logger: logger, onEvent: counters.count)
   }
 

@@ -102,7 +102,7 @@ struct StoreOptions: ParsableArguments {
     "build-cache-max-age", .duration(in: .zero...(.seconds(6 * 3600))),
     help: """
       How long a value below a --build-cache-prefix is served from --cache-dir without asking the \
-      bucket.
+      bucket. That an output of Bazel exists is remembered for as long, but at most five minutes.
       """)
   private var maximumAge = Duration.seconds(3600)
 
@@ -112,7 +112,8 @@ struct StoreOptions: ParsableArguments {
     configuration.maximumBytes = maximumBytes
     configuration.rebuildableKeys = KeyPrefixes(buildCachePrefixes)
     guard let name = configuration.location.bucket else { return configuration }
-    configuration.cache = cacheDirectory.map { ($0, maximumCacheBytes, maximumAge) }
+    configuration.maximumAge = maximumAge
+    configuration.cache = cacheDirectory.map { ($0, maximumCacheBytes) }
     var s3 = S3Configuration(bucket: name)
     let environment = s3.environment
     s3.endpoint = endpoint ?? environment["AWS_ENDPOINT_URL_S3"] ?? environment["AWS_ENDPOINT_URL"]

@@ -14,6 +14,7 @@ extension MetricCatalog {
     "kvs_connections": "Open client connections.",
     "kvs_store_errors_total": "Failed store operations, by kind of error.",
     "kvs_evictions_total": "Values evicted to keep a directory within its size limit.",
+    "kvs_action_reads_total": "Reads of Bazel's actions, by result.",
     "kvs_cache_reads_total": "Reads through the local cache, by result.",
     "kvs_cache_errors_total": "Failed operations on the local cache's directory.",
     "kvs_tokens_file_errors_total": "Failed reloads of the tokens file.",

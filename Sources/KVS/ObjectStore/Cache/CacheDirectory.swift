@@ -74,6 +74,23 @@ final class CacheDirectory: Sendable {
     if case .failure(let error) = outcome { report(error) }
   }
 
+  /// Removes the copies whose keys have a prefix. If they cannot be listed, no copy is served again.
+  func removeAll(below prefix: String) async {
+    guard let files = state.withLock({ $0.files }) else { return }
+    var request = ListRequest(prefix: prefix, limit: ListRequest.maximumLimit)
+    repeat {
+      let page: ListPage
+      do {
+        page = try await files.list(request)
+      } catch {
+        if error.kind != .cancelled { close() }
+        return report(error)
+      }
+      for key in page.entries.compactMap({ try? ObjectKey($0.name) }) { await remove(key) }
+      request.after = page.next
+    } while request.after != nil
+  }
+
   /// Reports a failed read of a copy, and removes the copy if it is corrupt.
   func discard(_ key: ObjectKey, after error: ObjectStoreError) async {
     report(error)

@@ -25,10 +25,9 @@ package final class CachingObjectStore: ObjectStore {
   private let origin: any ObjectStore
   private let directory: CacheDirectory
   private let rebuildableKeys: KeyPrefixes
-  private let maximumAge: Duration
   private let clock: any TimeSource
   private let onEvent: @Sendable (Event) -> Void
-  private let ages: CopyAges
+  private let confirmations: Confirmations<ObjectKey>
   private let downloads: Downloads
   /// The keys of registered downloads that wait to run in the background.
   private let queue = AsyncStream.makeStream(
@@ -47,11 +46,10 @@ package final class CachingObjectStore: ObjectStore {
   ) {
     self.origin = origin
     self.rebuildableKeys = rebuildableKeys
-    self.maximumAge = maximumAge
     self.clock = clock
     self.onEvent = onEvent
     directory = CacheDirectory(configuration, clock: clock, logger: logger) { onEvent(.error) }
-    ages = CopyAges(clock: clock)
+    confirmations = Confirmations(maximumAge: maximumAge, clock: clock)
     downloads = Downloads(to: directory, clock: clock)
   }
 
@@ -60,7 +58,7 @@ package final class CachingObjectStore: ObjectStore {
   package func read<Result: Sendable>(
     _ key: ObjectKey, _ request: ReadRequest, _ use: (ReadResult) async throws -> Result
   ) async throws -> Result {
-    if request.cacheUse == .never { return try await origin.read(key, request, use) }
+    if request.isUncached { return try await origin.read(key, request, use) }
     if let result = try await readCopy(key, request) { return try await use(result) }
     if directory.acceptsCopies, downloads.begin(key) {
       onEvent(.miss)
@@ -76,14 +74,14 @@ package final class CachingObjectStore: ObjectStore {
     _ key: ObjectKey, _ request: ReadRequest
   ) async throws(ObjectStoreError) -> HeadResult {
     guard let copy = await openCopy(key) else { return try await origin.head(key, request) }
-    return request.evaluate(against: try await validate(copy, request.cacheUse))
+    return request.evaluate(against: try await validate(copy, for: request))
   }
 
   /// Returns nil unless there is a current copy.
   private func readCopy(
     _ key: ObjectKey, _ request: ReadRequest
   ) async throws(ObjectStoreError) -> ReadResult? {
-    guard let copy = await openCopy(key), try await validate(copy, request.cacheUse) == copy.info
+    guard let copy = await openCopy(key), try await validate(copy, for: request) == copy.info
     else { return nil }
     let result = ReadResult(of: copy, request)
     guard case .content(let info, let part, let content) = result else { return result }
@@ -99,11 +97,9 @@ package final class CachingObjectStore: ObjectStore {
 
   /// Returns the current metadata of a copy's key, and removes the copy if it has other metadata.
   private func validate(
-    _ copy: ValueFile, _ cacheUse: ReadRequest.CacheUse
+    _ copy: ValueFile, for request: ReadRequest
   ) async throws(ObjectStoreError) -> ObjectInfo? {
-    if cacheUse != .never, let age = ages.age(of: copy.key),
-      age < (cacheUse == .whileLasting ? maximumAge / 2 : maximumAge)
-    {
+    if !request.isUncached, confirmations.time(of: copy.key) != nil {
       onEvent(.hit)
       return copy.info
     }
@@ -119,7 +115,7 @@ package final class CachingObjectStore: ObjectStore {
   }
 
   private func confirm(_ key: ObjectKey, at time: Duration) {
-    if rebuildableKeys.contains(key) { ages.confirm(key, at: time) }
+    if rebuildableKeys.contains(key) { confirmations.confirm(key, at: time) }
   }
 
   // MARK: Downloading
@@ -198,6 +194,11 @@ package final class CachingObjectStore: ObjectStore {
     try await changing(key) { () async throws(ObjectStoreError) in
       try await origin.delete(key, if: condition)
     }
+  }
+
+  package func dropCopies(below prefix: String) async {
+    downloads.invalidate(below: prefix)
+    await directory.removeAll(below: prefix)
   }
 
   /// Runs a change, and then drops the key's copy, even after an error: the change may have run.

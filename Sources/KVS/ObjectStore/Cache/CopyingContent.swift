@@ -24,7 +24,7 @@ final class CopyingContent: ObjectContent {
 
 extension ObjectContent {
   /// Reads the rest of the value if a ``CachingObjectStore`` is copying it, so that the copy is kept.
-  package func finishCopy() async throws(ObjectStoreError) {
+  func finishCopy() async throws(ObjectStoreError) {
     guard self is CopyingContent else { return }
     while try await next() != nil {}
   }

@@ -44,6 +44,12 @@ final class Downloads: Sendable {
   /// Notes that a key may have changed, so that a running download leaves no copy.
   func invalidate(_ key: ObjectKey) { running.withLock { $0[key]?.isStale = true } }
 
+  func invalidate(below prefix: String) {
+    for key in running.withLock({ Array($0.keys) }) where key.text.utf8.starts(with: prefix.utf8) {
+      invalidate(key)
+    }
+  }
+
   func end(_ key: ObjectKey) async {
     var download = running.withLock { $0[key]?.isStale == true ? nil : $0.removeValue(forKey: key) }
     if download == nil {

@@ -5,23 +5,14 @@ package struct ReadRequest: Sendable, Hashable {
   /// `If-Range`: unless it matches, the range is ignored and the whole value is read.
   package var rangeValidator: RangeValidator?
   package var conditions: ReadConditions
-  package private(set) var cacheUse = CacheUse.whileFresh
-
-  /// When a ``CachingObjectStore`` may answer from a copy without asking its origin.
-  package enum CacheUse: Sendable {
-    case whileFresh
-    /// While the copy has half of its maximum age left, so that a later read finds it too.
-    case whileLasting
-    case never
-  }
+  /// Whether a ``CachingObjectStore`` must ask its origin.
+  package private(set) var isUncached = false
 
   /// Requests the whole value as the store itself has it now.
-  package static var uncached: ReadRequest { ReadRequest(.never) }
-
-  /// Requests the whole value.
-  package init(_ cacheUse: CacheUse) {
-    self.init()
-    self.cacheUse = cacheUse
+  package static var uncached: ReadRequest {
+    var request = ReadRequest()
+    request.isUncached = true
+    return request
   }
 
   package init(

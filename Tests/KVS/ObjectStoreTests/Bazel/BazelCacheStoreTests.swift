@@ -12,50 +12,90 @@ import Testing
 struct BazelCacheStoreTests {
   private let clock = ManualTime()
   private let action = "ac/" + String(repeating: "a", count: 64)
-  private let hour = Duration.seconds(3600)
 
   private func cache(_ store: any ObjectStore) -> BazelCacheStore {
     BazelCacheStore(
-      store, rebuildableKeys: KeyPrefixes(["ac/", "cas/"]), hasLifecycle: true,
-      hasLocalCache: store is CachingObjectStore, clock: clock,
+      store, rebuildableKeys: KeyPrefixes(["ac/", "cas/"]), memory: .seconds(300), clock: clock,
       logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
   }
 
-  /// Stores an action with one output, and returns the output's key.
-  private func putAction(in store: any ObjectStore, outputExpires: Int64? = nil) async throws
-    -> String
-  {
-    let digest = SHA256.hash(data: Array("output".utf8)).hexString
+  /// Stores an action with one output of six bytes, and returns the output's key.
+  private func putAction(
+    _ name: String? = nil, output: String = "output", in store: any ObjectStore
+  ) async throws -> String {
+    let digest = SHA256.hash(data: Array(output.utf8)).hexString
     // ActionResult { output_files { digest { hash, size_bytes: 6 } } }
-    try await store.put(action, "\u{12}\u{46}\u{12}\u{44}\u{0A}\u{40}\(digest)\u{10}\u{06}")
-    try await store.put("cas/\(digest)", "output", expires: outputExpires)
+    try await store.put(name ?? action, "\u{12}\u{46}\u{12}\u{44}\u{0A}\u{40}\(digest)\u{10}\u{06}")
+    try await store.put("cas/\(digest)", output)
     return "cas/\(digest)"
   }
 
-  @Test("A hit writes an action and its outputs again once they are half a day old")
-  func lifecycleRule() async throws {
+  @Test("A hit writes nothing, however old its outputs are")
+  func oldOutputs() async throws {
     let origin = MemoryObjectStore(clock: clock)
     let output = try await putAction(in: origin)
     let start = clock.objectTime
-    for (hours, modified) in [(11, start), (1, start + 12 * 3600), (11, start + 12 * 3600)] {
-      clock.advance(by: hour * hours)
-      #expect(try await cache(origin).text(action) != nil)
-      #expect(try await origin.get(output).value?.info.modified == modified)
-      #expect(try await origin.get(action).value?.info.modified == modified)
-    }
+    clock.advance(by: .seconds(30 * 86_400))
+    #expect(try await cache(origin).text(action) != nil)
+    #expect(try await origin.get(output).value?.info.modified == start)
+    #expect(try await origin.get(action).value?.info.modified == start)
   }
 
-  @Test("A hit starts the time to live of its outputs again")
-  func expiry() async throws {
+  @Test("An output is remembered for the stated time, which hits do not extend")
+  func memoryEnds() async throws {
     let origin = MemoryObjectStore(clock: clock)
-    let output = try await putAction(in: origin, outputExpires: clock.objectTime + 100)
-    for _ in 0..<3 {
-      clock.advance(by: .seconds(99))
-      #expect(try await cache(origin).text(action) != nil)
-      #expect(try await origin.get(output).value?.info.expires == clock.objectTime + 100)
+    let output = try await putAction(in: origin)
+    let cache = cache(origin)
+    #expect(try await cache.text(action) != nil)
+    try await origin.remove(output)
+    clock.advance(by: .seconds(299))
+    #expect(try await cache.text(action) != nil)
+    clock.advance(by: .seconds(1))
+    #expect(try await cache.get(action) == .missing)
+  }
+
+  @Test(
+    "One sign of a removal makes it forget all outputs",
+    arguments: ["GET", "HEAD", "DELETE", "directory"])
+  func forgetting(sign: String) async throws {
+    let origin = MemoryObjectStore(clock: clock)
+    let other = "ac/" + String(repeating: "b", count: 64)
+    let outputs = [
+      try await putAction(in: origin), try await putAction(other, output: "second", in: origin),
+    ]
+    let cache = cache(origin)
+    for name in [action, other] { #expect(try await cache.text(name) != nil) }
+    for output in outputs { try await origin.remove(output) }
+    // A blob that it has never seen says nothing.
+    #expect(try await cache.get("cas/" + String(repeating: "0", count: 64)) == .missing)
+    #expect(try await cache.text(other) != nil)
+    switch sign {
+    case "GET": _ = try await cache.get(outputs[0])
+    case "HEAD": _ = try await cache.head(ObjectKey(outputs[0]), ReadRequest())
+    case "DELETE": try await cache.remove(outputs[0])
+    default: await cache.dropCopies(below: "cas/")
     }
-    clock.advance(by: .seconds(100))
-    #expect(try await cache(origin).get(action) == .missing)
+    #expect(try await cache.get(other) == .missing)
+  }
+
+  @Test("Many hits share a limit on requests, and wait for a slow store without failing")
+  func concurrentHits() async throws {
+    let origin = RecordingStore(base: MemoryObjectStore(clock: clock))
+    let names = (0..<200).map { "ac/" + SHA256.hash(data: [UInt8($0)]).hexString }
+    for (number, name) in names.enumerated() {
+      _ = try await putAction(name, output: String(100_000 + number), in: origin.base)
+    }
+    try await origin.base.put("other", "value")
+    let cache = cache(origin)
+    origin.pausesHeads.update { $0 = true }
+    try await withThrowingTaskGroup(of: Bool.self) { group in
+      for name in names { group.addTask { try await cache.text(name) != nil } }
+      try await origin.requests.first { $0.count >= names.count + 96 ? () : nil }
+      #expect(try await cache.text("other") == "value")
+      #expect(origin.requests.current.count { $0 == "head" } == 96)
+      origin.pausesHeads.update { $0 = false }
+      #expect(try await group.allSatisfy { $0 })
+    }
   }
 
   @Test("A value that is too large to parse is served", arguments: ["\u{12}", "\u{1A}", "a"])
@@ -73,18 +113,14 @@ struct BazelCacheStoreTests {
     #expect(try await cache(origin).get(action) == .missing)
   }
 
-  @Test("A local copy counts only while it has half of its maximum age left")
+  @Test("A local copy of an output does not hide that other replicas lack it")
   func localCopies() async throws {
     try await withTemporaryDirectory { directory in
       let origin = MemoryObjectStore(clock: clock)
       let output = try await putAction(in: origin)
       let cache = cache(cachingStore(origin, in: directory, clock: clock))
-      #expect(try await cache.text(action) != nil)
-      try await origin.remove(output)
-      clock.advance(by: .seconds(49))
-      #expect(try await cache.text(action) != nil)
-      clock.advance(by: .seconds(1))
       #expect(try await cache.text(output) == "output")
+      try await origin.remove(output)
       #expect(try await cache.get(action) == .missing)
     }
   }
