@@ -15,6 +15,8 @@ package final class CommandInfo: Sendable {
   package let mayWrite: Bool
   /// May keep the server busy until it is killed.
   package let runsScript: Bool
+  /// Whether it is plain, and its first argument is its only key.
+  package let hasOneKey: Bool
   /// The number of words, or the negative of the minimum; 0 if unknown.
   let arity: Int
   /// How a client of a cluster should run it, such as `request_policy:all_shards`.
@@ -39,6 +41,7 @@ package final class CommandInfo: Sendable {
     isRead = name == "xread" || (kind == .plain && isReadOnly && !Self.primaryReads.contains(name))
     mayWrite = !flags.contains("readonly") && !Self.neverReplicated.contains(name)
     runsScript = name.hasPrefix("eval") || name.hasPrefix("fcall")
+    hasOneKey = kind == .plain && subcommands.isEmpty && keySpecs == [KeySpec(start: .index(1))]
   }
 
   /// Parses one element of the reply to `COMMAND`: https://redis.io/docs/latest/commands/command.

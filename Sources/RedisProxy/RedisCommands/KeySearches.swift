@@ -4,6 +4,9 @@ import NIOCore
 import Synchronization
 
 /// Recognizes the Lua scripts that look for keys. On a cluster they see only one shard.
+///
+/// A digest does not show what a script does, and a node may have got the script through another
+/// proxy. So a script counts as not loaded until this process has seen its source.
 package final class KeySearches: Sendable {
   /// A call in a script's source, such as `redis.call('keys', ARGV[1])`.
   private struct Search {
@@ -15,28 +18,62 @@ package final class KeySearches: Sendable {
   private static let commands = ["FLUSHALL", "FLUSHDB", "DBSIZE", "RANDOMKEY", "KEYS", "SCAN"]
   private static let capacity = 10_000
 
-  /// By the SHA-1 digest of their script.
-  private let scripts = Mutex<[String: [Search]]>([:])
+  /// By the SHA-1 digest of their script. It is emptied when it is full.
+  private let scripts = Mutex<[ByteBuffer: [Search]]>([:])
 
   package init() {}
 
+  /// Returns the command with zeros for each digest whose script is unknown, so that the node says
+  /// in its own words that it lacks the script.
+  package func hidingUnknownScripts(in command: ClusterCommand) -> ClusterCommand {
+    guard command.entry.runsScript || command.kind == .script else { return command }
+    var words = command.arguments.words
+    let digests =
+      switch command.entry.name {
+      case "evalsha", "evalsha_ro": words.indices.dropFirst().prefix(1)
+      case "script" where command.subcommand == "exists": words.indices.dropFirst(2)
+      default: 0..<0
+      }
+    let unknown = digests.filter { searches(ofDigest: words[$0]) == nil }
+    if unknown.isEmpty { return command }
+    for index in unknown { words[index] = ByteBuffer(repeating: UInt8(ascii: "0"), count: 40) }
+    return ClusterCommand(command.encoded(with: words.dropFirst()), entry: command.entry)
+  }
+
   /// Returns the command with which a script would search beyond its slot, if that can be seen.
   package func search(by command: ClusterCommand) -> String? {
+    guard command.entry.runsScript || command.kind == .script else { return nil }
     let words = command.arguments.words
     guard words.count > 2 else { return nil }
-    let searches: [Search]
+    let found: [Search]
     switch command.entry.name {
-    case "eval", "eval_ro": searches = inspect(words[1])
-    case "evalsha", "evalsha_ro": searches = scripts.withLock { $0[command.subcommand] } ?? []
+    case "eval", "eval_ro": found = remember(words[1])
+    case "evalsha", "evalsha_ro": found = searches(ofDigest: words[1]) ?? []
     case "script" where command.subcommand == "load":
       // A script that uses its keys may be called with a hash tag, as that of Dramatiq is.
-      let search = inspect(words[2]).first
+      let search = remember(words[2]).first
       return words[2].readableBytesView.contains("KEYS[".utf8) ? nil : search?.command
     case "function" where command.subcommand == "load":
       return inspect(words[words.count - 1]).first?.command
     default: return nil
     }
-    return searches.first { !isConfined($0, command) }?.command
+    return found.first { !isConfined($0, command) }?.command
+  }
+
+  private func searches(ofDigest digest: ByteBuffer) -> [Search]? {
+    scripts.withLock { $0[digest] ?? $0[ByteBuffer(string: String(buffer: digest).lowercased())] }
+  }
+
+  private func remember(_ source: ByteBuffer) -> [Search] {
+    let digest = ByteBuffer(
+      string: source.withUnsafeReadableBytes { Insecure.SHA1.hash(data: $0) }.hexString)
+    if let known = scripts.withLock({ $0[digest] }) { return known }
+    let searches = inspect(source)
+    scripts.withLock { scripts in
+      if scripts.count == Self.capacity { scripts = [:] }
+      scripts[digest] = searches
+    }
+    return searches
   }
 
   /// Whether the first key has a hash tag, and nothing shows that the pattern lacks it.
@@ -54,23 +91,15 @@ package final class KeySearches: Sendable {
     return patterns.allSatisfy { HashSlot.tag(of: $0) == tag }
   }
 
-  /// Finds the calls whose first argument is the quoted name of a search, and remembers the script.
+  /// Finds the calls whose first argument is the quoted name of a search.
   private func inspect(_ source: ByteBuffer) -> [Search] {
-    // Most scripts need only this, which is cheap.
-    let bytes = source.readableBytesUInt8Span
-    let quoted: [StaticString] = ["keys'", "keys\"", "scan", "flush", "dbsize", "randomkey"]
-    guard quoted.contains(where: { bytes.containsIgnoringCase($0) }) else { return [] }
     let lines = String(buffer: source).uppercased().split(whereSeparator: \.isNewline)
     let code = lines.map { $0[..<($0.firstRange(of: "--")?.lowerBound ?? $0.endIndex)] }.joined()
       .filter { !$0.isWhitespace }.replacing("'", with: "\"")
-    let searches = code.split(separator: "CALL(\"").dropFirst().compactMap { call -> Search? in
+    return code.split(separator: "CALL(\"").dropFirst().compactMap { call -> Search? in
       let name = String(call.prefix { $0 != "\"" })
       let rest = call.dropFirst(name.count).prefix { $0 != ")" }.prefix(200)
       return Self.commands.contains(name) ? Search(command: name, arguments: String(rest)) : nil
     }
-    if searches.isEmpty { return [] }
-    let digest = Insecure.SHA1.hash(data: Array(source.readableBytesView)).hexString
-    scripts.withLock { if $0.count < Self.capacity { $0[digest] = searches } }
-    return searches
   }
 }

@@ -4,8 +4,8 @@ import Redis
 /// Where a command has some of its keys. Index 0 is the command's name.
 ///
 /// See https://redis.io/docs/latest/develop/reference/key-specs.
-struct KeySpec: Sendable {
-  enum Start {
+struct KeySpec: Sendable, Equatable {
+  enum Start: Equatable {
     case index(Int)
     /// After this word. The search goes backward from a negative index, which counts from the end.
     case keyword(String, from: Int)

@@ -113,8 +113,12 @@ class Redis8(unittest.TestCase):
     def test_what_cannot_work_across_slots_says_so(self):
         raw = self.raw()
         for command in ("RENAME a b", "MSETNX a 1 b 2", "BLPOP a b 0", "EVAL x 2 a b", "WAIT 1 0", "MONITOR",
-                        "CONFIG SET hz 20", "CLIENT TRACKING ON", "PSUBSCRIBE __keyspace@0__:*"):
+                        "CONFIG SET hz 20", "CLIENT TRACKING ON", "PSUBSCRIBE __keyspace@0__:*",
+                        "SUBSCRIBE __subkeyspace@0__:a", "PSUBSCRIBE news:* *:hset"):
             self.assertRegex(raw(*command.split()), rb"^-.*(same slot|across the slots)", command)
+        self.assertRegex(raw("CLIENT", "TRACKING", "ON", "OPTIN"), rb"CLIENT TRACKING cannot.*local cache")
+        self.assertIn(b"CLIENT NO-TOUCH cannot", raw("CLIENT", "NO-TOUCH", "ON"))
+        self.assertEqual([raw("CLIENT", "x\r\n+OK")[:1], raw("PING")], [b"-", b"+PONG\r\n"])
         for transaction in ("MULTI,SET a 1,SET b 1", "WATCH b,MULTI,SET a 1", "WATCH a b,MULTI,SET a 1",
                             "MULTI,SET a 1,FLUSHALL"):
             self.assertIn(b" slot", b"".join(raw(*command.split()) for command in transaction.split(",")))
@@ -138,6 +142,21 @@ class Redis8(unittest.TestCase):
         self.assertEqual(self.client.eval("return redis.call('hkeys', KEYS[1])", 1, "keys"), [])
         self.assertEqual(self.client.eval("-- redis.call('keys')\nreturn redis.status_reply('scan')", 0), "scan")
         self.assertEqual(self.client.dbsize(), 4)
+
+    def test_a_script_has_the_same_result_through_a_proxy_that_has_not_loaded_it(self):
+        self.client.mset(dict.fromkeys(KEYS, 1))
+        delete = self.client.register_script("for _, key in ipairs(redis.call('keys', KEYS[1])) do redis.call('del', key) end")
+        read = self.client.register_script("return redis.call('get', KEYS[1])")
+        for script in delete, read:
+            self.client.script_load(script.script)
+        proxies = [self.enterContext(Proxy(self.cluster.primaries[0])) for _ in range(2)]
+        siblings = [self.enterContext(redis.Redis(port=proxy.port)) for proxy in proxies]
+        for client in self.client, siblings[0]:
+            with self.assertRaisesRegex(redis.ResponseError, "a script that calls KEYS"):
+                delete(["*"], client=client)
+            self.assertEqual(int(read(["a"], client=client)), 1)
+        self.assertEqual(read(["a"], client=siblings[1].pipeline()).execute(), [b"1"])
+        self.assertEqual(self.client.dbsize(), len(KEYS))
 
     def test_a_count_covers_all_shards_or_is_absent(self):
         for seconds, key in zip((100, 200, None), KEYS, strict=True):

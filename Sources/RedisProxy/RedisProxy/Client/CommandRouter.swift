@@ -162,9 +162,8 @@ final class CommandRouter {
       if kind == .changesMode { failCommand(.refused("NOAUTH Authentication required.")) }
       return kind == .changesMode ? .done : nil
     }
-    let router = cluster ?? ClusterRouter(client: client, cluster: nodes)
-    cluster = router
-    guard router.handles(kind, input.words(of: command)) else { return nil }
+    if cluster == nil { cluster = ClusterRouter(client: client, cluster: nodes) }
+    guard let router = cluster, router.handles(kind, input.words(of: command)) else { return nil }
     releaseUnusedDedicated()
     if writer.hasBacklog, !input.isFull { return .blocked }
     guard let command else {
@@ -309,6 +308,7 @@ final class CommandRouter {
 
   private func sessionChanged(from identity: ClientIdentity) {
     if identity != session.key.identity { writes.sampleKey = nil }
+    cluster?.endDirectRouting()
     (route.primary, route.reader) = (manager.pools[session.key]?.shared.select(), nil)
   }
 

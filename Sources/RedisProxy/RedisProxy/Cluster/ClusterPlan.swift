@@ -42,10 +42,10 @@ enum ClusterPlan {
     }
   }
 
-  private static func refusal(of name: String) -> Self {
-    .refuse(
-      error: "ERR redis-proxy: \(name) cannot work across the slots of a cluster; "
-        + "send it to a node directly")
+  private static func refusal(of name: String, remedy: String = "send it to a node directly")
+    -> Self
+  {
+    .refuse(error: "ERR redis-proxy: \(name) cannot work across the slots of a cluster; \(remedy)")
   }
 
   private static func acrossSlots(_ command: ClusterCommand) -> Self {
@@ -96,8 +96,10 @@ enum ClusterPlan {
       ("client", "unpause"), ("client", "unblock"):
       return refusal(of: "\(name) \(subcommand)".uppercased())
     case _ where unsupported.contains(name): return refusal(of: name.uppercased())
+    case ("client", "tracking") where command.kind == .changesMode:
+      return refusal(of: "CLIENT TRACKING", remedy: "turn off the client's local cache")
     case _ where command.kind == .changesMode:
-      return refusal(of: "this form of \(name.uppercased())")
+      return refusal(of: "\(name) \(subcommand.prefix(32))".uppercased())
     default: break
     }
     // https://redis.io/docs/latest/develop/reference/command-tips

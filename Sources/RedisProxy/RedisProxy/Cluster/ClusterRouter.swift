@@ -9,12 +9,10 @@ import ServiceKit
 ///
 /// Commands for different slots run concurrently. One that blocks, keeps state or concerns all
 /// shards runs alone. ``CommandRouter`` keeps the commands that only concern the session.
+///
+/// A command with one key is sent *directly*, without being split into words and without a
+/// ``SlotQueue``. As soon as anything else happens, queues take over all commands in flight.
 final class ClusterRouter {
-  private struct PendingReply {
-    var bytes: ByteBuffer?
-    let isSuppressed: Bool
-  }
-
   /// While a client holds or expects more bytes than this, its further commands wait.
   private static let pipelineBytes = 1 << 20
 
@@ -26,10 +24,14 @@ final class ClusterRouter {
   private let worker: ProxyWorker
   private let manager: UpstreamManager
   private let cluster: Cluster
+  private let total: ReplyBacklog.Total
   private lazy var transaction = ClusterTransaction(router: self, cluster: cluster)
   // Every command changes these two, and never re-entrantly.
   @exclusivity(unchecked) private var queues: [Int: SlotQueue] = [:]
   @exclusivity(unchecked) private var replies = CircularBuffer<PendingReply>(initialCapacity: 1)
+  private var primaries = PrimaryConnections()
+  /// The direct commands in flight that no queue has taken over.
+  private var directCount = 0
   private var writtenReplies = 0
   private var readYourWrites = ReadYourWrites()
   /// Whether the command in flight must end before the next one starts.
@@ -46,10 +48,11 @@ final class ClusterRouter {
     self.cluster = cluster
     worker = client.worker
     manager = worker.manager
+    total = worker.registry.bufferedReplies
     subscriber = ClusterSubscriber(client: client, cluster: cluster)
   }
 
-  deinit { worker.registry.bufferedReplies.add(-heldBytes) }
+  deinit { total.add(-heldBytes) }
 
   /// The client's user, protocol version and database.
   var settings: UpstreamKey { client.router.session.key }
@@ -71,15 +74,21 @@ final class ClusterRouter {
   func start(_ bytes: ByteBuffer, index: Int) -> Bool {
     let expectedBytes = heldBytes + replies.count * expectedReplyBytes
     if !replies.isEmpty, isRunningAlone || expectedBytes > Self.pipelineBytes { return false }
-    let command = ClusterCommand(bytes, entry: manager.table.entries[index])
+    let entry = manager.table.entries[index]
+    let mayUseReplica =
+      manager.splitsReads && entry.isRead && !readYourWrites.needsPrimary(at: manager.cachedNow)
+    if !mayUseReplica, sendDirectly(bytes, entry) {
+      manager.metrics.count(index, .primary)
+      return true
+    }
+    let command = ClusterCommand(bytes, entry: entry)
     let runsAlone = !canPipeline(command)
     guard replies.isEmpty || !runsAlone else { return false }
     isRunningAlone = runsAlone
-    let usesReplica =
-      manager.splitsReads && command.entry.isRead && !runsAlone
-      && !readYourWrites.needsPrimary(at: manager.cachedNow)
+    let usesReplica = mayUseReplica && !runsAlone
     manager.metrics.count(index, usesReplica ? .reader : .primary)
-    let reply = reserveReply(to: command)
+    let pending = reserveReply(to: bytes, entry, size: command.memorySize)
+    let reply = { [self, client] in if client.isActive { fill(pending, with: $0) } }
     if cluster.map.shards.isEmpty || !cluster.knows(command.entry) {
       isRunningAlone = true
       runOnceKnown(command, until: manager.now + manager.options.connectTimeout, reply)
@@ -114,17 +123,20 @@ final class ClusterRouter {
 
   func submit(_ request: SlotRequest) {
     guard client.isActive else { return }
-    let slot = request.part.slot
+    if directCount > 0 { endDirectRouting() }
+    queue(of: request.part.slot).append(request)
+  }
+
+  private func queue(of slot: Int) -> SlotQueue {
     let queue = queues[slot] ?? SlotQueue(slot: slot, cluster: cluster, client: client)
     queues[slot] = queue
-    queue.append(request)
+    return queue
   }
 
   func removeQueue(of slot: Int) { queues[slot] = nil }
 
   /// Counts memory toward the limit for all clients, and closes this one if it takes too much.
   func hold(bytes: Int) {
-    let total = worker.registry.bufferedReplies
     heldBytes += bytes
     total.add(bytes)
     guard bytes > 0, heldBytes > Self.pipelineBytes,
@@ -139,7 +151,8 @@ final class ClusterRouter {
     else { return false }
     if !command.keys.isEmpty || command.entry.name == "ping" { return true }
     // A message often announces the writes that precede it.
-    return command.entry.name == "publish" && queues.keys.allSatisfy { $0 == HashSlot.keyless }
+    return command.entry.name == "publish" && directCount == 0
+      && queues.keys.allSatisfy { $0 == HashSlot.keyless }
   }
 
   /// Runs a command once the cluster's slots and its command table have been read.
@@ -164,6 +177,7 @@ final class ClusterRouter {
     _ command: ClusterCommand, usesReplica: Bool, _ reply: @escaping (ByteBuffer) -> Void
   ) {
     if subscriber.takesAllCommands { return subscriber.run(command, reply: reply) }
+    let command = worker.registry.keySearches.hidingUnknownScripts(in: command)
     if case .transaction = command.kind { return transaction.run(command, reply: reply) }
     if transaction.isOpen { return transaction.run(command, reply: reply) }
     if ClusterSubscriber.handles(command.entry) { return subscriber.run(command, reply: reply) }
@@ -176,11 +190,7 @@ final class ClusterRouter {
     var mode: SlotRequest.Mode = command.entry.isRead ? .read(mayUseReplica: usesReplica) : .write
     if isBlocked || command.kind == .urgent { mode = .dedicated }
     switch plan(command) {
-    case .forward:
-      let part = ClusterPlan.Part(slot: command.slot, bytes: command.bytes, keys: command.keys)
-      let request = SlotRequest(part, mode, completion: reply)
-      request.runsScript = command.entry.runsScript
-      submit(request)
+    case .forward: submit(SlotRequest(command, mode, completion: reply))
     case .split(let parts, let merge): submit(parts, mode, merge: merge, reply)
     case .refuse(let error): reply(ByteBuffer(error: error))
     }
@@ -195,7 +205,7 @@ final class ClusterRouter {
     for (index, part) in parts.enumerated() {
       submit(
         SlotRequest(part, mode) { [self] result in
-          results[index] = result
+          results[index] = ByteBuffer(copying: result)
           hold(bytes: result.readableBytes)
           missing -= 1
           guard missing == 0, client.isActive else { return }
@@ -206,36 +216,101 @@ final class ClusterRouter {
     }
   }
 
+  // MARK: Direct commands
+
+  /// Returns false if the command needs a queue.
+  private func sendDirectly(_ bytes: ByteBuffer, _ entry: CommandInfo) -> Bool {
+    guard entry.hasOneKey, queues.isEmpty, !transaction.isOpen, !subscriber.takesAllCommands,
+      let slot = HashSlot.ofFirstArgument(of: bytes)
+    else { return false }
+    guard let connection = primaries.connection(for: slot, in: cluster) else {
+      if directCount == 0 { primaries.update(from: cluster, settings: settings) }
+      return false
+    }
+    isRunningAlone = false
+    directCount += 1
+    let pending = reserveReply(to: bytes, entry, size: bytes.readableBytes + 256)
+    pending.directConnection = connection
+    connection.send(bytes) { [self, client] in
+      if client.isActive { receive($0, for: pending) }
+      pending.receive = nil
+    }
+    return true
+  }
+
+  private func receive(_ outcome: RequestConnection.Outcome, for pending: PendingReply) {
+    if pending.receive == nil, case .reply(let reply) = outcome, !reply.isError {
+      pending.directConnection = nil
+      directCount -= 1
+      manager.metrics.replied(.primary, after: manager.cachedNow - pending.startedAt)
+      return fill(pending, with: reply)
+    }
+    if directCount > 0 { endDirectRouting() }
+    pending.receive?(outcome)
+  }
+
+  /// Hands the direct commands in flight over to queues. Call it when the client's settings change.
+  func endDirectRouting() {
+    primaries = PrimaryConnections()
+    directCount = 0
+    for pending in replies {
+      guard let connection = pending.directConnection.take() else { continue }
+      let command = ClusterCommand(pending.command, entry: pending.entry)
+      let request = SlotRequest(
+        command, command.entry.isRead ? .read(mayUseReplica: false) : .write
+      ) {
+        [self] in fill(pending, with: $0)
+      }
+      pending.receive = queue(of: command.slot).expect(
+        request, on: connection, since: pending.startedAt)
+    }
+  }
+
   // MARK: Replies
 
-  /// Takes the next position among the replies, and returns the function that fills it.
-  private func reserveReply(to command: ClusterCommand) -> (ByteBuffer) -> Void {
-    let number = writtenReplies + replies.count
-    let size = command.memorySize
-    replies.append(PendingReply(isSuppressed: client.router.suppressesNextReply()))
+  /// Takes the next position among the replies.
+  private func reserveReply(to command: ByteBuffer, _ entry: CommandInfo, size: Int) -> PendingReply
+  {
+    let client = client
+    let pending = PendingReply(
+      to: command, entry: entry, size: size, isSuppressed: client.router.suppressesNextReply(),
+      now: manager.cachedNow)
+    replies.append(pending)
     client.writer.expectWholeReply()
-    if worker.tracksWrites, !command.entry.isRead { readYourWrites.wrote(number + 1) }
+    if worker.tracksWrites, !entry.isRead { readYourWrites.wrote(writtenReplies + replies.count) }
     hold(bytes: size)
-    return { [self, client] reply in
-      guard client.isActive else { return }
-      replies[offset: number - writtenReplies].bytes = reply
-      expectedReplyBytes = max(reply.readableBytes, expectedReplyBytes * 7 / 8)
-      hold(bytes: reply.readableBytes - size)
-      client.scheduleFlush()
-    }
+    return pending
+  }
+
+  private func fill(_ pending: PendingReply, with reply: ByteBuffer) {
+    // Behind a slow reply, this one would retain a whole receive buffer for long.
+    let isHeldUp =
+      replies.first.map { manager.cachedNow - $0.startedAt > .milliseconds(20) } == true
+    pending.bytes = isHeldUp ? ByteBuffer(copying: reply) : reply
+    expectedReplyBytes = max(reply.readableBytes, expectedReplyBytes * 7 / 8)
+    hold(bytes: reply.readableBytes)
+    client.scheduleFlush()
   }
 
   /// Writes the replies that no earlier one is missing for.
   func writeReplies() {
-    var output = ByteBuffer()
     var count = 0
-    while let bytes = replies.first?.bytes {
+    var size = 0
+    var commandSizes = 0
+    while count < replies.count, let length = replies[offset: count].bytes?.readableBytes {
       count += 1
-      hold(bytes: -bytes.readableBytes)
-      if replies.removeFirst().isSuppressed { continue }
-      if output.readableBytes == 0 { output = bytes } else { output.writeImmutableBuffer(bytes) }
+      size += length
     }
     guard count > 0 else { return }
+    var output = ByteBuffer()
+    if count > 1 { output.reserveCapacity(size) }
+    for _ in 0..<count {
+      let reply = replies.removeFirst()
+      commandSizes += reply.commandSize
+      guard let bytes = reply.bytes, !reply.isSuppressed else { continue }
+      if count == 1 { output = bytes } else { output.writeImmutableBuffer(bytes) }
+    }
+    hold(bytes: -size - commandSizes)
     writtenReplies += count
     isBlocked = false
     readYourWrites.completed(writtenReplies, now: manager.cachedNow, lasting: worker.readYourWrites)

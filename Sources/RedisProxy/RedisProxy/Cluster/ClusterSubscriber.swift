@@ -36,19 +36,29 @@ final class ClusterSubscriber {
     entry.kind == .changesMode && families[entry.name] != nil
   }
 
+  /// Whether a name can match a channel of the form `__KIND@DATABASE__:…`. Each node sends only its
+  /// own events there, and newer servers add kinds.
+  static func mayGetNotifications(_ name: ByteBuffer, isPattern: Bool) -> Bool {
+    let literal = name.readableBytesView.prefix { !isPattern || !#"*?[\"#.utf8.contains($0) }
+    let hasWildcard = literal.count < name.readableBytes
+    guard literal.starts(with: "__".utf8) else {
+      return hasWildcard && "__".utf8.starts(with: literal)
+    }
+    let next = literal.dropFirst(2).first { !("a"..."z").contains(Unicode.Scalar($0)) }
+    return next.map { $0 == UInt8(ascii: "@") } ?? hasWildcard
+  }
+
   /// Runs a command. None may be in flight.
   func run(_ command: ClusterCommand, reply: @escaping (ByteBuffer) -> Void) {
     let names = command.arguments.words.dropFirst()
     let family = Self.families[command.entry.name]
-    let prefixes = family == "psubscribe" ? ["__key"] : ["__keyspace@", "__keyevent@"]
     if family == command.entry.name,
-      names.contains(where: { name in
-        prefixes.contains { name.readableBytesView.starts(with: $0.utf8) }
-      })
+      names.contains(where: { Self.mayGetNotifications($0, isPattern: family == "psubscribe") })
     {
       let error =
-        "ERR redis-proxy: keyspace notifications cannot work across the slots of a cluster"
-      return reply(ByteBuffer(error: "\(error); subscribe at each node directly"))
+        "ERR redis-proxy: keyspace notifications cannot work across the slots of a cluster; subscribe "
+        + "at each node directly, or begin the pattern with text that excludes them, as in app:*"
+      return reply(ByteBuffer(error: error))
     }
     if family == nil, !command.keys.isEmpty {
       // The node might redirect the command instead of refusing it.

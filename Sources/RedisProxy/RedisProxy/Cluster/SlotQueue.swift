@@ -104,11 +104,17 @@ final class SlotQueue {
 
   private func send(_ request: SlotRequest, on connection: RequestConnection?) {
     guard let connection else { return takeBack(request, .tryAgain) }
+    request.send(on: connection, expect(request, on: connection, since: client.manager.cachedNow))
+  }
+
+  /// Counts a request as in flight, and returns the function that must get its outcome.
+  func expect(_ request: SlotRequest, on connection: RequestConnection, since start: NIODeadline)
+    -> (RequestConnection.Outcome) -> Void
+  {
     inFlight += 1
     latest = (request, connection)
     let manager = client.manager
-    let start = manager.cachedNow
-    request.send(on: connection) { [self] outcome in
+    return { [self] outcome in
       inFlight -= 1
       if inFlight == 0 { latest = nil }
       let duration = manager.cachedNow - start

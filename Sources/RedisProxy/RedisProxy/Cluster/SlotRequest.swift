@@ -1,5 +1,6 @@
 import NIOCore
 import Redis
+import RedisCommands
 import RedisTopology
 import RedisUpstream
 
@@ -23,7 +24,7 @@ final class SlotRequest {
   /// Called before ``completion`` if the reply is the proxy's, because no node has given one.
   var onFailure: (() -> Void)?
   /// Whether a script runs, which can return any error.
-  var runsScript = false
+  private var runsScript = false
   /// Where the next attempt must go, and whether `ASKING` precedes it.
   var redirect: (node: NodeAddress, isAsking: Bool)?
   var failedAttempts = 0
@@ -34,6 +35,16 @@ final class SlotRequest {
     self.part = part
     self.mode = mode
     self.completion = completion
+  }
+
+  /// A request for a command whose keys are all in one slot.
+  convenience init(
+    _ command: ClusterCommand, _ mode: Mode, completion: @escaping (ByteBuffer) -> Void
+  ) {
+    self.init(
+      .init(slot: command.slot, bytes: command.bytes, keys: command.keys), mode,
+      completion: completion)
+    runsScript = command.entry.runsScript
   }
 
   var isRead: Bool { if case .read = mode { true } else { false } }

@@ -23,7 +23,9 @@ package final class NodePool {
   /// The configured address. All nodes have its TLS settings and credentials.
   private let seed: RedisAddress
   private var all: [ObjectIdentifier: RequestConnection] = [:]
-  private var shared: [Key: RequestConnection] = [:]
+  private var shared: [Key: RequestConnection] = [:] { didSet { version += 1 } }
+  /// Grows whenever a shared connection is added or removed.
+  private(set) var version = 0
   package private(set) var idle: [RequestConnection] = []
   private var failures: [NodeAddress: (time: NIODeadline, since: NIODeadline, reason: String)] = [:]
   /// The connections that close after their last reply or the end of their lease.
@@ -62,6 +64,13 @@ package final class NodePool {
     if let connection = shared[key] { return connection.isSilent ? nil : connection }
     shared[key] = open(node, settings)
     return shared[key]
+  }
+
+  /// Returns the shared connection, without opening one.
+  package func existingConnection(to node: NodeAddress, _ settings: UpstreamKey)
+    -> RequestConnection?
+  {
+    shared[Key(node: node, settings: settings)]
   }
 
   /// Returns nil if the node has just failed. Close the connection, or ``release(_:)`` it.

@@ -15,8 +15,8 @@ package struct SlotMap {
   private(set) var members: Set<NodeAddress> = []
   /// The highest configuration epoch. Every failover raises it.
   package private(set) var epoch = 0
-  /// The index in `shards` for each slot.
-  private var owners = [Int?](repeating: nil, count: HashSlot.count)
+  /// The index in `shards` for each slot. It is narrow, so that the table stays in the CPU's cache.
+  private var owners = [UInt16?](repeating: nil, count: HashSlot.count)
 
   init() {}
 
@@ -34,14 +34,14 @@ package struct SlotMap {
       let index = indexOfShard(primary)
       shards[index].replicas = range.dropFirst(3).compactMap { Self.address($0, sender) }
       members.formUnion([primary] + shards[index].replicas)
-      for slot in first...last { owners[Int(slot)] = index }
+      for slot in first...last { owners[Int(slot)] = UInt16(exactly: index) }
     }
     for line in nodes.split(whereSeparator: \.isNewline) { addMember(line, sender) }
   }
 
   /// The lowest slot of each shard, in ascending order.
   package var firstSlots: [Int] {
-    var seen: Set<Int> = []
+    var seen: Set<UInt16> = []
     return rangeStarts.filter { slot in owners[slot].map { seen.insert($0).inserted } ?? false }
   }
 
@@ -51,10 +51,14 @@ package struct SlotMap {
     return FNV1a.hash64(ranges.joined(separator: " ").utf8)
   }
 
-  package func shard(of slot: Int) -> Shard? { owners[slot].map { shards[$0] } }
+  package func shard(of slot: Int) -> Shard? { shardIndex(of: slot).map { shards[$0] } }
+
+  package func shardIndex(of slot: Int) -> Int? { owners[slot].map(Int.init) }
 
   /// Applies a `MOVED` reply.
-  mutating func move(_ slot: Int, to primary: NodeAddress) { owners[slot] = indexOfShard(primary) }
+  mutating func move(_ slot: Int, to primary: NodeAddress) {
+    owners[slot] = UInt16(exactly: indexOfShard(primary))
+  }
 
   private var rangeStarts: [Int] {
     owners.indices.filter { $0 == 0 || owners[$0] != owners[$0 - 1] }

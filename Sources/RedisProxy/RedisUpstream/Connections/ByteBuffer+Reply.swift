@@ -17,9 +17,11 @@ extension ByteBuffer {
 
   package init(error: String) { self.init(reply: .simpleError(error)) }
 
+  package var isError: Bool { getInteger(at: readerIndex) == UInt8(ascii: "-") }
+
   /// The code and the message of an error; nil for any other reply.
   package var errorText: String? {
-    guard getInteger(at: readerIndex) == UInt8(ascii: "-") else { return nil }
+    guard isError else { return nil }
     return getString(at: readerIndex + 1, length: readableBytes - 3)
   }
 

@@ -12,7 +12,7 @@ struct ReplyAssembler {
   /// - Parameter limit: The size in bytes above which a reply is replaced by an error.
   init(limit: Int) { self.limit = limit }
 
-  /// Returns the replies that end in `received`.
+  /// Returns the replies that end in `received`. Those that also begin in it share its storage.
   mutating func append(_ received: ByteBuffer) throws(RESPScanError) -> [ByteBuffer] {
     let buffer = framer.prependPartialLine(to: received)
     let bytes = buffer.readableBytesUInt8Span
@@ -24,14 +24,18 @@ struct ReplyAssembler {
         framer.keepPartialLine(buffer.slice(offsets: start..<bytes.count))
         break
       }
-      add(buffer.slice(offsets: start..<end))
-      if isComplete { replies.append(takeReply()) }
+      let piece = buffer.slice(offsets: start..<end)
+      if isComplete, partial?.readableBytes == 0, piece.readableBytes <= limit {
+        replies.append(piece)
+      } else {
+        add(piece)
+        if isComplete { replies.append(takeReply()) }
+      }
       start = end
     }
     return replies
   }
 
-  /// Copies the piece, so that a reply that has to wait does not retain the receive buffer.
   private mutating func add(_ piece: ByteBuffer) {
     if let count = partial?.readableBytes, count + piece.readableBytes > limit { partial = nil }
     partial?.writeImmutableBuffer(piece)

@@ -20,6 +20,9 @@ package final class RequestConnection: ChannelInboundHandler, RemovableChannelHa
     case lost
   }
 
+  /// A bare function would need another allocation in a generic collection.
+  private struct Waiter { let receive: (Outcome) -> Void }
+
   private enum State {
     case opening(UpstreamHandshake?)
     case open
@@ -48,7 +51,7 @@ package final class RequestConnection: ChannelInboundHandler, RemovableChannelHa
   private var state: State
   private var context: ChannelHandlerContext?
   private var outbound = ByteBuffer()
-  private var waiters = CircularBuffer<(Outcome) -> Void>()
+  private var waiters = CircularBuffer<Waiter>()
   private var assembler: ReplyAssembler
 
   /// - Parameter handshake: Nil for monitoring: commands are sent as soon as the socket is
@@ -77,7 +80,7 @@ package final class RequestConnection: ChannelInboundHandler, RemovableChannelHa
   /// - Parameter completion: Called once, in the order of the commands, and never within this call.
   ///   If it is nil, the replies go to ``onUnsolicited``.
   package func send(_ command: ByteBuffer, _ completion: ((Outcome) -> Void)?) {
-    if let completion { waiters.append(completion) }
+    if let completion { waiters.append(Waiter(receive: completion)) }
     lastUse = manager.cachedNow
     if outbound.readableBytes == 0 {
       manager.eventLoop.assumeIsolated().execute { [self] in flush() }
@@ -102,7 +105,7 @@ package final class RequestConnection: ChannelInboundHandler, RemovableChannelHa
     onOpen = nil
     context.take()?.close(promise: nil)
     onClose.take()?(failure, wasOpen)
-    while let waiter = waiters.popFirst() { waiter(outcome) }
+    while let waiter = waiters.popFirst() { waiter.receive(outcome) }
     onUnsolicited.take()?(outcome)
   }
 
@@ -150,8 +153,12 @@ package final class RequestConnection: ChannelInboundHandler, RemovableChannelHa
 
   private func flush() {
     guard isOpen, outbound.readableBytes > 0 else { return }
-    let bytes = exchange(&outbound, with: ByteBuffer())
+    var bytes = exchange(&outbound, with: ByteBuffer())
     context?.writeAndFlush(wrapOutboundOut(bytes), promise: nil)
+    // The buffer's storage is reused unless the transport still holds it.
+    guard outbound.readableBytes == 0, bytes.capacity <= 64 << 10 else { return }
+    bytes.clear()
+    outbound = bytes
   }
 
   private func advanceHandshake(after reply: ByteBuffer?) {
@@ -192,8 +199,11 @@ package final class RequestConnection: ChannelInboundHandler, RemovableChannelHa
       }
       let bytes = reply.readableBytesUInt8Span
       let isPush = bytes.starts(with: ">") && !bytes.starts(with: Self.confirmation)
-      let receiver = isPush ? onUnsolicited : waiters.popFirst() ?? onUnsolicited
-      receiver?(.reply(reply))
+      if !isPush, let waiter = waiters.popFirst() {
+        waiter.receive(.reply(reply))
+      } else {
+        onUnsolicited?(.reply(reply))
+      }
     }
   }
 

@@ -9,6 +9,8 @@ import Testing
 @testable import RedisUpstream
 
 @Suite struct ClusterParsingTests {
+  private struct UnexpectedPlan: Error {}
+
   private let sender = NodeAddress(host: "seed", port: 1)
 
   private func command(_ words: [String]) -> ClusterCommand {
@@ -87,6 +89,35 @@ import Testing
     let cursor = try step("0", map()).next
     #expect(try step(cursor, map()) == (100, "0"))
     #expect(try step(cursor, map(secondPort: 9)).slot == 0)
+  }
+
+  @Test(arguments: 0..<42)
+  func aCursorSurvivesADouble(bits: Int) throws {
+    func plan(_ cursor: String) -> ClusterPlan {
+      ClusterPlan(command(["SCAN", cursor]), map: map(), scripts: KeySearches())
+    }
+    let nodeCursor = String(max(1, (1 << bits) - 1))
+    guard case .split(_, let merge) = plan("0") else { throw UnexpectedPlan() }
+    let text = try #require(
+      merge([[.bulkString(ByteBuffer(string: nodeCursor)), []]]).array?.first?.string)
+    guard case .split(let parts, _) = plan(String(UInt64(try #require(Double(text))))) else {
+      throw UnexpectedPlan()
+    }
+    #expect(CommandArguments(parts[0].bytes)[1] == nodeCursor)
+  }
+
+  @Test(arguments: [
+    ("__keyspace@0__:k", true), ("__subkeyspace@0__:*", true), ("__notyetinvented@*", true),
+    ("*", true),
+    ("*:hset", true), ("_?k*", true), ("[_]_*", true), (#"\_*"#, true), ("__key*", true),
+    ("app:*", false),
+    ("_a*", false), ("__asgi__*", false), ("__Booksleeve_MasterChanged", false), ("__", false),
+    ("", false),
+  ])
+  func aPatternIsRefusedIfItCanMatchANotification(pattern: String, isRefused: Bool) {
+    #expect(
+      ClusterSubscriber.mayGetNotifications(ByteBuffer(string: pattern), isPattern: true)
+        == isRefused)
   }
 
   @Test func randomRepliesNameOnlyValidSlotsAndPorts() {
