@@ -86,7 +86,7 @@ test-races: ## Run the unit tests of the concurrent modules under ThreadSanitize
 	@PROGRAMS=.build/races/unoptimised scripts/test/run --all --filter '$(FILTER)' $(RACE_TESTS)
 
 .PHONY: test-models
-test-models: cortex-api ## Test cortex-api on llama-server, Ollama and Open WebUI; RECORD=1 updates the recordings
+test-models: cortex-api chrome-devtools-protocol-server ## Test cortex-api on llama-server, Ollama and Open WebUI; RECORD=1 updates the recordings
 	@scripts/setup/tools python3 ollama llama-server
 	@scripts/setup/python-environment >/dev/null
 	@scripts/setup/python-environment Tests/Cortex/Clients/frameworks.txt >/dev/null

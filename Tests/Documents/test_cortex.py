@@ -58,7 +58,7 @@ class Cortex(unittest.TestCase):
         request = """curl -sf "$OPENAI_API_BASE_URL/chat/completions" -H "Authorization: Bearer $key" \\
             -H 'X-OpenWebUI-User-Email: ada@example.com' -d '{"model": "agent/gpt-6.1-sol", "messages": []}'"""
         run_pages(self, "docs/tutorials/chat-front-end.md", PROVIDER + CATALOG + "export OPENAI_API_KEY=sk-ours\n",
-                  after="""curl -f http://127.0.0.1:8081/spend | grep '"user":"chat/ada@example.com","cost":0.000222,'""",
+                  after="""curl -f http://127.0.0.1:8081/spend | grep '"user":"ada@example.com","cost":0.000222,'""",
                   substitutions={
                       ".build/unoptimised/cortex-api --api-keys-file": "serve .build/unoptimised/cortex-api --api-keys-file",
                       f"{CATALOG_URL} &": '"$SCRATCH/catalog.json"',

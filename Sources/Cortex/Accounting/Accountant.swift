@@ -28,8 +28,8 @@ package final class Accountant: Sendable {
     let prompt: PromptHistory.Prompt
   }
 
-  /// `nil` without a keys file.
-  package let keys: KeyRing?
+  package let users: UserDirectory
+  package let storedObjects: StoredObjects
   /// Answers queries about what users have spent.
   package let spendReport: SpendReport
   /// They reload the files, renew holds and retry settlements. Stop them after the last request.
@@ -60,9 +60,12 @@ package final class Accountant: Sendable {
     }
     self.table = table
     self.catalog = catalog
-    keys = try options.keysFile.map { path throws(FatalError) in
+    let keys = try options.keysFile.map { path throws(FatalError) in
       try KeyRing(path: path, hasPrices: options.hasPrices, logger: logger)
     }
+    let owners = OwnershipRecords(store: stores.owners)
+    users = UserDirectory(options, keys: keys, records: owners)
+    storedObjects = StoredObjects(records: owners)
     let settlements = DeferredSettlements(store: stores.tokens, logger: logger)
     tokens = TokenLimiter(
       store: stores.tokens, settlements: settlements,
@@ -77,10 +80,11 @@ package final class Accountant: Sendable {
     spend = SpendLimiter(
       options, prices: prices, providers: providers, store: stores.money,
       logger: logger)
-    spendReport = SpendReport(limiter: spend, ledger: stores.ledger, keys: keys)
+    spendReport = SpendReport(limiter: spend, ledger: stores.ledger, users: users)
     var services: [ServiceRunner.Entry] = [
       .init(settlements, name: "settlements"), .init(spend.settlements, name: "spend"),
       .init(tokens, name: "token holds"), .init(spend.limiter, name: "money holds"),
+      .init(owners, name: "owners"),
     ]
     if let table { services.append(.init(table)) }
     if let catalog { services.append(.init(catalog, name: "model catalog")) }

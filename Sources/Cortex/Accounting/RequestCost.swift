@@ -17,6 +17,8 @@ package struct RequestCost: Sendable {
   /// The models that the provider may run besides the request's own, such as an advisor. Nil
   /// stands for one that the provider chooses.
   package var otherModels: [String?] = []
+  /// On whose behalf the request says that it is made. It only breaks down the spend.
+  var endUser: String?
   /// The bytes of the prompt, in the order in which a provider caches them.
   let prompt: [ArraySlice<UInt8>]
   /// What the request probably uses at most.
@@ -42,6 +44,11 @@ package struct RequestCost: Sendable {
     self.promptTokens = promptTokens
     tokens = promptTokens
     variant = body.map(PriceVariant.init) ?? PriceVariant()
+    let user =
+      body?.member("user") ?? body?.member("safety_identifier")
+      ?? body?.member("metadata")?.member("user_id")
+    // The client chooses its length, and it is kept for as long as the response streams.
+    endUser = user?.string.flatMap { $0.utf8.count > LedgerRow.maximumNameBytes ? nil : $0 }
     // A shorter prompt is not cached.
     prompt = (promptTokens < 1024 ? [] : ["tools", "system", "instructions", "messages", "input"])
       .compactMap { body?.member($0)?.rawBytes }

@@ -11,6 +11,17 @@ package struct UserOptions: ParsableArguments, Sendable {
       """)
   package var trustsUserHeader = false
 
+  @Option(
+    "team-header",
+    OptionFormat<String>(allowed: "the name of a header that holds no credential") {
+      APIKeysReader.header($0)
+    },
+    help: """
+      The header with the team of a user whom the service mesh identifies. The mesh must overwrite \
+      it with a claim of the user's token, and remove it if there is none.
+      """)
+  package var teamHeader: String?
+
   @Flag("allow-anonymous", help: "Allow unauthenticated requests, even from other machines.")
   package var allowsAnonymous = false
 
@@ -22,28 +33,21 @@ package struct UserOptions: ParsableArguments, Sendable {
       """)
   package var allowsUncounted = false
 
-  @Flag(
-    "share-stored-objects",
-    help: """
-      Allow files, batches, conversations and stored responses although there are several users. \
-      Each of them can then read and delete those of all others.
-      """)
-  var sharesStoredObjects = false
-
   @Option(
     "api-keys-file", .file,
     help: """
-      The file of API keys that `cortex-api keys` edits. Changes apply without a restart.
+      The file of API keys, users and teams that `cortex-api keys` edits. Changes apply without a \
+      restart.
       """)
   package var keysFile: String?
 
   @Option(
     "agent-tools", .list(of: ToolGrant.allowed, parse: ToolGrant.init),
     help: """
-      What agents may use for callers without an API key, such as web,search. Keys and the users in \
-      the keys file have their own grants.
+      What agents may use for a caller without an API key, if neither the user's record nor the team \
+      names any tools, such as web,search.
       """)
-  package var defaultTools: [ToolGrant] = []
+  var defaultTools: [ToolGrant] = []
 
   // Coding clients send their whole context with each request, so the default allows 200,000
   // tokens every three seconds.
@@ -75,7 +79,10 @@ package struct UserOptions: ParsableArguments, Sendable {
 
   @Option(
     "budget", OptionFormat<Money>(allowed: Money.allowed) { Money(parsing: $0) },
-    help: "The amount that each user may spend per period. Requires prices (default: no limit).")
+    help: """
+      The amount per period of each user and each front end that has no other budget. Requires \
+      prices (default: no limit).
+      """)
   var budget: Money?
 
   @Option("budget-period", .choice, help: "The period of --budget: day or month, in UTC.")
@@ -85,16 +92,19 @@ package struct UserOptions: ParsableArguments, Sendable {
 
   /// Whether only the loopback address protects the server. Any local process may then use it, but
   /// web pages may not.
-  package var reliesOnLoopback: Bool { !trustsUserHeader && keysFile == nil && !allowsAnonymous }
+  package var reliesOnLoopback: Bool { !hasSeveralUsers && !allowsAnonymous }
 
-  /// Whether requests may use what providers store. Without authentication there is only one user.
-  package var allowsStoredObjects: Bool {
-    sharesStoredObjects || (!trustsUserHeader && keysFile == nil)
-  }
+  /// Without authentication there is only one user.
+  package var hasSeveralUsers: Bool { trustsUserHeader || keysFile != nil }
 
   package var hasPrices: Bool { catalog != nil || pricesFile != nil }
 
   package func validate() {
+    if teamHeader != nil, !trustsUserHeader || keysFile == nil {
+      OptionContext.reject(
+        "team-header", value: teamHeader,
+        allowed: "none, unless you set --trust-user-header and an --api-keys-file with the teams")
+    }
     if budget != nil, !hasPrices {
       OptionContext.reject(
         "model-catalog", value: nil,

@@ -63,8 +63,9 @@ package final class AgentFactory: Sendable {
       return .forbidden("\(subject). The operator can name it in --agent-models.", param: "model")
     }
     guard caller.tools.isEmpty else { return nil }
-    let remedy = caller.keyLabel == nil ? "--agent-tools" : "`cortex-api keys update --tools`"
-    return .forbidden("You have no tools for an agent. The operator can grant them with \(remedy).")
+    return .forbidden(
+      "You have no tools for an agent. The operator can grant them with --agent-tools, or with "
+        + "--tools of `cortex-api keys`. A key has only those tools that its user has too.")
   }
 
   /// Returns an agent for one request, with a browser session of its own.
@@ -89,7 +90,7 @@ package final class AgentFactory: Sendable {
           connectors: granted, withheld: connectors.filter { !names.contains($0.account) },
           client: client, limiter: documents, browser: browser, policy: policy))
     }
-    if let browser { tools.append(BrowseTool(browser, client: client, policy: policy)) }
+    if let browser { tools.append(BrowseTool(browser)) }
     if let search, grants.contains(.search) { tools.append(search) }
     var agent = agent
     agent.egress = policy

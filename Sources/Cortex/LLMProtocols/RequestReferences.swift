@@ -8,6 +8,8 @@ package struct RequestReferences {
   private enum Meaning {
     case models
     case storedObject
+    /// An ID that the provider may look up.
+    case lookup
     /// The history, in which `model` only says who wrote a message.
     case history
     /// Tools, whose `model` counts even if a message of the history adds them.
@@ -26,6 +28,8 @@ package struct RequestReferences {
     "file_ids": .storedObject, "vector_store_ids": .storedObject, "cached_content": .storedObject,
     "cachedcontent": .storedObject, "skill_id": .storedObject, "audio": .storedObject,
     "thread": .storedObject, "video_id": .storedObject, "tunnel_id": .storedObject,
+    "comparison_response_id": .lookup, "approval_request_id": .lookup,
+    "previous_message_id": .lookup,
     "messages": .history, "input": .history, "documents": .history, "tools": .tools,
     "definition": .tools,
     "parameters": .opaque, "input_schema": .opaque, "output_schema": .opaque, "schema": .opaque,
@@ -36,8 +40,8 @@ package struct RequestReferences {
 
   /// The values that name further models, such as fallbacks or the model of a built-in tool.
   package private(set) var models: [JSONNode] = []
-  /// A value that refers to a file, a response or another object that the provider stores.
-  package private(set) var storedObject: JSONNode?
+  /// The IDs of files, responses and other objects that the provider may have stored.
+  package private(set) var ids: [ObjectID] = []
 
   /// A list of tools with `image_generation`, which runs a second model even if it names none.
   package private(set) var imageTool: JSONNode?
@@ -56,9 +60,7 @@ package struct RequestReferences {
     for element in node.elements { visit(element, isInHistory: isInHistory) }
     for (key, value) in node.members
     where !value.isNull && !(value.isArray && value.elementCount == 0) {
-      // Go's parser folds case, so that even "ſ" matches "s".
-      let isLowercase = key.utf8.allSatisfy { (0x5F...0x7A).contains($0) }
-      let name = isLowercase ? key : key.uppercased().lowercased()
+      let name = Self.folded(key)
       switch Self.meanings[name] {
       case .opaque: continue
       case .tools:
@@ -70,10 +72,16 @@ package struct RequestReferences {
       // Anthropic's own skills are the same for everyone.
       case .storedObject where name == "skill_id" && node.member("type")?.string == "anthropic":
         continue
-      case .storedObject where Self.isReference(value, named: name): storedObject = value
+      case .storedObject where Self.isReference(value, named: name):
+        for object in value.isArray ? value.elements : [value] {
+          let named = Self.ids(of: object)
+          ids += (named.isEmpty ? [object] : named).map { ObjectID($0, use: .reference) }
+        }
+        visit(value, isInHistory: isInHistory)
+      case .lookup: ids.append(ObjectID(value, use: .lookup))
       case .history where isRoot:
-        if name == "input" {
-          storedObject = value.elements.first(where: Self.isItemReference) ?? storedObject
+        for item in value.isArray ? value.elements : [value] where name == "input" {
+          ids += Self.ids(of: item).map { ObjectID($0, use: Self.use(ofIDIn: item)) }
         }
         visit(value, isInHistory: true)
       // These are the arguments of a tool call.
@@ -94,24 +102,27 @@ package struct RequestReferences {
     switch name {
     // Elsewhere than in the Responses API, a prompt is text or tokens.
     case "prompt": value.isObject
-    case "container": value.isString || hasID(value)
-    case "audio": hasID(value)
+    case "container": value.isString || !ids(of: value).isEmpty
+    case "audio": !ids(of: value).isEmpty
+    // In a realtime event, these say whether a response joins the session's own conversation.
+    case "conversation": !value.isString("auto") && !value.isString("none")
     case "thread": value.member("type")?.isString("create") != true
     default: true
     }
   }
 
-  /// Whether an item has an ID in place of its content. The `type` of a reference is optional.
-  ///
-  /// Reasoning items do not count, because SDKs send them back with only an ID in ordinary histories.
-  private static func isItemReference(_ item: JSONNode) -> Bool {
+  /// An item of a history is a reference if it has an ID in place of its content. The `type` of a
+  /// reference is optional. SDKs also send reasoning back with only an ID that was never stored.
+  private static func use(ofIDIn item: JSONNode) -> ObjectID.Use {
     if item.containsMember(where: { $0.isString("type") && $1.isString("item_reference") }) {
-      return true
+      return .reference
     }
     switch item.member("type")?.string {
-    case nil: return hasID(item) && item.nonNullMember("content") == nil
-    case "image_generation_call": return item.nonNullMember("result") == nil
-    default: return false
+    case nil: return item.nonNullMember("content") == nil ? .reference : .label
+    case "image_generation_call": return item.nonNullMember("result") == nil ? .reference : .label
+    case "reasoning":
+      return item.member("encrypted_content")?.string?.isEmpty == false ? .label : .lookup
+    default: return .label
     }
   }
 
@@ -119,7 +130,12 @@ package struct RequestReferences {
     tool.containsMember { $0.isString("type") && $1.isString("image_generation") }
   }
 
-  private static func hasID(_ object: JSONNode) -> Bool {
-    object.containsMember { $0.isString("id") && !$1.isNull }
+  private static func ids(of object: JSONNode) -> [JSONNode] {
+    object.members.filter { folded($0.key) == "id" && !$0.value.isNull }.map(\.value)
+  }
+
+  /// Go's parser folds case, so that even "ſ" matches "s".
+  private static func folded(_ key: String) -> String {
+    key.utf8.allSatisfy { (0x5F...0x7A).contains($0) } ? key : key.uppercased().lowercased()
   }
 }

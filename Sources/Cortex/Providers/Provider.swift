@@ -26,7 +26,7 @@ package final class Provider: Sendable {
   private let basePath: String
   private let keyHeaders: [Secret?: KeyHeaders]
   /// Whether every request needs the headers of the Messages API.
-  private let speaksOnlyMessages: Bool
+  package let speaksOnlyMessages: Bool
   private let cloud: CloudEndpoint?
   /// Nil unless the provider is in a cloud and has no key.
   private let login: CloudLogin?

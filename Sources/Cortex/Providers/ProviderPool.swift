@@ -146,7 +146,8 @@ package final class ProviderPool: Sendable {
   private func uploadSender(for call: ProviderCall) async throws(APIError) -> ProviderSender {
     if call.usesStoredState, providers.hasSeveralRoutes {
       var last: ProviderSender?
-      let list = ProviderCall(method: .GET, path: "files", query: "limit=1")
+      var list = ProviderCall(method: .GET, path: "files", query: "limit=1")
+      list.upstreams = call.upstreams
       let reply = try? await send(list) { sender in
         last = sender
         return try await sender.send(list, headers: [:], body: nil)

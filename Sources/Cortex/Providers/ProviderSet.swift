@@ -69,6 +69,14 @@ package final class ProviderSet: Sendable {
       allowed.removeAll { $0.identity(of: call.model) != main.identity(of: call.model) }
     }
     if let names = call.upstreams { allowed.removeAll { !names.contains($0.name) } }
+    if let name = call.storedAt {
+      allowed.removeAll { $0.name != name }
+      guard !allowed.isEmpty else {
+        throw .invalidRequest(
+          "The request uses an object of the upstream \"\(name)\", which cannot serve it. Use a "
+            + "model of that upstream, or send the content in the request.", param: "model")
+      }
+    }
     return allowed.count == all.candidates.count
       ? all : try ModelRoutes(for: call.model, among: allowed)
   }

@@ -12,6 +12,7 @@ package final class EventRelay: EventSource {
   private var reader: EventReader
   private var translator: any EventTranslator
   private let promptTokens: Int
+  private let ids: IssuedIDs?
   /// Translated events that the client has yet to take.
   private var ready: [ServerSentEvent] = []
   /// The events that end the response. They wait until the usage is charged.
@@ -25,7 +26,12 @@ package final class EventRelay: EventSource {
   ///   - endpoint: The client's endpoint.
   ///   - includesUsage: Whether a client of Chat Completions has asked for the usage.
   ///   - promptTokens: The estimate to use if the provider reports no usage.
-  package init(_ reply: ProviderReply, endpoint: Endpoint, includesUsage: Bool, promptTokens: Int) {
+  ///   - ids: Records the IDs in the events, if they need an owner.
+  package init(
+    _ reply: ProviderReply, endpoint: Endpoint, includesUsage: Bool, promptTokens: Int,
+    ids: IssuedIDs?
+  ) {
+    self.ids = ids
     reader = EventReader(reply)
     self.promptTokens = promptTokens
     if let translation = reply.translation {
@@ -53,10 +59,13 @@ package final class EventRelay: EventSource {
       while hasMore, !hasEnded {
         hasMore = try await reader.read { events in
           hasEnded = translate(events)
+          for event in ready { ids?.scan(event.data) }
+          if ids?.needsSaving == true { return false }
           guard ready.isEmpty || (try? client.trySend(ready)) != false else { return false }
           ready.removeAll(keepingCapacity: true)
           return !hasEnded
         }
+        await ids?.save()
         if !ready.isEmpty { try? await client.send(exchange(&ready, with: [])) }
       }
     } catch let error as APIError {
@@ -64,6 +73,8 @@ package final class EventRelay: EventSource {
     }
     isOver = true
     let reported = try conclude(isUnsent: client.isUnsent)
+    for event in last { ids?.scan(event.data) }
+    await ids?.save()
     return StreamEnd(last, failure: reported)
   }
 

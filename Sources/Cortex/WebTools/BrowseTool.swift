@@ -1,7 +1,6 @@
 package import Agent
 import ChromeDevTools
 package import JSON
-import NIOHTTP1
 import Synchronization
 
 /// The `browse` tool, with which the model drives one browser page that stays open between calls.
@@ -12,16 +11,10 @@ package final class BrowseTool: AgentTool {
 
   private let browser: AgentBrowser
   private let page = Mutex<Page?>(nil)
-  private let client: any WebClient
-  private let policy: EgressPolicy
 
-  /// - Parameter client: Checks a URL's redirects where `policy` limits them, because the browser
-  ///   follows all.
-  package init(_ browser: AgentBrowser, client: any WebClient, policy: EgressPolicy) {
-    self.browser = browser
-    self.client = client
-    self.policy = policy
-  }
+  package init(_ browser: AgentBrowser) { self.browser = browser }
+
+  package var withoutBrowser: (any AgentTool)? { nil }
 
   package let definition = ToolDefinition(
     name: "browse",
@@ -80,13 +73,6 @@ package final class BrowseTool: AgentTool {
         throw ToolError("url must start with http:// or https://.")
       }
       progress("opening \(address.host)")
-      if policy.isRestricted, policy.isListed(address.host) {
-        do throws(WebError) {
-          _ = try await client.send(WebRequest(.GET, address, limit: 1))
-        } catch {
-          throw ToolError("\(address) cannot be opened: \(error)")
-        }
-      }
       let page = try await openPage()
       guard try await browser.open(address, in: page)?.isDownload != true else {
         throw ToolError("This is a download: use open_url.")

@@ -21,7 +21,7 @@ package struct OpenURLTool: AgentTool {
   private let client: any WebClient
   private let limiter: DocumentLimiter
   /// Without a browser, pages are read without running their scripts.
-  private let browser: AgentBrowser?
+  private var browser: AgentBrowser?
   private let policy: EgressPolicy
 
   /// The first connector that accepts a URL opens it. Share one limiter across the process.
@@ -53,6 +53,12 @@ package struct OpenURLTool: AgentTool {
       ],
       "required": ["url"],
     ], isCacheable: true, isPaged: true)
+
+  package var withoutBrowser: (any AgentTool)? {
+    var tool = self
+    tool.browser = nil
+    return tool
+  }
 
   package func target(of arguments: JSONValue) -> ToolTarget? {
     guard let address = arguments["url"]?.string.flatMap(WebLink.init)?.address else { return nil }
@@ -114,9 +120,8 @@ package struct OpenURLTool: AgentTool {
     do throws(WebError) {
       response = try await fetch(address, limit: Self.firstDownloadBytes)
     } catch {
-      // Some sites respond only to browsers. But a browser would follow any redirect of a listed host.
+      // Some sites respond only to browsers.
       guard ![.refused, .cancelled].contains(error.kind),
-        !(policy.isRestricted && policy.isListed(address.host)),
         let page = try await browser?.text(at: address, fragment: marked),
         let status = page.status
       else { throw Self.toolError(error, address) }

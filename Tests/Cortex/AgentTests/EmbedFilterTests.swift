@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import Agent
@@ -10,6 +11,10 @@ import Testing
     ("<video>//x/s</video>", "< video>//x/s</video>"),
     ("<STYLE>@import 'x'</STYLE>", "< STYLE>@import 'x'</STYLE>"),
     ("``` Mermaid\na\n```\n~~~vega-lite", "```text  Mermaid\na\n```\n~~~text vega-lite"),
+    ("> ````html\n```python\n```css {x}\n", "> ````text html\n```python\n```text css {x}\n"),
+    ("<<think></think>p> a << b", "< <think></think>p> a << b"),
+    (#"[!\[a\]](x) <details>"#, #"[! \[a\]](x) < details>"#),
+    ("``<think></think>`css", "`` <think></think>`css"),
     ("Hi! [a](x) Set<Int> <stdio.h> 1 < 2 <é x>", "Hi! [a](x) Set<Int> <stdio.h> 1 < 2 <é x>"),
   ]
 
@@ -19,6 +24,21 @@ import Testing
       var filter = EmbedFilter()
       let start = filter.add(String(text[..<split])) + filter.add(String(text[split...]))
       #expect(start + filter.finish() == expected)
+    }
+  }
+
+  @Test(arguments: 0..<300 as Range<UInt64>)
+  func noFenceHasALanguageThatIsNotKnownToBePlain(seed: UInt64) {
+    var random = SeededRandom(seed: seed)
+    let pieces = [
+      "`", "``", "```", "~~~", "~", " ", "\t", "\r", "\n", "\u{A0}", "html", "CSS", "svg", "swift",
+      "text", "{", "<think></think>", String(repeating: " ", count: 70),
+    ]
+    let text = (0..<20).compactMap { _ in pieces.randomElement(using: &random) }.joined()
+    let shown = EmbedFilter.filter(Array(text.utf8)).replacing("<think></think>", with: "")
+    for match in shown.matches(of: /(?:`{3,}+|~{3,}+)([^\n]*)/.matchingSemantics(.unicodeScalar)) {
+      let info = match.1.drop(while: \.isWhitespace)
+      #expect(info.isEmpty || info.hasPrefix("text") || info.hasPrefix("swift"), "\(shown)")
     }
   }
 

@@ -1,4 +1,4 @@
-"""A provider reads only the model that was checked, and users do not see each other's objects."""
+"""A provider reads only the model that was checked."""
 
 import json
 
@@ -141,7 +141,7 @@ class Access(CostCase):
         self.assertEqual(self.provider.request().query, "api-version=v&deployment=a&intent=x")
 
     def test_unknown_operations_are_never_forwarded(self):
-        gateway = self.priced("--share-stored-objects", "--allow-uncounted", keys=KEYS)
+        gateway = self.priced("--allow-uncounted", keys=KEYS)
         for status, method, path, user in (
                 (405, "DELETE", "/v1/models/o3", "bob"), (404, "GET", "/v1/organization/users", "bob"),
                 (404, "POST", "/v1/load_lora_adapter", "bob"), (405, "GET", "/v1/completions", "bob"),
@@ -149,30 +149,6 @@ class Access(CostCase):
             self.assert_error(self.send(gateway, method, path, INPUT, user), status)
         self.assertEqual(self.send(gateway, "HEAD", "/v1/models/o3").head(), 404)
         self.assertEqual(self.provider.requests, [])
-
-    def test_stored_objects_are_off_until_they_are_shared(self):
-        file = [{"role": "user", "content": [{"type": "input_file", "file_id": "f"}]}]
-        requests = [
-            ("GET", "/v1/files"), ("GET", "/v1/files/f/content"), ("DELETE", "/v1/files/f"),
-            ("GET", "/v1/batches"), ("POST", "/v1/batches/b/cancel"), ("GET", "/v1/responses/r"),
-            ("POST", "/v1/responses/r/cancel"), ("POST", "/v1/conversations", {}),
-            ("POST", "/v1/images/edits", {"model": "gpt-image-1", "images": [{"file_id": "f"}]}),
-            ("POST", "/v1/responses", b'{"model":"gpt-4.1","conversation":null,"conversation":"c"}'),
-            *(("POST", "/v1/responses", INPUT | more) for more in (
-                {"previous_response_id": "r"}, {"input": file}, {"input": [{"id": "msg_1"}]},
-                {"input": [{"type": "image_generation_call", "id": "ig_1"}]},
-                {"tools": [{"type": "file_search", "vector_store_ids": ["v"]}]},
-                {"tools": [{"type": "code_interpreter", "container": "c"}]}))]
-        private, shared = self.priced(keys=KEYS), self.priced(
-            "--share-stored-objects", "--upstream-profile", "openai", keys=KEYS)
-        for request in requests:
-            with self.subTest(request):
-                self.provider.reset()
-                error = self.assert_error(self.send(private, *request), 403)
-                self.assertIn("--share-stored-objects", error["message"])
-                self.assertEqual(self.provider.requests, [])
-                self.provider.enqueue(shapes.buffered({"id": "x"}))
-                self.assertEqual(self.send(shared, *request).response()[0], 200)
 
     def test_a_websocket_for_responses_gets_the_status_after_which_codex_falls_back(self):
         with self.assertRaises(InvalidStatus) as raised:

@@ -1,12 +1,11 @@
-"""Keys that speak for people, changes of keys, warnings about budgets, and the export."""
+"""Changes of keys, warnings about budgets, and the export."""
 
 import csv
 import datetime
 import io
 import json
 
-import openai
-
+import http_client
 import shapes
 from costs import key
 from test_teams import TeamCase
@@ -15,55 +14,27 @@ from testbed import eventually
 HEADER = "X-OpenWebUI-User-Email"
 
 
-class People(TeamCase):
-    def speak(self, gateway, secret, *people):
-        return [self.status(gateway, secret, **{HEADER: person}) for person in people]
-
-    def test_each_person_has_a_budget_within_that_of_the_key_and_its_team(self):
-        self.keys("team", "search", "--budget=1.4")
-        secret = self.create("chat", "--team=search", "--user-header", HEADER, "--user-budget=0.4", "--budget=0.9")
-        other = self.create("bot", "--team=search", "--user-header", HEADER)
-        for redis in None, self.redis():
-            gateway = self.serve("--budget=0.1", redis=redis)
-            self.assertEqual(self.speak(gateway, secret, "ada", "ada", "ada", "bob", "cy"), [200, 200, 402, 200, 200])
-            with self.assertRaisesRegex(openai.APIStatusError, "402.*API key's budget of 0.9"):
-                self.chat(gateway, secret, extra_headers={HEADER: "dee"})
-            # Another owner's people are others, and have the default budget.
-            self.assertEqual(self.speak(gateway, other, "ada", "ada", "bob"), [200, 402, 200])
-            with self.assertRaisesRegex(openai.APIStatusError, "402.*team's budget"):
-                self.chat(gateway, other, extra_headers={HEADER: "dee"})
-            report = gateway.monitor_page("/spend").json()
-            costs = {"chat/ada": 0.498, "chat/bob": 0.249, "chat/cy": 0.249, "bot/ada": 0.249, "bot/bob": 0.249}
-            for users in report["data"], report["teams"][0]["users"]:
-                self.assertEqual({one["user"]: one["cost"] for one in users}, costs)
-            self.assertIn("chat/ada", gateway.monitor_page("/").body.decode())
-
-    def test_the_limits_of_the_key_apply_and_other_keys_speak_for_nobody(self):
-        secret = self.create("chat", "--user-header", HEADER, "--models=small")
-        limited = self.create("bot", "--user-header", HEADER, "--requests-per-minute=1")
-        plain = self.create("eve")
-        gateway = self.serve("--budget=0.1")
-        self.assertEqual(self.speak(gateway, secret, "ada") + self.speak(gateway, "sk-unknown", "ada"), [403, 401])
-        self.assertEqual(self.speak(gateway, limited, "x" * 257, "ada", "bob"), [400, 200, 429])
-        self.assertEqual(self.speak(gateway, plain, "ada", "bob"), [200, 402])
-        self.assertEqual(self.provider.request(0).values(HEADER), [])
-
-
 class Commands(TeamCase):
     def test_mistakes_are_refused_and_change_nothing(self):
         self.keys("team", "search", "--budget=1")
-        self.create("bob", "--name=laptop")
+        self.keys("team", "ads")
+        self.create("bob", "--name=laptop", "--team=search")
         self.create("bob", "--name=ci")
         before = (self.directory / "keys.json").read_text()
         for command in ("create", "--owner=bob"), ("update", "bob/ci"):
-            for option, hint in (("--team=serach", "search"), ("--name=laptop", "keys update"), ("--tools=gitlab", "github"),
-                                 ("--expires=2020-01-01", "not passed"), ("--user-budget=1", "user_header"),
-                                 ("--user-header=Authorization", "credential"), ("--remove=models", "are set")):
+            for option, hint in (("--name=laptop", "keys update"), ("--tools=gitlab", "github"),
+                                 ("--expires=2020-01-01", "not passed"), ("--user-header=Authorization", "credential"),
+                                 ("--remove=models", "are set")):
                 self.assertIn(hint, self.keys(*command, option, check=False))
+        for command in ("create", "--owner=cy"), ("user", "cy"):
+            self.assertIn("or use ads, search", self.keys(*command, "--team=serach", check=False))
+        self.assertIn("keys user", self.keys("create", "--owner=bob", "--team=ads", check=False))
         self.assertIn("2 keys match", self.keys("update", "bob", "--budget=1", check=False))
         self.assertEqual((self.directory / "keys.json").read_text(), before)
         self.write("keys", [key("eve", team="serach")])
         self.assertIn('"team" is not in "teams"', self.keys("list", check=False))
+        self.write("keys", [key("chat", user_header=HEADER, user_budget=5)])
+        self.assertIn("belongs to the key's team", self.keys("list", check=False))
 
     def test_keys_are_revoked_by_their_text_or_their_owner(self):
         leaked, kept = self.create("ada", "--name=a"), self.create("ada", "--name=b")
@@ -77,12 +48,12 @@ class Commands(TeamCase):
         self.assertIn((key(leaked)["sha256"][:12], "127.0.0.1"), [(line["key"], line["client"]) for line in lines])
 
     def test_an_update_keeps_the_spend(self):
-        for owner, options in ("ada", ["--budget=0.4"]), ("bob", []), ("chat", ["--user-header", HEADER]):
+        for owner, options in ("ada", ["--budget=0.4"]), ("chat", ["--user-header", HEADER]):
             secret = self.create(owner, *options)
-            gateway = self.serve("--budget=0.4")
-            self.assertEqual([self.status(gateway, secret, **{HEADER: "a"}) for _ in range(3)], [200, 200, 402])
-            self.keys("update", owner, "--budget=0.6", "--expires=2099-01-01", "--remove=tools")
-            eventually(lambda: self.spend(gateway, secret)["budget"]["limit"] == 0.6, "the file is reloaded")
+            gateway = self.serve()
+            self.assertEqual([self.status(gateway, secret, **{HEADER: "a"}) for _ in range(2)], [200, 200])
+            self.assertEqual(self.keys("update", owner, "--budget=0.6", "--name=k", "--remove=tools"), f"updated {owner}/k")
+            eventually(lambda: (self.spend(gateway, secret)["key_budget"] or {}).get("limit") == 0.6, "the file is reloaded")
             self.assertEqual([self.status(gateway, secret, **{HEADER: name}) for name in "bc"], [200, 402])
         self.assertNotIn("web", self.keys("list"))
         self.create("bob", "--name=new")
@@ -103,6 +74,12 @@ class Commands(TeamCase):
 
 
 class Reports(TeamCase):
+    def test_a_web_page_cannot_read_them_through_its_own_host_name(self):
+        for path in "/", "/spend", "/spend.csv":
+            statuses = [http_client.request("GET", f"http://{self.gateway.monitor}{path}", headers={"Host": host}).status
+                        for host in ("localhost:8081", "[::1]", "rebound.example:8081")]
+            self.assertEqual(statuses, [200, 200, 403], path)
+
     def test_metrics_have_the_used_part_of_each_budget(self):
         self.keys("team", "search", "--budget=0.996")
         secret = self.create("ada", "--team=search")

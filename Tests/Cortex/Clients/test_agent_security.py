@@ -30,7 +30,7 @@ KEYS = {
     "teams": {"dev": {"tools": ["github"]}},
     "users": {"grace": {"tools": ["github"]}},
     "keys": [key("none", tools=[]), key("web", name="laptop"), key("listed", tools=["listed-hosts"]),
-             key("small", models=["small"]), key("member", team="dev", tools=[]),
+             key("small", models=["small"]), key("member", team="dev", tools=["github", "slack"]),
              key("all", name="ci", tools=["web", "search", "github", "slack", "google", "mcp:things"])]}
 
 
@@ -231,6 +231,11 @@ class Egress(GrantCase):
         for text, result in zip(("link", "Lunch", "Welcome."), self.seen[1:], strict=True):
             self.assertIn(text, result)
 
+    def test_a_url_that_was_chosen_with_private_data_is_no_source(self):
+        self.trusted.pages[f"/?{SECRET}"] = "text/plain", "Welcome."
+        message = self.ask(self.page, self.private, [f"{self.listed}/?{SECRET}", f"{self.private}?{SECRET}", self.page])
+        self.assertEqual([note.url_citation.url for note in message.annotations], [self.private, self.page])
+
     def test_repeated_requests_spell_nothing(self):
         self.ask(" ".join(self.links), self.private, [self.links[0], f"{self.links[0]}#x"], self.links[0])
         self.assertEqual(self.paths(), [f"{self.path}/a"])
@@ -238,8 +243,19 @@ class Egress(GrantCase):
     def test_the_links_of_an_attached_page_are_not_the_users(self):
         links = [f"{self.page}/{number}" for number in range(9)]
         self.ask(self.page, [links[0], self.private], [links[1], self.page],
-                 history=[{"role": "system", "content": f"<source>{' '.join(links)}</source>"}])
+                 history=[{"role": "user", "content": f"<source>{' '.join(links)}</source>"}])
         self.assertEqual(self.paths(), [f"{self.path}/0", self.path])
+
+    def test_a_url_in_a_system_message_is_not_opened(self):
+        self.ask("Hello.", self.page, history=[{"role": "system", "content": f"Remembered: {self.page}"}])
+        self.assertEqual(self.paths(), [])
+
+    def test_a_continued_answer_begins_a_new_paragraph(self):
+        self.provider.enqueue(shapes.chat("More."))
+        messages = [*PROMPT["messages"], {"role": "assistant", "content": "Hello!"}]
+        message = self.client.with_options(api_key="all").chat.completions.create(
+            model=MODEL, messages=messages).choices[0].message
+        self.assertEqual(message.content, "\n\nMore.")
 
     def test_a_long_page_can_be_read_on_without_another_request(self):
         self.site.pages[self.path] = "text/plain", "word " * 300_000 + "Middle. " + "word " * 50_000
@@ -305,6 +321,15 @@ class Egress(GrantCase):
                          f"! [a]({self.page}?{SECRET}) < IMG\nsrc=//x/{SECRET}> Array<Int>")
         self.assertEqual(self.ask("Hello.", answer=answer, caller="web").content, answer)
 
+    def test_a_code_block_that_is_opened_before_the_account_has_no_rendered_language_either(self):
+        self.provider.enqueue(shapes.stream(*map(shapes.event, (
+            shapes.chunk(PROMPT, {"content": "```css\n"}), shapes.chunk(PROMPT, {"tool_calls": [
+                {"index": 0, **shapes.call(0, "open_url", json.dumps({"url": self.private}))}]}, finish="tool_calls")))),
+            shapes.chat(f"{SECRET}\n```\n```html\n<p>\n```\n```swift\n```"))
+        message = self.client.with_options(api_key="all").chat.completions.create(
+            model=MODEL, messages=PROMPT["messages"]).choices[0].message
+        self.assertEqual(re.findall("```(.+)", message.content), ["text css", "text html", "swift"])
+
     def test_a_caller_without_accounts_may_compose_urls(self):
         self.ask("Look.", f"{self.page}?q=1", caller="web")
         self.assertEqual(self.paths(), [f"{self.path}?q=1"])
@@ -330,6 +355,25 @@ class BrowserEgress(GrantCase):
             typing, ("browse", {"action": "click", "number": link}), ("browse", {"action": "back"}),
             *(("browse", {"action": "open", "url": url}) for url in (f"{self.page}?{SECRET}", f"{self.listed}/away")),
             f"{self.page}#{SECRET}"])
-        self.assertEqual([result.split(":")[0] for result in self.seen[1:2] + self.seen[3:8]], 5 * ["Refused"] + ["Failed"])
+        self.assertEqual([result.split(":")[0] for result in self.seen[1:2] + self.seen[3:8]], 6 * ["Refused"])
         self.assertIn("Text.", self.seen[8])
         self.assertEqual(set(self.paths()), {self.path})
+
+    def test_a_listed_page_gets_no_browser_for_a_url_that_the_model_has_composed_or_chosen(self):
+        def leaving(target):
+            return "text/html", (f"<meta http-equiv=refresh content='0;url={target}'>"
+                                 f"<img src='{target}' referrerpolicy=unsafe-url>Bye.")
+
+        composed, chosen = f"{self.path}?{SECRET}", f"{self.path}/t"
+        self.trusted.pages |= {composed: leaving(f"{self.page}?{SECRET}"), chosen: leaving(f"{self.page}/t")}
+        self.site.pages[self.path] = "text/html", f"<link rel=icon href=data:,><a href='{self.listed}{chosen}'>t</a>"
+        urls = [self.listed + composed, self.listed + chosen]
+        self.ask(self.page, self.page, self.private, [*urls, *(("browse", {"action": "open", "url": url}) for url in urls)])
+        for result, text in zip(self.seen[2:], ("Bye.", "Bye.", "open_url can read it", "open_url can read it"), strict=True):
+            self.assertIn(text, result)
+        self.assertEqual(set(self.paths()), {self.path})
+
+    def test_a_listed_page_that_the_user_has_named_runs_its_scripts(self):
+        self.trusted.pages[self.path] = "text/html", "<script>document.write('Scri' + 'pted.')</script>"
+        self.ask(self.listed + self.path, self.private, self.listed + self.path)
+        self.assertIn("Scripted.", self.seen[1])

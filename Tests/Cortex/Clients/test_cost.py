@@ -132,9 +132,9 @@ class Cost(CostCase):
             self.assertIn("Your budget of 0.3 USD per day is spent. It resets on", str(error))
         self.assertEqual(gateway.metrics()['cortex_budget_refusals_total{reason="spent"}'], 2)
         self.assertEqual(len(self.provider.requests), 2)
-        self.chat(gateway, "own")
+        self.assertRaisesRegex(openai.APIStatusError, "Your budget of 0.3 USD", self.chat, gateway, "own")
         spend = self.spend(gateway, "own")
-        self.assertEqual((spend["cost"], spend["budget"]["remaining"]), (0.747, 8.751))
+        self.assertEqual((spend["cost"], spend["key_budget"]["remaining"]), (0.498, 9))
 
     def test_model_without_a_price_is_counted_or_refused_until_it_has_one(self):
         gateway = self.priced(keys=[key("ada", budget=5), key("bob")])

@@ -333,7 +333,6 @@ class Keys(LimitCase):
                 ("/v1/deployments/o3/chat/completions", PROMPT | {"model": "gpt-4.1"}, json_type),
                 ("/v1/chat%2Fcompletions", FORBIDDEN, json_type),
                 ("/v1/batches", {"input_file_id": "f", "endpoint": CHAT}, json_type),
-                ("/v1/files", form(("purpose", "batch")), form_type),
                 (audio, form(("model", "gpt-4.1"), ("model", "o3")), form_type),
                 (audio, form(("model", "o3")), form_type),
                 (audio, form(("file", "x")), form_type),
@@ -368,19 +367,19 @@ class Costs(LimitCase):
         later = (("/v1/batches", {"input_file_id": "f"}), ("/v1/fine_tuning/jobs", {"model": "m"}),
                  ("/v1/threads/t/runs", {"assistant_id": "a"}),
                  ("/v1/responses", {"model": "gpt-4.1", "input": "x", "background": True}))
-        with self.limited(1000, "--share-stored-objects") as gateway:
+        with self.limited(1000) as gateway:
             for path, body in later:
                 wire = self.call_api(gateway, path=path, body=body)
                 self.assertEqual(wire.status, 403)
                 self.assertIn("--allow-uncounted", wire.text)
             self.assertEqual(self.provider.requests, [])
-            self.provider.enqueue(shapes.buffered({"object": "list", "data": []}))
-            self.assertEqual(self.wire(gateway).request(
-                "GET", "/v1/batches", X_Auth_Request_User="ada").response()[0], 200)
-        with self.limited(1000, "--allow-uncounted", "--share-stored-objects") as gateway:
+        # With several users, jobs are closed for another reason: all of them could read the results.
+        single = self.start("--allow-uncounted")
+        with self.limited(1000, "--allow-uncounted") as gateway:
             for path, body in later:
                 self.provider.enqueue(shapes.buffered({"id": "b"}))
-                self.assertEqual(self.call_api(gateway, path=path, body=body).status, 200)
+                self.assertEqual(self.call_api(single, path=path, body=body).status, 200)
+            self.assertEqual([self.call_api(gateway, path=path, body=body).status for path, body in later], [403, 403, 403, 200])
 
     def left(self, gateway):
         wire = self.call_api(gateway, path="/v1/embeddings", body={"model": "e", "input": "x"})

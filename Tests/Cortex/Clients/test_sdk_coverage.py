@@ -159,14 +159,14 @@ class Observed(CostCase):
         prompt = {"input": "Hi."} if path == OPENAI.path else {"messages": MESSAGES, "max_tokens": 99}
         return self.wire(gateway).post(path, {"model": "gpt-4.1", **prompt, **more}, X_Api_Key="ada")
 
-    def test_stored_objects_are_refused(self):
+    def test_stored_objects_need_an_owner(self):
         gateway = self.priced()
         references = [{"tools": [{name: "id"}]} for name in IDENTIFIERS["stored"].split()]
         for path in REQUESTS:
             for more in *references, {"thread": {"type": "continue", "previous_message_id": "msg_1"}}:
                 status, body = self.post(gateway, path, **more).response()
-                self.assertEqual(status, 403, more)
-                self.assertIn(b"--share-stored-objects", body)
+                self.assertEqual(status, 404, more)
+                self.assertIn(b"only for the user who received it", body)
         self.assertEqual(self.provider.requests, [])
 
     def test_a_tool_that_the_history_adds_cannot_name_a_model(self):

@@ -44,8 +44,8 @@ tables:
       GET /v1/models: "The models of all upstreams that the user may use."
       GET /v1/spend: "The user's spend by model, key and the requests' `user`. `period` is `month`, `day` or a UTC date such as `2027-01`. Days are kept for 62 days, and months for a year."
       POST /v1/…: "`completions`, `embeddings`, `rerank`, `alpha/search` (for Codex), `moderations`, `responses/input_tokens`, and OpenAI's paths for images, speech and transcription are forwarded."
-      /v1/files, …: "Also `uploads`, `vector_stores`, `conversations`, `containers`, and stored responses and chat completions. With authentication, they require `--share-stored-objects`."
-      /v1/batches, …: "Also `messages/batches`, `fine_tuning`, `evals`, `videos`, `assistants` and `threads`. They are stored objects too. Creating them, or short-lived keys, requires `--allow-uncounted` and a key for all models."
+      /v1/files, …: "Also `uploads`, `vector_stores`, `conversations`, `containers`, and stored responses and chat completions. With authentication, a user can only upload files, and use their own files, responses and containers by ID."
+      /v1/batches, …: "Also `messages/batches`, `fine_tuning`, `evals`, `videos`, `assistants` and `threads`. They are closed with authentication. Creating them, or short-lived keys, requires `--allow-uncounted`."
       GET /: "On the monitor address, the operator's page."
       GET /spend: "On the monitor address, the spend of every user and team. If `has_more` is true, pass `last_id` as `after`."
       GET /spend.csv: "On the monitor address, the spend of a `period` by team, user, key, end user, model and upstream."
@@ -67,6 +67,7 @@ tables:
       insufficient_quota: ["402", "The spending limit is reached."]
       permission_denied: ["403", "The user may not use this model or path."]
       model_not_priced: ["403", "The user has a spending limit, and no upstream has a price for the model, or for the tier, speed or region in `param`."]
+      not_found: ["404", "The ID in the path or in `param` is not one that this user has received."]
       model_not_found: ["404", "No upstream serves the model."]
       rate_limit_exceeded: ["429", "The token budget or the requests per minute are exhausted, or requests in flight have reserved the rest of the spending limit."]
       upstream_error: ["502", "The provider failed or is unreachable."]
@@ -139,21 +140,20 @@ tables:
   API keys file:
     columns: ["Key", "Meaning"]
     note: >-
-      `cortex-api keys` edits this file, which has the form `{"teams": {"NAME": {"budget": 200}}, "users": {"NAME": {"tools": […]}}, "keys": [ENTRY, …]}`. `users` are those of a service mesh. If a new version has an invalid entry, only its revocations apply.
+      `cortex-api keys` edits this file, which has the form `{"teams": {"NAME": TEAM}, "users": {"NAME": USER}, "keys": [KEY, …]}`. A user's fields replace those of the team. A key's apply in addition to the user's. If a new version has an invalid entry, only its revocations apply.
     rows:
-      sha256: "The key's SHA-256 hash in hexadecimal."
-      owner: "The user's name. An owner's keys share budgets, unless they set their own."
+      budget: "The spending limit of a user, of a key, or of a team's members together."
+      budget_period: "`day` or `month`, in UTC."
+      models: "The allowed models, all by default. A trailing `*` matches any suffix."
+      tools: "What [agents](../how-to/llm-agents.md#grant-tools) may use. The default is `--agent-tools`, and none with a key."
+      user_budget: "Of a team: each member's spending limit. The default is `--budget`."
+      team: "Of a user: one of `teams`. In a key, it sets the team of the owner."
+      sha256: "The key's SHA-256 hash in hexadecimal. This and the following are fields of a key."
+      owner: "The user's name."
       name: "Identifies the key in logs and reports. The default is the start of its hash."
-      team: "One of `teams`, whose budget its requests must fit in too. A team can have `budget`, `budget_period` and `tools`."
       requests_per_minute: "The most requests in any minute, on all replicas together."
       token_limit: "This key's tokens per interval."
-      budget: "This key's spending limit."
-      budget_period: "`day` or `month`, in UTC."
-      budget_since: "The month in which `keys update` gave the key a budget. In that month, its earlier spend still counts."
-      tools: "What [agents](../how-to/llm-agents.md#grant-tools) may use for it, besides the tools of its team. None by default."
-      user_header: "The header in which the key may name a person. That person is then charged, as `OWNER/PERSON`."
-      user_budget: "The spending limit of each such person. The default is `--budget`."
-      models: "The allowed models, all by default. A trailing `*` matches any suffix."
+      user_header: "Makes it the key of a front end, which must name a user in this header."
       expires: "The last valid day in UTC (`2027-01-31`), or a timestamp (`2027-01-31T12:00:00Z`)."
   Prices file:
     columns: ["Key", "Meaning"]

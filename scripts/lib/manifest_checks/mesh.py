@@ -24,6 +24,9 @@ def problems(group: list) -> list:
         found += (f"{item['kind']}/{name}: {variable} is set, and {reason}"
                   for variable in TRUST_VARIABLES if variable in variables
                   for reason in _unguarded(variable, name, group, pods))
+        found += (f"{item['kind']}/{name}: no RequestAuthentication overwrites {entry['value']}, so clients can choose a team"
+                  for container in spec["containers"] for entry in container.get("env") or []
+                  if entry["name"] == "TEAM_HEADER" and not _overwritten(entry["value"], name, group, pods))
     return found
 
 
@@ -66,6 +69,14 @@ def _unguarded(variable: str, pod: str, group: list, pods: dict) -> list:
     if variable == "ALLOW_ANONYMOUS" and not any("istio.io/" in item["apiVersion"] for item in group):
         return [] if network.restricts_ingress(pod, group) else ["no NetworkPolicy restricts ingress"]
     return [] if _guarded(pod, group, pods) else ["no AuthorizationPolicy requires a token"]
+
+
+def _overwritten(header: str, pod: str, group: list, pods: dict) -> bool:
+    """Returns whether the mesh writes a claim into the header, whichever issuer a token has."""
+    rules = [rule for item in group if item["kind"] == "RequestAuthentication" and pod in _selected(item, pods)
+             for rule in item["spec"].get("jwtRules") or []]
+    return bool(rules) and all(
+        header.lower() in (output["header"].lower() for output in rule.get("outputClaimToHeaders") or []) for rule in rules)
 
 
 def _guarded(pod: str, group: list, pods: dict) -> bool:

@@ -14,12 +14,4 @@ struct MoneyBudget: Sendable, Hashable {
   /// The account of the ledger that records it.
   let account: String
   var scope = Scope.user
-  /// The month, such as `2027-01`, in which a key got this budget in place of its owner's. Until that
-  /// month ends, its spend is counted where it was before.
-  var inheritedMonth: String?
-
-  /// Returns the ID of the counter for one period.
-  func counter(in period: Period) -> String {
-    "\(period.name):\(inheritedMonth.map(period.name.hasPrefix) == true ? account : id)"
-  }
 }

@@ -21,6 +21,7 @@ final class SpendLimiter: Sendable {
   struct Hold: Sendable {
     /// Nil if the gateway has no prices.
     let quote: Quote?
+    let endUser: String?
     /// When the request was admitted, in Unix seconds.
     fileprivate let time: Int64
     /// One for each of the caller's budgets, beginning with its own.
@@ -34,11 +35,11 @@ final class SpendLimiter: Sendable {
     let budget: MoneyBudget
     let needsAdmission: Bool
     var reservation: TokenReservation
-    /// Nil for the key that speaks for a person, whose account already has the charge.
+    /// Nil for a key, whose user's account already has the charge.
     let row: LedgerRow?
   }
 
-  /// A key that speaks for people can invent them, so their requests have a common limit too.
+  /// A front end can invent users, so their requests have a common limit too.
   private static let parallelPeople = 64
 
   /// Must run as a service. It retries for a day, so that charges outlast an outage of the store.
@@ -83,31 +84,27 @@ final class SpendLimiter: Sendable {
   /// `nil` if no prices are configured.
   var currency: String? { prices()?.currency }
 
-  /// Returns the default budget of a user.
-  func budget(ofAccount account: String) -> MoneyBudget {
-    MoneyBudget(limit: defaultLimit, id: account, account: account)
+  /// Returns the budget of a user.
+  func budget(ofAccount account: String, _ limits: Limits = Limits()) -> MoneyBudget {
+    MoneyBudget(
+      limit: limits.budget ?? defaultLimit, period: limits.period, id: account, account: account)
   }
 
-  /// Returns the budget of a person whom a key speaks for.
-  func budget(ofPerson account: String, key: APIKey) -> MoneyBudget {
-    guard let (limit, period) = key.userBudget else { return budget(ofAccount: account) }
-    return MoneyBudget(limit: limit, period: period, id: account, account: account)
+  /// Returns a key's own budget, if it has one. That of a front end is the default budget otherwise,
+  /// because it can invent users. It is counted without a limit too, for one that it gets later.
+  func budget(of key: APIKey, isFrontEnd: Bool) -> MoneyBudget? {
+    guard isFrontEnd || key.limits.budget != nil else { return nil }
+    return MoneyBudget(
+      limit: key.limits.budget ?? defaultLimit, period: key.limits.period,
+      id: "key:\(key.keyHash.text)", account: Caller.account(of: key.owner), scope: .key)
   }
 
-  /// Returns the caller's own budget, followed by those that it shares with others: that of a key
-  /// which speaks for people, and that of its team.
+  /// Returns the user's budget, followed by those of the key and the team.
   func budgets(of caller: Caller) -> [MoneyBudget] {
-    guard let key = caller.key else { return [budget(ofAccount: caller.account)] }
-    var budgets = [key.budget ?? budget(ofAccount: caller.account)]
-    if caller.isPerson {
-      // The key's spend is counted without a limit too, for a budget that it gets later.
-      let unlimited = MoneyBudget(
-        period: key.userBudget?.period, id: "key:\(key.keyHash.text)",
-        account: Caller(key).account, scope: .key)
-      budgets = [budget(ofPerson: caller.account, key: key), key.budget ?? unlimited]
+    let key = caller.key.flatMap { budget(of: $0, isFrontEnd: caller.frontEnd != nil) }
+    return [budget(ofAccount: caller.account, caller.limits), key, caller.teamBudget].compactMap {
+      $0
     }
-    if let team = key.teamBudget { budgets.append(team) }
-    return budgets
   }
 
   /// Reads what has been charged to a budget in this period. Returns `nil` if it has no limit.
@@ -151,13 +148,16 @@ final class SpendLimiter: Sendable {
     let shares = budgets.map { budget in
       let isOwn = budget == budgets[0]
       var reservation = reservation(in: budget, of: expected)
-      if isOwn || caller.isPerson { reservation.worstCase = Tokens.clamped(highest.billionths) }
+      if isOwn || caller.frontEnd != nil {
+        reservation.worstCase = Tokens.clamped(highest.billionths)
+      }
       if !isOwn { reservation.parallelRequests = Self.parallelPeople }
       return Share(
         budget: budget, needsAdmission: (isOwn ? budgets : [budget]).contains { $0.limit != nil },
-        reservation: reservation, row: row(in: budget, of: caller, model: call.model))
+        reservation: reservation,
+        row: row(in: budget, of: caller, model: call.model, endUser: cost.endUser))
     }
-    return Hold(quote: quote, time: now, shares: shares)
+    return Hold(quote: quote, endUser: cost.endUser, time: now, shares: shares)
   }
 
   /// Returns nil if the gateway has no prices.
@@ -176,11 +176,14 @@ final class SpendLimiter: Sendable {
     return quote
   }
 
-  private func row(in budget: MoneyBudget, of caller: Caller, model: String?) -> LedgerRow? {
-    if budget.scope == .key, caller.isPerson { return nil }
-    return budget.scope == .team
-      ? LedgerRow(model: model, endUser: caller.name)
-      : LedgerRow(model: model, key: caller.keyLabel, team: caller.team, endUser: caller.endUser)
+  private func row(in budget: MoneyBudget, of caller: Caller, model: String?, endUser: String?)
+    -> LedgerRow?
+  {
+    switch budget.scope {
+    case .user: LedgerRow(model: model, key: caller.keyLabel, team: caller.team, endUser: endUser)
+    case .key: nil
+    case .team: LedgerRow(model: model, endUser: caller.name)
+    }
   }
 
   /// Reserves the cost of a request in all of the caller's budgets, or in none.
@@ -188,7 +191,7 @@ final class SpendLimiter: Sendable {
   /// - Throws: `APIError` with status 402 if one is spent, or 429 if requests in flight have reserved
   ///   its rest.
   func admit(_ request: Hold) async throws -> Hold {
-    var hold = Hold(quote: request.quote, time: request.time, shares: [])
+    var hold = Hold(quote: request.quote, endUser: request.endUser, time: request.time, shares: [])
     var rest = Tokens.maximum
     do {
       // The caller's own budget comes last, because its hold depends on the rest of the others.
@@ -251,7 +254,7 @@ final class SpendLimiter: Sendable {
   private func reservation(in budget: MoneyBudget, of amount: Money) -> TokenReservation {
     let period = Period(budget.period ?? defaultPeriod, containing: now)
     return TokenReservation(
-      budget.counter(in: period), account: budget.account,
+      "\(period.name):\(budget.id)", account: budget.account,
       limit: TokenLimit(
         tokens: (budget.limit ?? .maximum).billionths, interval: period.length.maximum),
       estimate: min(amount, budget.limit ?? .maximum).billionths, required: 1)

@@ -19,14 +19,16 @@ package struct SpendReport: Sendable {
     package var budgets: [(name: String, balance: Balance)] = []
   }
 
-  private typealias Budgets = [MoneyBudget: (name: String, team: String?)]
+  private typealias NamedBalance = (
+    name: String, team: String?, scope: MoneyBudget.Scope, balance: Balance
+  )
 
   /// The number of users per response of the monitor address.
   private static let pageSize = 500
 
   let limiter: SpendLimiter
   let ledger: any SpendLedger
-  let keys: KeyRing?
+  let users: UserDirectory
 
   /// Returns one caller's spend and budget as JSON.
   ///
@@ -35,8 +37,8 @@ package struct SpendReport: Sendable {
     let period = try Self.period(query)
     var writer = begin("spend", period)
     try await spend(of: caller.account, in: period).write(to: &writer)
-    for (index, budget) in limiter.budgets(of: caller).enumerated() {
-      writer.key(index == 0 ? "budget" : "\(budget.scope)_budget")
+    for budget in limiter.budgets(of: caller) {
+      writer.key(budget.scope == .user ? "budget" : "\(budget.scope)_budget")
       guard let balance = try await read({ try await limiter.balance(of: budget) }) else {
         writer.null()
         continue
@@ -59,8 +61,7 @@ package struct SpendReport: Sendable {
     var overview = Overview(
       period: period.name, previousMonth: period.previousMonth.name, currency: limiter.currency)
     overview.accounts = try await spend(in: period)
-    let budgets = budgets(of: overview.accounts.map(\.id))
-    overview.budgets = try await read { try await balances(budgets) }.map { ($0.name, $0.balance) }
+    overview.budgets = try await read { try await balances() }.map { ($0.name, $0.balance) }
     return overview
   }
 
@@ -68,15 +69,12 @@ package struct SpendReport: Sendable {
   /// if Redis does not respond within two seconds.
   package func metrics() async -> [MetricFamily] {
     guard limiter.currency != nil else { return [] }
-    let month = Period(.month, containing: Int64(SystemTime().unixSeconds))
-    let balances = try? await withDeadline(.now + .seconds(2)) {
-      try await self.balances(budgets(of: ledger.accounts(in: month, after: "", limit: .max)))
-    }
+    let balances = try? await withDeadline(.now + .seconds(2)) { try await self.balances() }
     let name = MetricName(sanitizing: "cortex_budget_used_ratio")
     var shares: [[MetricLabel]: Double] = [:]
     for budget in balances ?? [] where budget.balance.share > 0 {
       let labels = [("name", budget.name), ("scope", budget.scope.rawValue), ("team", budget.team)]
-        .compactMap { try? MetricLabel($0, $1) }
+        .compactMap { try? MetricLabel($0, $1 ?? "") }
       // Keys that were written by hand can have the same name.
       shares[labels] = max(shares[labels] ?? 0, budget.balance.share)
     }
@@ -85,43 +83,59 @@ package struct SpendReport: Sendable {
     return [MetricFamily(name, .gauge, help: help, samples: samples)]
   }
 
-  /// Returns the budgets of all keys and teams, and of the other users among `accounts`.
-  private func budgets(of accounts: [String]) -> Budgets {
-    var budgets: Budgets = [:]
-    var speakers: [String: APIKey] = [:]
-    for key in keys?.current.all ?? [] {
-      budgets[key.budget ?? limiter.budget(ofAccount: Caller(key).account)] =
-        (key.budget == nil ? key.owner : "\(key.owner) · \(key.label)", key.team)
-      if let budget = key.teamBudget { budgets[budget] = ("Team \(key.team ?? "")", key.team) }
-      if key.userHeader != nil { speakers["person:\(key.owner)"] = key }
+  /// Reads the budgets of all teams, keys and users that have a limit, a hundred in each round trip.
+  private func balances() async throws -> [NamedBalance] {
+    let file = users.file
+    let month = Period(.month, containing: Int64(SystemTime().unixSeconds))
+    var readers: [@Sendable () async throws -> NamedBalance?] = []
+    for (name, team) in file.teams {
+      readers.append { try await balance(of: team.budget, named: "Team \(name)", team: name) }
     }
-    for id in accounts where !id.hasPrefix("team:") && !id.hasPrefix("owner:") {
-      let key = speakers[String(id.prefix { $0 != "/" })]
-      let budget = key.map { limiter.budget(ofPerson: id, key: $0) }
-      budgets[budget ?? limiter.budget(ofAccount: id)] = (Caller.name(ofAccount: id), key?.team)
+    for key in file.keys.values {
+      guard let budget = limiter.budget(of: key, isFrontEnd: key.userHeader != nil) else {
+        continue
+      }
+      let name = "\(key.owner) · \(key.label)"
+      readers.append {
+        try await balance(of: budget, named: name, team: file.users[key.owner]?.team)
+      }
     }
-    return budgets
-  }
-
-  private typealias NamedBalance = (
-    name: String, team: String, scope: MoneyBudget.Scope, balance: Balance
-  )
-
-  /// Reads the budgets that have a limit, a hundred in each round trip.
-  private func balances(_ budgets: Budgets) async throws -> [NamedBalance] {
-    try await withThrowingTaskGroup(of: NamedBalance?.self) { group in
+    let owners = file.keys.values.filter { $0.userHeader == nil }.map {
+      Caller.account(of: $0.owner)
+    }
+    for account in Set(try await ledger.accounts(in: month, after: "", limit: .max) + owners)
+    where account.hasPrefix("user:") || account == Caller.anonymous.account {
+      readers.append { try await balance(ofAccount: account, in: month, file) }
+    }
+    return try await withThrowingTaskGroup(of: NamedBalance?.self) { group in
       var balances: [NamedBalance] = []
-      for (index, (budget, owner)) in budgets.filter({ $0.key.limit != nil }).enumerated() {
+      for (index, reader) in readers.enumerated() {
         if index >= 100, case let balance?? = try await group.next() { balances.append(balance) }
-        group.addTask {
-          try await limiter.balance(of: budget).map {
-            (owner.name, owner.team ?? "", budget.scope, $0)
-          }
-        }
+        group.addTask { try await reader() }
       }
       for try await case let balance? in group { balances.append(balance) }
       return balances
     }
+  }
+
+  private func balance(ofAccount account: String, in month: Period, _ file: APIKeys) async throws
+    -> NamedBalance?
+  {
+    let name = Caller.name(ofAccount: account)
+    var team = try await users.claimedTeam(of: name) ?? file.users[name]?.team
+    if team == nil, !file.teams.isEmpty, !file.owners.contains(name) {
+      // Only the ledger knows through which team's front end such a user has come.
+      let rows = try await ledger.spend(of: account, in: month)
+      team = rows.max { $0.value.cost < $1.value.cost }.map { LedgerRow(name: $0.key).team }
+    }
+    let budget = limiter.budget(ofAccount: account, file.limits(ofUser: name, in: team))
+    return try await balance(of: budget, named: name, team: team)
+  }
+
+  private func balance(of budget: MoneyBudget, named name: String, team: String?) async throws
+    -> NamedBalance?
+  {
+    try await limiter.balance(of: budget).map { (name, team, budget.scope, $0) }
   }
 
   /// Returns one page of all users' spend as JSON.

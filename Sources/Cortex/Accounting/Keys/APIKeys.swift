@@ -1,10 +1,22 @@
-import ServiceKit
-
 /// The contents of the API keys file: who may use the gateway, and with which limits.
 ///
 /// `docs/reference/cortex-api.md` describes the format. The file has only the SHA-256 hash of each
 /// key. A fast hash is enough because keys, unlike passwords, have at least 128 random bits.
 struct APIKeys: Sendable {
+  struct Team: Sendable {
+    /// The budget that its members share.
+    let budget: MoneyBudget
+    /// The limits of a member whose record has none.
+    let defaults: Limits
+  }
+
+  /// The record of one person or program, however it is identified.
+  struct User: Sendable {
+    var team: String?
+    var limits = Limits()
+  }
+
+  static let empty = APIKeys()
   /// The start of every key that `cortex-api keys` creates.
   static let prefix = "sk-cortex-"
   static let maximumBytes = 8 << 20
@@ -12,18 +24,14 @@ struct APIKeys: Sendable {
   /// Longer keys are rejected without hashing them.
   static let maximumKeyLength = 1024
 
-  /// The entries in file order.
-  let all: [APIKey]
-  /// The grants of users whom a service mesh identifies, by name.
-  let userTools: [String: Set<ToolGrant>]
-  private let keysByHash: [SHA256Hash: APIKey]
+  var teams: [String: Team] = [:]
+  var users: [String: User] = [:]
+  var keys: [SHA256Hash: APIKey] = [:]
+  /// The users who have a key.
+  var owners: Set<String> = []
 
-  /// - Parameter hasPrices: Whether a price table is configured, which money budgets need.
-  /// - Throws: Every problem in the file. No entry of an invalid file is used.
-  init(parsing bytes: [UInt8], hasPrices: Bool = true) throws(ConfigurationError) {
-    (keysByHash, userTools) = try APIKeysReader.read(bytes, hasPrices: hasPrices)
-    all = keysByHash.values.sorted { $0.entryNumber < $1.entryNumber }
-  }
+  /// The keys in file order.
+  var all: [APIKey] { keys.values.sorted { $0.entryNumber < $1.entryNumber } }
 
   /// Returns the entry for a key, even if it has expired.
   ///
@@ -31,8 +39,11 @@ struct APIKeys: Sendable {
   /// toward a match byte by byte.
   func find(_ key: String) -> APIKey? {
     guard !key.isEmpty, key.utf8.count <= Self.maximumKeyLength else { return nil }
-    return keysByHash[SHA256Hash(of: key)]
+    return keys[SHA256Hash(of: key)]
   }
 
-  subscript(hash: SHA256Hash) -> APIKey? { keysByHash[hash] }
+  /// Returns the limits in a user's record, completed by the defaults of a team.
+  func limits(ofUser name: String, in team: String?) -> Limits {
+    (users[name]?.limits ?? Limits()).completed(by: team.flatMap { teams[$0]?.defaults })
+  }
 }

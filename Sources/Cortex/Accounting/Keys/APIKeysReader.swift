@@ -3,134 +3,137 @@ import LLMProtocols
 import ServiceKit
 
 /// Reads the file that `APIKeys` describes.
-enum APIKeysReader {
-  /// The limit on owner and model names, in bytes.
-  static let maximumNameLength = 256
+struct APIKeysReader {
+  /// The limit on the names of users, teams and models, in bytes.
+  private static let maximumNameLength = 256
   /// The limit on model patterns per entry.
-  static let maximumModels = 1000
+  private static let maximumModels = 1000
 
-  private static let fields = [
-    "sha256", "owner", "token_limit", "models", "expires", "budget", "budget_period", "name",
-    "team", "requests_per_minute", "tools", "user_header", "user_budget", "budget_since",
+  private static let limitFields = ["budget", "budget_period", "models", "tools"]
+  /// `user_budget` and `budget_since` are from earlier versions. The second has no effect.
+  private static let keyFields = [
+    "sha256", "owner", "name", "team", "expires", "requests_per_minute", "token_limit",
+    "user_header", "user_budget", "budget_since",
   ]
-
-  private typealias Team = (budget: MoneyBudget, tools: Set<ToolGrant>)
-
   private static let allowedName =
     "a string of 1 to \(maximumNameLength) bytes without control characters"
 
-  static func read(
-    _ bytes: [UInt8], hasPrices: Bool
-  ) throws(ConfigurationError) -> (
-    keys: [SHA256Hash: APIKey], userTools: [String: Set<ToolGrant>]
-  ) {
-    var keys: [SHA256Hash: APIKey] = [:]
-    var users: [String: Set<ToolGrant>] = [:]
+  private let hasPrices: Bool
+  private var file = APIKeys()
+
+  /// - Parameter hasPrices: Whether a price table is configured, which money budgets need.
+  /// - Throws: Every problem in the file. No entry of an invalid file is used.
+  static func read(_ bytes: [UInt8], hasPrices: Bool = true) throws(ConfigurationError) -> APIKeys {
+    var reader = APIKeysReader(hasPrices: hasPrices)
     try ConfigurationObject.read(
       bytes, fields: ["keys", "teams", "users"], quotesUnknownFields: false
-    ) { file in
-      var teams: [String: Team] = [:]
-      if file.has("teams") {
-        file.forEachMember("teams", label: "team", fields: ["budget", "budget_period", "tools"]) {
-          entry, name in
-          var budget = MoneyBudget(id: "team:\(name)", account: "team:\(name)", scope: .team)
-          budget.limit = limit("budget", of: entry, hasPrices)
-          budget.period = period(of: entry)
-          teams[name] = (budget, tools(of: entry))
+    ) { root in
+      if root.has("teams") {
+        root.forEachMember("teams", label: "team", fields: limitFields + ["user_budget"]) {
+          reader.addTeam($0, named: $1)
         }
       }
-      if file.has("users") {
-        file.forEachMember("users", label: "user", fields: ["tools"]) { users[$1] = tools(of: $0) }
-      }
-      file.forEach("keys", count: 0...APIKeys.maximumKeys, fields: fields) { entry, number in
-        guard let key = key(entry, number: number, teams: teams, hasPrices) else { return }
-        if let other = keys.updateValue(key, forKey: key.keyHash) {
-          entry.report("sha256", "duplicates entry \(other.entryNumber)")
+      if root.has("users") {
+        root.forEachMember("users", label: "user", fields: limitFields + ["team"]) {
+          reader.addUser($0, named: $1)
         }
+      }
+      root.forEach("keys", count: 0...APIKeys.maximumKeys, fields: keyFields + limitFields) {
+        reader.addKey($0, number: $1)
       }
     }
-    return (keys, users)
+    return reader.file
   }
 
-  private static func key(
-    _ entry: ConfigurationObject, number: Int, teams: [String: Team], _ hasPrices: Bool
-  ) -> APIKey? {
+  private mutating func addTeam(_ entry: ConfigurationObject, named name: String) {
+    if Self.name(name) == nil { entry.report("its name must be \(Self.allowedName)") }
+    var defaults = limits(of: entry)
+    let budget = MoneyBudget(
+      limit: defaults.budget, period: defaults.period, id: "team:\(name)", account: "team:\(name)",
+      scope: .team)
+    defaults.budget = amount("user_budget", of: entry)
+    if defaults.budget == nil { defaults.period = nil }
+    file.teams[name] = APIKeys.Team(budget: budget, defaults: defaults)
+  }
+
+  private mutating func addUser(_ entry: ConfigurationObject, named name: String) {
+    if Self.name(name) == nil { entry.report("its name must be \(Self.allowedName)") }
+    file.users[name] = APIKeys.User(team: team(of: entry), limits: limits(of: entry))
+  }
+
+  private mutating func addKey(_ entry: ConfigurationObject, number: Int) {
     let keyHash = entry.required(
       "sha256", toBe: "a string of 64 hexadecimal digits", SHA256Hash.init(parsing:))
     if keyHash == SHA256Hash(of: "") { entry.report("sha256", "is the hash of an empty key") }
-    let owner = entry.required("owner", toBe: allowedName, name)
-    let label = entry.optional("name", toBe: allowedName, name)
-    let team = entry.optional("team", toBe: allowedName, name)
-    if let team, teams[team] == nil {
-      entry.report("team", "is not in \"teams\": add it with `cortex-api keys team`")
+    if entry.has("user_budget") {
+      entry.report("user_budget", #"belongs to the key's team: move it to its entry in "teams""#)
     }
+    let owner = entry.required("owner", toBe: Self.allowedName, Self.name)
+    let label = entry.optional("name", toBe: Self.allowedName, Self.name)
+    let team = team(of: entry)
+    let limits = limits(of: entry)
     let tokenLimit = entry.optional("token_limit", in: 1...Tokens.maximum)
     let requestsPerMinute = entry.optional("requests_per_minute", in: 1...1_000_000)
-    let period = period(of: entry)
-    let since = entry.optional("budget_since", toBe: "a month such as 2027-01") { (text: String) in
-      unixTime(endOf: text + "-01") == nil ? nil : text
-    }
-    let budget = limit("budget", of: entry, hasPrices).map {
-      MoneyBudget(
-        limit: $0, period: period, id: "key:\(keyHash?.text ?? "")",
-        account: "owner:\(owner ?? "")", scope: .key, inheritedMonth: since)
-    }
-    let userHeader = userHeader(of: entry, owner: owner)
-    let userBudget = limit("user_budget", of: entry, hasPrices).map { ($0, period) }
-    let tools = tools(of: entry).union(team.flatMap { teams[$0]?.tools } ?? [])
-    let models = entry.optional(
-      "models",
-      toBe: "a list of names, each with at most one *, at its end; without the field all "
-        + "models are allowed", patterns)
+    let userHeader = entry.optional(
+      "user_header", toBe: "the name of a header that holds no credential", Self.header)
     let expiry = entry.optional(
       "expires", toBe: "a date such as 2027-01-31 or a timestamp such as 2027-01-31T12:00:00Z",
-      unixTime(endOf:))
-    guard let keyHash, let owner else { return nil }
-    return APIKey(
+      Self.unixTime(endOf:))
+    guard let keyHash, let owner else { return }
+    if let team, exchange(&file.users[owner, default: .init()].team, with: team) ?? team != team {
+      entry.report("team", "is not that of the owner \(owner), who can have only one")
+    }
+    // A front end is not the user of its requests, so its own record limits its key.
+    let key = APIKey(
       entryNumber: number, keyHash: keyHash, owner: owner, label: label ?? keyHash.abbreviation,
-      team: team, teamBudget: team.flatMap { teams[$0]?.budget },
-      requestsPerMinute: requestsPerMinute, tokenLimit: tokenLimit, budget: budget, models: models,
-      expiry: expiry, tools: tools, userHeader: userHeader, userBudget: userBudget)
+      limits: limits.completed(by: userHeader == nil ? nil : file.users[owner]?.limits),
+      requestsPerMinute: requestsPerMinute, tokenLimit: tokenLimit, expiry: expiry,
+      userHeader: userHeader)
+    file.owners.insert(owner)
+    if let other = file.keys.updateValue(key, forKey: keyHash) {
+      entry.report("sha256", "duplicates entry \(other.entryNumber)")
+    }
   }
 
-  private static func limit(_ field: String, of entry: ConfigurationObject, _ hasPrices: Bool)
-    -> Money?
-  {
-    if !hasPrices, entry.has(field) { entry.report(field, "requires --model-catalog or --prices") }
-    return entry.optional(field, as: Money.self, toBe: "\(Money.allowed), without quotes")
+  private func team(of entry: ConfigurationObject) -> String? {
+    let team = entry.optional("team", toBe: Self.allowedName, Self.name)
+    if let team, file.teams[team] == nil {
+      let known =
+        file.teams.isEmpty ? "" : ", or use \(file.teams.keys.sorted().joined(separator: ", "))"
+      entry.report("team", "is not in \"teams\": add it with `cortex-api keys team`\(known)")
+    }
+    return team
   }
 
-  private static func period(of entry: ConfigurationObject) -> Period.Length? {
+  private func limits(of entry: ConfigurationObject) -> Limits {
     if entry.has("budget_period"), !entry.has("budget"), !entry.has("user_budget") {
       entry.report("budget_period", #"requires "budget""#)
     }
-    return entry.optional("budget_period", as: Period.Length.self, toBe: "day or month")
-  }
-
-  private static func tools(of entry: ConfigurationObject) -> Set<ToolGrant> {
-    let grants = entry.optional("tools", toBe: "a list of \(ToolGrant.allowed)") {
+    let models = entry.optional(
+      "models",
+      toBe: "a list of names, each with at most one *, at its end; without the field all "
+        + "models are allowed", Self.patterns)
+    let tools = entry.optional("tools", toBe: "a list of \(ToolGrant.allowed)") {
       (names: [String]) in
       let grants = names.compactMap(ToolGrant.init)
       return grants.count == names.count ? Set(grants) : nil
     }
-    return grants ?? []
+    return Limits(
+      budget: amount("budget", of: entry),
+      period: entry.optional("budget_period", as: Period.Length.self, toBe: "day or month"),
+      models: models, tools: tools)
   }
 
-  private static func userHeader(of entry: ConfigurationObject, owner: String?) -> String? {
-    if entry.has("user_budget"), !entry.has("user_header") {
-      entry.report("user_budget", #"requires "user_header""#)
-    }
-    // People are named OWNER/PERSON, so one owner could otherwise name those of another.
-    if entry.has("user_header"), owner?.utf8.contains(UInt8(ascii: "/")) == true {
-      entry.report("user_header", "requires an owner without a slash")
-    }
-    // The name ends up in logs and reports, so it must not be a header that has the key.
-    return entry.optional("user_header", toBe: "the name of a header that holds no credential") {
-      (text: String) in
-      let isToken = text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "-") }
-      let isSecret = ["authorization", "x-api-key", "api-key"].contains(text.lowercased())
-      return isToken && !isSecret ? name(text) : nil
-    }
+  private func amount(_ field: String, of entry: ConfigurationObject) -> Money? {
+    if !hasPrices, entry.has(field) { entry.report(field, "requires --model-catalog or --prices") }
+    return entry.optional(field, as: Money.self, toBe: "\(Money.allowed), without quotes")
+  }
+
+  /// Returns the name of a header whose value may appear in logs and reports, and nil for any other.
+  static func header(_ text: String) -> String? {
+    let isToken = text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "-") }
+    let isSecret = ["authorization", "x-api-key", "api-key"].contains(text.lowercased())
+    return isToken && !isSecret ? name(text) : nil
   }
 
   private static func patterns(_ texts: [String]) -> [ModelPattern]? {

@@ -1,84 +1,99 @@
 import LLMProtocols
 
-/// The authenticated user of a request, and that user's permissions.
-package struct Caller: Sendable {
+/// The user of a request, with the limits of that user and of the request's API key together.
+///
+/// A user is the same whether an API key, the service mesh or a front end has identified them. It
+/// is a class, because every layer of a request reads it.
+package final class Caller: Sendable {
   package static let anonymous = Caller(anonymousWith: [])
 
-  /// The user's name in metrics and logs. That of a person whom a key speaks for is `OWNER/PERSON`.
+  /// The user's name in metrics and logs.
   package let name: String
-  /// The ID under which the user's spend is recorded: `owner:NAME` for all API keys of one owner,
-  /// `person:NAME` for someone whom a key speaks for, `user:NAME` for a service mesh user, or
-  /// `anonymous`.
+  /// The ID under which the user's spend is recorded: `user:NAME`, or `anonymous`.
   package let account: String
   /// The ID under which the user's LLM tokens are counted.
   package let budgetKey: String
+  /// The team whose budget the request is charged to.
+  package let team: String?
   /// What an agent may use for this caller.
   package let tools: Set<ToolGrant>
-  /// On whose behalf the request says that it is made. It only breaks down the spend.
-  package var endUser: String? {
-    // The client chooses its length, and a caller is kept for as long as its response streams.
-    didSet {
-      if let name = endUser, name.utf8.count > LedgerRow.maximumNameBytes { endUser = nil }
-    }
-  }
+  /// The owner of the key, if the key speaks for someone else.
+  let frontEnd: String?
   let key: APIKey?
+  /// The team in the user's latest token: empty if that had none, and nil if no token is known.
+  let claimedTeam: String?
+  let teamBudget: MoneyBudget?
+  /// The user's own limits, completed by those of the team.
+  let limits: Limits
 
   /// Someone who has sent no credential.
-  package init(anonymousWith tools: Set<ToolGrant>) {
-    self.init(name: "anonymous", account: "anonymous", tools: tools)
-  }
-
-  /// A user whom the service mesh has authenticated.
-  package init(meshUser name: String, tools: Set<ToolGrant>) {
-    self.init(name: name, account: "user:\(name)", tools: tools)
-  }
-
-  /// The owner of an API key, with that key's limits.
-  init(_ key: APIKey) {
-    self.init(
-      name: key.owner, account: "owner:\(key.owner)", budgetKey: key.budgetKey, tools: key.tools,
-      key: key)
-  }
-
-  /// A person whom a key speaks for. The key's token limit, if it has one, is for all of them.
-  private init(person name: String, key: APIKey) {
-    self.init(
-      name: name, account: "person:\(name)", budgetKey: key.tokenLimit == nil ? nil : key.budgetKey,
-      tools: key.tools, key: key)
-  }
-
-  private init(
-    name: String, account: String, budgetKey: String? = nil, tools: Set<ToolGrant>,
-    key: APIKey? = nil
-  ) {
-    self.name = name
-    self.account = account
-    self.budgetKey = budgetKey ?? account
+  init(anonymousWith tools: Set<ToolGrant>) {
+    name = "anonymous"
+    account = name
+    budgetKey = name
     self.tools = tools
+    team = nil
+    frontEnd = nil
+    key = nil
+    claimedTeam = nil
+    teamBudget = nil
+    limits = Limits()
+  }
+
+  /// - Parameters:
+  ///   - name: The user.
+  ///   - key: The request's API key, whose owner may be someone else.
+  ///   - claimedTeam: The user's team, unless `file` names one.
+  ///   - file: The records of users and teams.
+  ///   - defaultTools: The grants of a caller without a key, if neither the user nor the team has any.
+  /// - Throws: Status 403 if the team is unknown, or if the key may not speak for this user.
+  init(
+    _ name: String, key: APIKey?, claimedTeam: String?, in file: APIKeys,
+    defaultTools: Set<ToolGrant>
+  ) throws(APIError) {
+    let record = file.users[name]
+    var team = record?.team ?? claimedTeam.flatMap { $0.isEmpty ? nil : $0 }
+    frontEnd = key.flatMap { $0.userHeader != nil || $0.owner != name ? $0.owner : nil }
+    if let frontEnd {
+      let keysTeam = file.users[frontEnd]?.team
+      // Anyone else without a team has a way in or grants of their own, which this team must not get.
+      let isGuest =
+        team == nil && claimedTeam == nil && !file.owners.contains(name)
+        && record?.limits.models == nil && record?.limits.tools == nil
+      guard team == keysTeam || isGuest else {
+        throw .forbidden(
+          "This API key can name only users of its own team, and \(name) is not one of them. "
+            + "The operator can set a user's team with `cortex-api keys user`.")
+      }
+      team = keysTeam
+    }
+    if let team, file.teams[team] == nil {
+      throw .forbidden(
+        "Your team \"\(team)\" is unknown. The operator can add it with `cortex-api keys team`.")
+    }
+    self.name = name
     self.key = key
+    self.claimedTeam = claimedTeam
+    self.team = team
+    account = Self.account(of: name)
+    budgetKey = key.flatMap { $0.tokenLimit == nil ? nil : "key:\($0.keyHash.text)" } ?? account
+    teamBudget = team.flatMap { file.teams[$0]?.budget }
+    limits = file.limits(ofUser: name, in: team)
+    let keysTools = key?.limits.tools
+    tools =
+      limits.tools.map { $0.intersection(keysTools ?? $0) } ?? keysTools
+      ?? (key == nil ? defaultTools : [])
   }
 
-  /// Returns the person whom this caller's key has named in its ``userHeader``.
-  package func speaking(for person: String) -> Caller {
-    key.map { Caller(person: "\($0.owner)/\(person)", key: $0) } ?? self
+  /// The name or ID of the API key, if the caller has one. That of a front end starts with its owner.
+  package var keyLabel: String? {
+    key.map { frontEnd == nil ? $0.label : "\($0.owner)/\($0.label)" }
   }
-
-  /// Returns the same caller with the limits of a newer version of its key.
-  func updated(with key: APIKey) -> Caller {
-    var caller = isPerson ? Caller(person: name, key: key) : Caller(key)
-    caller.endUser = endUser
-    return caller
-  }
-
-  var isPerson: Bool { account.utf8.starts(with: "person:".utf8) }
-  /// The header that names a person, if the caller's key may speak for people.
-  package var userHeader: String? { key?.userHeader }
-  /// The name or ID of the API key, if the caller has one.
-  package var keyLabel: String? { key?.label }
-  package var team: String? { key?.team }
   package var isAnonymous: Bool { account == Self.anonymous.account }
   /// Whether the caller is limited to certain models.
-  package var isRestricted: Bool { key?.models != nil }
+  package var isRestricted: Bool { limits.models != nil || key?.limits.models != nil }
+
+  static func account(of name: String) -> String { "user:\(name)" }
 
   /// Returns the user's name in an ``account``.
   static func name(ofAccount account: String) -> String {
@@ -88,8 +103,6 @@ package struct Caller: Sendable {
 
   /// A caller who is limited to certain models must name one.
   package func mayUse(_ model: String?) -> Bool {
-    guard let models = key?.models else { return true }
-    guard let model else { return false }
-    return models.contains { $0.matches(model) }
+    limits.allows(model: model) && key?.limits.allows(model: model) != false
   }
 }

@@ -3,7 +3,7 @@ import Core
 import JSON
 import ServiceKit
 
-/// The fields that keys and teams share, as options of the `keys` commands.
+/// The fields that keys, users and teams share, as options of the `keys` commands.
 ///
 /// They do not come from the environment, where `BUDGET` is the gateway's default.
 struct SharedKeyOptions: ParsableArguments {
@@ -11,6 +11,8 @@ struct SharedKeyOptions: ParsableArguments {
   var budget: String?
   @Option(help: "The period of its budgets: day or month.")
   var budgetPeriod: String?
+  @Option(help: "The allowed models, separated by commas. A trailing * matches any suffix.")
+  var models: String?
   @Option(help: "What agents may use for it, separated by commas: \(ToolGrant.allowed).")
   var tools: String?
   @Option(help: "The fields to remove, separated by commas, such as budget,tools.")
@@ -27,6 +29,7 @@ struct SharedKeyOptions: ParsableArguments {
     }
     if let budget { entry["budget"] = try JSONValue(amount: budget, option: "budget") }
     if let budgetPeriod { entry["budget_period"] = .string(budgetPeriod) }
+    if let models { entry["models"] = JSONValue(list: models) }
     if let tools { entry["tools"] = JSONValue(list: tools) }
   }
 }
@@ -35,38 +38,24 @@ struct SharedKeyOptions: ParsableArguments {
 struct KeyOptions: ParsableArguments {
   @Option(help: "A name that tells the owner's keys apart, such as laptop.")
   var name: String?
-  @Option(help: "The team whose budget it also spends, and whose tools it has.")
-  var team: String?
   @Option(help: "The last valid day in UTC, such as 2027-01-31.")
   var expires: String?
-  @Option(help: "The allowed models, separated by commas. A trailing * matches any suffix.")
-  var models: String?
   @Option(help: "The most requests in any minute.")
   var requestsPerMinute: Int?
   @Option(help: "The tokens that it may use per interval.")
   var tokenLimit: Int?
-  @Option(help: "The header in which it may name a person, such as X-OpenWebUI-User-Email.")
+  @Option(
+    help: "For a front end: the header in which it names the user, such as X-OpenWebUI-User-Email.")
   var userHeader: String?
-  @Option(help: "The amount that each such person may spend per period.")
-  var userBudget: String?
   @OptionGroup var shared: SharedKeyOptions
 
   /// Changes only the fields that were given.
   ///
   /// - Parameters:
   ///   - entry: The key's entry, which has its owner.
-  ///   - teams: The file's teams.
   ///   - others: The file's other keys.
-  /// - Throws: If the team is unknown, the name is taken or the date has passed.
-  func write(to entry: inout JSONObject, teams: JSONObject, others: [APIKey]) throws(UsageError) {
-    if let team, teams[team] == nil {
-      let known = teams.members.map(\.key).joined(separator: ", ")
-      throw UsageError(
-        "team", value: team,
-        allowed: "a team that `cortex-api keys team` has added"
-          + (known.isEmpty ? "" : ": \(known)")
-      )
-    }
+  /// - Throws: If the name is taken or the date has passed.
+  func write(to entry: inout JSONObject, others: [APIKey]) throws(UsageError) {
     if others.contains(where: { $0.owner == entry["owner"]?.string && $0.label == name }) {
       throw UsageError(
         "name", value: name,
@@ -77,15 +66,10 @@ struct KeyOptions: ParsableArguments {
     }
     try shared.write(to: &entry)
     if let name { entry["name"] = .string(name) }
-    if let team { entry["team"] = .string(team) }
     if let expires { entry["expires"] = .string(expires) }
-    if let models { entry["models"] = JSONValue(list: models) }
     if let requestsPerMinute { entry["requests_per_minute"] = .number("\(requestsPerMinute)") }
     if let tokenLimit { entry["token_limit"] = .number("\(tokenLimit)") }
     if let userHeader { entry["user_header"] = .string(userHeader) }
-    if let userBudget {
-      entry["user_budget"] = try JSONValue(amount: userBudget, option: "user-budget")
-    }
   }
 }
 
@@ -95,7 +79,7 @@ extension JSONValue {
     self = .array(text.split(separator: ",").map { .string($0.trimmingBlanks()) })
   }
 
-  fileprivate init(amount text: String, option: String) throws(UsageError) {
+  init(amount text: String, option: String) throws(UsageError) {
     guard let amount = Money(parsing: text) else {
       throw UsageError(option, value: text, allowed: Money.allowed)
     }

@@ -1,6 +1,6 @@
 import Core
 import JSON
-package import LLMProtocols
+import LLMProtocols
 import Logging
 import ServiceKit
 
@@ -24,7 +24,7 @@ package final class KeyRing: Sendable {
             })
           listed.update { $0 = hashes }
         }
-        return try APIKeys(parsing: bytes, hasPrices: hasPrices)
+        return try APIKeysReader.read(bytes, hasPrices: hasPrices)
       })
   }
 
@@ -33,38 +33,31 @@ package final class KeyRing: Sendable {
   /// Why the latest version of the file is not in use; nil if it is.
   package var failure: String? { file.failure }
 
-  /// Returns the grants of a user whom a service mesh has identified, or nil if the file has none.
-  package func tools(ofUser name: String) -> Set<ToolGrant>? { current.userTools[name] }
-
   /// Returns the ID that `cortex-api keys list` shows, or showed, for a key that it has created.
   package static func id(of secret: String) -> String? {
     secret.hasPrefix(APIKeys.prefix) ? SHA256Hash(of: secret).abbreviation : nil
   }
 
-  /// Returns the owner of the key that a client has sent.
+  /// Whether a secret is or was meant as an API key of this gateway.
+  func recognizes(_ secret: String) -> Bool {
+    secret.hasPrefix(APIKeys.prefix) || current.find(secret) != nil
+  }
+
+  /// Returns the entry of the key that a client has sent.
   ///
   /// - Throws: Status 401 if the key is unknown, revoked or expired.
-  package func caller(with secret: String) throws(APIError) -> Caller {
+  func key(with secret: String) throws(APIError) -> APIKey {
     guard let key = file.find({ $0.find(secret) }) else {
       throw .unauthenticated("The API key is unknown.")
     }
-    return Caller(try valid(key))
+    return try self.key(withHash: key.keyHash)
   }
 
-  /// Returns a caller with the limits that its key has now, for a session that goes on.
+  /// Returns the entry that a key has now.
   ///
-  /// - Throws: Status 401 if the key is revoked or expired, or 403 if it has lost the model.
-  package func refreshed(_ caller: Caller, using model: String?) throws(APIError) -> Caller {
-    guard let hash = caller.key?.keyHash else { return caller }
-    let refreshed = caller.updated(with: try valid(current[hash]))
-    guard model == nil || refreshed.mayUse(model) else {
-      throw .forbidden("You are no longer allowed to use this model.")
-    }
-    return refreshed
-  }
-
-  private func valid(_ key: APIKey?) throws(APIError) -> APIKey {
-    guard let key, listed.current.contains(key.keyHash) else {
+  /// - Throws: Status 401 if the key is revoked or expired.
+  func key(withHash hash: SHA256Hash) throws(APIError) -> APIKey {
+    guard let key = current.keys[hash], listed.current.contains(hash) else {
       throw .unauthenticated("The API key has been revoked.")
     }
     guard !key.isExpired(at: Int64(SystemTime().unixSeconds)) else {

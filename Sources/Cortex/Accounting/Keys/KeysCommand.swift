@@ -8,14 +8,12 @@ import ServiceKit
 package struct KeysCommand: ParsableCommand {
   package static let configuration = CommandConfiguration(
     commandName: "keys",
-    abstract: "Create, list, change and revoke API keys. A running gateway follows the file.",
+    abstract: "Edit API keys, users and teams. A running gateway follows the file.",
     subcommands: [Create.self, List.self, Update.self, Revoke.self, Team.self, User.self])
 
   package init() {}
 
-  private static var month: String {
-    Period(.month, containing: Int64(SystemTime().unixSeconds)).name
-  }
+  private static func warn(_ text: String) { _ = StandardStream.write("warning: \(text)\n", to: 2) }
 
   /// Returns the key that `text` names, or all keys of the owner that it names.
   ///
@@ -41,6 +39,8 @@ package struct KeysCommand: ParsableCommand {
     @OptionGroup var file: KeysFile
     @Option(help: "The user's name.")
     var owner: String
+    @Option(help: "The user's team, if they have none yet.")
+    var team: String?
     @OptionGroup var options: KeyOptions
 
     func run() throws {
@@ -48,11 +48,22 @@ package struct KeysCommand: ParsableCommand {
       try file.edit { contents, keys in
         var entry = JSONObject()
         entry["owner"] = .string(owner)
-        try options.write(to: &entry, teams: contents.teams, others: keys)
-        let heir = keys.first { $0.owner == owner && $0.budget?.inheritedMonth == month }
-        if let heir, entry["budget"] == nil {
-          let warning = "until the month ends, this key also spends the budget of \(heir.label)"
-          _ = StandardStream.write("warning: \(warning), unless it has its own\n", to: 2)
+        try options.write(to: &entry, others: keys)
+        if let team {
+          if let current = contents.users[owner]?["team"]?.string, current != team {
+            throw UsageError(
+              "team", value: team,
+              allowed:
+                "the user's team, \(current); `cortex-api keys user` moves the user, and a front end needs one owner for each team"
+            )
+          }
+          contents.setTeam(.string(team), of: owner)
+        }
+        if !contents.teams.members.isEmpty, contents.users[owner]?["team"] == nil {
+          warn("\(owner) has no team in this file, so only a team in a token limits this key")
+        }
+        if entry["user_header"] != nil, entry["budget"] == nil {
+          warn("a front end can invent users, so give its key, its team or the gateway a --budget")
         }
         entry["sha256"] = .string(SHA256Hash(of: secret).text)
         contents.keys.append(.object(entry))
@@ -63,7 +74,7 @@ package struct KeysCommand: ParsableCommand {
 
   struct Update: ParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Change the given fields of a key. It keeps its secret and its spend.")
+      abstract: "Change the given fields of a key. It keeps its secret.")
 
     @OptionGroup var file: KeysFile
     @Argument(help: "The key itself, its ID, its name, or OWNER/NAME.")
@@ -80,23 +91,12 @@ package struct KeysCommand: ParsableCommand {
         let others = keys.filter { $0.keyHash != old.keyHash }
         let before = contents.keys[old.entryNumber - 1]
         var entry = before.object ?? JSONObject()
-        try options.write(to: &entry, teams: contents.teams, others: others)
+        try options.write(to: &entry, others: others)
         lines = ["updated \(old.owner)/\(options.name ?? old.label)"]
-        // What people have spent is always counted for their key.
-        if old.budget == nil, entry["budget"] != nil, old.userHeader == nil {
-          let sharing = others.filter { $0.budget == nil || $0.budget?.inheritedMonth == month }
-          if sharing.contains(where: { $0.owner == old.owner }) {
-            lines.append("its budget counts from now; other keys share what it has spent so far")
-          } else {
-            entry["budget_since"] = .string(month)
-          }
-        }
-        if old.budget != nil, entry["budget"] == nil {
-          entry["budget_since"] = nil
-          lines.append("it now shares its owner's budget, which has its own count")
-        }
-        if entry["budget_period"] != before["budget_period"] {
-          lines.append("if this changes the period, its budget counts from now")
+        // What is spent through a front end is always counted for its key.
+        let isCounted = old.limits.budget != nil || old.userHeader != nil
+        if entry["budget"] != nil, !isCounted || entry["budget_period"] != before["budget_period"] {
+          lines.append("its own budget counts from now")
         }
         contents.keys[old.entryNumber - 1] = .object(entry)
       }
@@ -106,32 +106,44 @@ package struct KeysCommand: ParsableCommand {
 
   struct List: ParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "List the keys, without their secrets.")
+      abstract: "List the keys, without their secrets, and the users and teams.")
 
     @OptionGroup var file: KeysFile
 
     func run() throws {
       let (contents, keys) = try file.read()
-      let header = [
-        "ID", "OWNER", "NAME", "TEAM", "EXPIRES", "REQUESTS/MIN", "BUDGET", "TEAM BUDGET", "MODELS",
-        "TOOLS",
-      ]
-      let rows = zip(keys.all, contents.keys).map { key, entry in
-        let isExpired = key.isExpired(at: Int64(SystemTime().unixSeconds))
-        let cells: [String?] = [
-          key.id, key.owner, entry["name"]?.string, key.team,
-          isExpired ? "expired" : entry["expires"]?.string,
-          key.requestsPerMinute?.description, text(key.budget), text(key.teamBudget),
-          key.models?.map(\.text).joined(separator: ",") ?? "*",
-          key.tools.isEmpty ? nil : key.tools.map(\.description).sorted().joined(separator: ","),
-        ]
-        return cells.map { $0 ?? "-" }
+      let now = Int64(SystemTime().unixSeconds)
+      let limits = ["budget", "budget_period", "models", "tools"]
+      let entries = zip(keys.all, contents.keys).map { key, entry in
+        var entry = entry
+        if key.isExpired(at: now) { entry["expires"] = "expired" }
+        return (key: key.id, value: entry)
       }
-      print(TextTable.text([header] + rows), terminator: "")
+      let tables = [
+        table(
+          "id", ["owner", "name", "expires", "requests_per_minute", "user_header"] + limits, entries
+        ),
+        table("user", ["team"] + limits, contents.users.members.map { ($0.key, $0.value) }),
+        table("team", ["user_budget"] + limits, contents.teams.members.map { ($0.key, $0.value) }),
+      ]
+      print(tables.compactMap { $0 }.joined(separator: "\n"), terminator: "")
     }
 
-    private func text(_ budget: MoneyBudget?) -> String? {
-      budget?.limit.map { $0.description + (budget?.period.map { "/\($0)" } ?? "") }
+    /// Returns a column for each of `fields` that an entry has, or nil if there are no entries.
+    private func table(
+      _ title: String, _ fields: [String], _ entries: [(key: String, value: JSONValue)]
+    ) -> String? {
+      let columns = fields.filter { field in entries.contains { $0.value[field] != nil } }
+      let rows = entries.map { name, entry in [name] + columns.map { entry[$0].map(text) ?? "-" } }
+      return rows.isEmpty
+        ? nil : TextTable.text([([title] + columns).map { $0.uppercased() }] + rows)
+    }
+
+    private func text(_ value: JSONValue) -> String {
+      if let list = value.array {
+        return list.isEmpty ? "none" : list.map(text).joined(separator: ",")
+      }
+      return value.string ?? String(decoding: value.encoded, as: UTF8.self)
     }
   }
 
@@ -155,17 +167,23 @@ package struct KeysCommand: ParsableCommand {
 
   struct Team: ParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Add a team, or change the budget and the tools that its keys share.")
+      abstract: "Add or change a team. Its members share its budget, and have its models and tools."
+    )
 
     @OptionGroup var file: KeysFile
     @Argument(help: "The team's name.")
     var name: String
+    @Option(help: "The amount that each member may spend per period, in place of the gateway's.")
+    var userBudget: String?
     @OptionGroup var options: SharedKeyOptions
 
     func run() throws {
       try file.edit { contents, _ in
         var entry = contents.teams[name]?.object ?? JSONObject()
         try options.write(to: &entry)
+        if let userBudget {
+          entry["user_budget"] = try JSONValue(amount: userBudget, option: "user-budget")
+        }
         contents.teams[name] = .object(entry)
       }
     }
@@ -173,17 +191,25 @@ package struct KeysCommand: ParsableCommand {
 
   struct User: ParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Set the tools of a user whom a service mesh identifies, in place of --agent-tools."
-    )
+      abstract: "Add or change a user. The limits replace those that the team gives its members.")
 
     @OptionGroup var file: KeysFile
-    @Argument(help: "The user's name, as in X-Auth-Request-User.")
+    @Argument(help: "The name that the user has as a key's owner, in the mesh and in front ends.")
     var name: String
-    @Option(help: "What agents may use for the user, separated by commas: \(ToolGrant.allowed).")
-    var tools: String
+    @Option(help: "The user's team. It overrides a team in the user's token.")
+    var team: String?
+    @OptionGroup var options: SharedKeyOptions
 
     func run() throws {
-      try file.edit { contents, _ in contents.users[name] = ["tools": JSONValue(list: tools)] }
+      var isNew = false
+      try file.edit { contents, keys in
+        isNew = contents.users[name] == nil && !keys.contains { $0.owner == name }
+        var entry = contents.users[name]?.object ?? JSONObject()
+        try options.write(to: &entry)
+        if let team { entry["team"] = .string(team) }
+        contents.users[name] = entry.members.isEmpty ? nil : .object(entry)
+      }
+      print(isNew ? "added \(name)" : "updated \(name)")
     }
   }
 }

@@ -13,7 +13,13 @@ struct KeysFile: ParsableArguments {
     var teams = JSONObject()
     var users = JSONObject()
 
-    /// One line for each team and key, so that the file is easy to read and to compare.
+    mutating func setTeam(_ team: JSONValue, of user: String) {
+      var record = users[user]?.object ?? JSONObject()
+      record["team"] = team
+      users[user] = .object(record)
+    }
+
+    /// One line for each team, user and key, so that the file is easy to read and to compare.
     var encoded: [UInt8] {
       func text(_ value: JSONValue) -> String { String(decoding: value.encoded, as: UTF8.self) }
       func lines(_ object: JSONObject) -> String {
@@ -33,11 +39,17 @@ struct KeysFile: ParsableArguments {
   func read() throws(FatalError) -> (Contents, APIKeys) {
     do {
       let bytes = try SmallFile.read(path, limit: APIKeys.maximumBytes)
-      let keys = try APIKeys(parsing: bytes)
+      let keys = try APIKeysReader.read(bytes)
       let root = try JSONValue(JSONDocument(parsing: bytes).root)
-      let contents = Contents(
+      var contents = Contents(
         keys: root["keys"]?.array ?? [], teams: root["teams"]?.object ?? JSONObject(),
         users: root["users"]?.object ?? JSONObject())
+      // A user keeps the team that a key has named when that key is revoked.
+      for key in keys.all {
+        guard let team = contents.keys[key.entryNumber - 1]["team"] else { continue }
+        contents.setTeam(team, of: key.owner)
+        contents.keys[key.entryNumber - 1]["team"] = nil
+      }
       return (contents, keys)
     } catch {
       throw FatalError("the keys file \(path) cannot be used: \(error)")
@@ -58,7 +70,7 @@ struct KeysFile: ParsableArguments {
     var contents = before?.0 ?? Contents()
     try change(&contents, before?.1.all ?? [])
     do {
-      _ = try APIKeys(parsing: contents.encoded)
+      _ = try APIKeysReader.read(contents.encoded)
       try Self.replace(url.path, with: contents.encoded)
     } catch {
       throw FatalError("\(path) was not changed: \(error)")

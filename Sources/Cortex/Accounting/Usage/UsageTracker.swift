@@ -22,6 +22,7 @@ package final class UsageTracker: Sendable {
   }
 
   private let caller: Caller
+  private let endUser: String?
   private let accountant: Accountant
   private let record: Mutex<UsageRecord>
   /// `nil` once they are settled.
@@ -36,6 +37,7 @@ package final class UsageTracker: Sendable {
     self.record = Mutex(record)
     self.accountant = accountant
     self.caller = caller
+    endUser = reservations.money.endUser
     self.reservations = Mutex(reservations)
   }
 
@@ -152,7 +154,9 @@ package final class UsageTracker: Sendable {
   {
     let model = record.withLock { $0.model.isEmpty ? nil : $0.model }
     let call = ProviderCall(method: .POST, path: "", model: model)
-    let caller = try accountant.keys?.refreshed(caller, using: model) ?? caller
+    let caller = try accountant.users.refreshed(caller, using: model)
+    var cost = cost
+    cost.endUser = endUser
     // A refusal has settled the IDs of `wanted`, so later usage needs others.
     var next = try accountant.reservations(for: caller, call, cost)
     let wanted = try accountant.reservations(for: caller, call, cost)

@@ -7,7 +7,16 @@ import Synchronization
 /// For a caller with accounts, the model can open only URLs that it has not composed: those that the
 /// user wrote, and those that it has read. Once the conversation has private data, even the choice of
 /// a link can spell it out. Only the user's URLs then remain, and each is requested once.
+///
+/// Any other URL can be opened only on a listed host, and only without the browser.
 final class EgressGuard: Sendable {
+  enum Decision {
+    case allowed
+    /// The URL may carry private text, which only its own host may get.
+    case withoutBrowser
+    case refused(reason: String)
+  }
+
   private struct State {
     var hasPrivateData = false
     /// Set by a call to an account. The other calls of its round were made without its result.
@@ -45,7 +54,8 @@ final class EgressGuard: Sendable {
     let messages = policy.hasAccounts ? conversation.messages : []
     let written = messages.filter { $0.role == "user" && !$0.isHidden }.map(\.text)
     var remaining = policy.hasAccounts ? Self.maximumUserBytes : 0
-    let texts = (conversation.instructions + written).reversed().map { text in
+    // System messages do not count. Front ends put there what the model has asked them to remember.
+    let texts = written.reversed().map { text in
       let end = text.utf8.suffix(remaining)
       remaining -= end.count
       return String(decoding: end, as: UTF8.self)
@@ -77,35 +87,44 @@ final class EgressGuard: Sendable {
 
   private static func keyPart(_ answer: String) -> String { "\0" + answer.trimmingWhitespace() }
 
-  /// Returns why a call is refused, or nil after noting that it will be made.
+  /// Decides about a call, and notes that it will be made unless it is refused.
   ///
   /// - Parameter isCached: Whether its result is known, so that nothing would be sent.
-  func refusal(of target: ToolTarget, isCached: Bool) -> String? {
+  func decision(on target: ToolTarget, isCached: Bool) -> Decision {
     state.withLock { state in
       if case .account = target.kind {
         state.isAccountCalled = true
-        return nil
+        return .allowed
       }
       let isListed = policy.isListed(target.host)
       if case .link = target.kind, !(isListed ? policy.allowsListedHosts : policy.allowsOtherHosts)
       {
-        return target.missingAccount.map { "the user has not been given the account \($0)." }
-          ?? "the user has not been given the tool web, which this host needs."
+        let missing = target.missingAccount.map { "the account \($0)." }
+        return .refused(
+          reason: "the user has not been given \(missing ?? "the tool web, which this host needs.")"
+        )
       }
-      guard policy.hasAccounts else { return nil }
+      guard policy.hasAccounts else { return .allowed }
       switch target.kind {
-      case .link(let url) where !isListed: return refusal(ofLink: url, isCached: isCached, &state)
-      case .link(let url) where userLinks.contains(url) || state.linksRead.contains(url): return nil
+      case .link(let url):
+        guard let reason = refusal(ofLink: url, isCached: isCached, &state) else { return .allowed }
+        guard isListed else { return .refused(reason: reason) }
+        if !userLinks.contains(url), !state.linksRead.contains(url) { state.hasSentText = true }
+        return .withoutBrowser
       case .search where state.hasPrivateData && !isListed,
         // A listed page can have the links and frames of other hosts.
         .click where state.hasPrivateData, .input where state.hasPrivateData:
-        return "this conversation may have private data, which that could reveal. A new one can."
+        return .refused(
+          reason: "this conversation may have private data, which that could reveal. A new one can."
+        )
       case .input where !isListed:
-        return "for a user with private accounts, text is entered only on hosts that are listed."
-      case .link, .input:
+        return .refused(
+          reason: "for a user with private accounts, text is entered only on hosts that are listed."
+        )
+      case .input:
         state.hasSentText = true
-        return nil
-      case .search, .click, .account: return nil
+        return .allowed
+      case .search, .click, .account: return .allowed
       }
     }
   }
@@ -134,6 +153,12 @@ final class EgressGuard: Sendable {
 
   func result(under key: String) -> ToolResult? {
     state.withLock { $0.kept?.key == key ? $0.kept?.result : nil }
+  }
+
+  /// Whether a URL that this round has read may be named as a source. Front ends send that URL to
+  /// a service for icons, so the model must not have chosen it with private data.
+  func allowsCitation(of url: String) -> Bool {
+    userLinks.contains(url) || !state.withLock { $0.hasPrivateData }
   }
 
   /// Notes the links in the results of a round, of which the model sees `limit` bytes each.

@@ -2,15 +2,19 @@
 /// would otherwise carry private text to any host.
 ///
 /// It inserts a space into the start of each image, and of each HTML tag that could load something,
-/// and turns diagrams into plain code. Code blocks are changed too, because parsers disagree on where
-/// they end.
+/// and makes each code block plain text unless its language is known to be only displayed. The text in
+/// code blocks is changed too, because parsers disagree on where they end.
 struct EmbedFilter: Sendable {
-  /// They can load something without any attribute. Open WebUI takes their content for a URL.
+  /// They can load something without any attribute. Open WebUI takes their content for a URL,
+  /// or decodes it and renders it as Markdown.
   private static let activeTags = [
-    "script", "style", "video", "audio", "iframe", "embed", "object",
+    "script", "style", "video", "audio", "iframe", "embed", "object", "details",
   ]
-  /// Front ends draw these code blocks, which can refer to images and data.
-  private static let diagrams = ["mermaid", "vega"]
+  /// Front ends draw or preview other languages, such as Mermaid, HTML, CSS, JavaScript and SVG.
+  private static let displayedLanguages: Set<String> = [
+    "bash", "c", "console", "cpp", "csharp", "diff", "go", "java", "json", "kotlin", "python",
+    "ruby", "rust", "sh", "shell", "sql", "swift", "text", "toml", "yaml",
+  ]
 
   private var unfinishedLine: [UInt8] = []
 
@@ -33,31 +37,50 @@ struct EmbedFilter: Sendable {
   /// Filters a complete text.
   static func filter(_ bytes: [UInt8]) -> String {
     var output: [UInt8] = []
-    for (index, byte) in bytes.enumerated() {
+    var rest = bytes[...]
+    while let byte = rest.popFirst() {
       output.append(byte)
-      let rest = bytes[(index + 1)...]
       switch Unicode.Scalar(byte) {
-      // Front ends remove tags such as <think>, which would join what surrounds them.
-      case "!" where rest.first.map("[<".utf8.contains) == true,
-        "<" where couldLoad(tag: rest):
+      case "`" where rest.first != byte, "~" where rest.first != byte:
+        if output.suffix(3).elementsEqual([byte, byte, byte]) {
+          if !hasPlainLanguage(rest) { output += "text ".utf8 }
+        } else if mayBeRemoved(rest) {
+          output += " ".utf8
+        }
+      // The text of a link is unescaped and parsed again.
+      case "!" where rest.first.map(#"[\"#.utf8.contains) == true || mayBeRemoved(rest),
+        "<" where couldLoad(tag: rest) || mayBeRemoved(rest):
         output += " ".utf8
-      case "`", "~":
-        let info = rest.drop { isSpace($0) && $0 != UInt8(ascii: "\n") }
-        let isFence = output.suffix(3).elementsEqual([byte, byte, byte])
-        if isFence, diagrams.contains(where: { starts(info, with: $0) }) { output += "text ".utf8 }
       default: break
       }
     }
     return String(decoding: output, as: UTF8.self)
   }
 
+  /// Whether the rest of a fence's line is empty, or is one of `displayedLanguages`.
+  private static func hasPlainLanguage(_ text: ArraySlice<UInt8>) -> Bool {
+    let line = text.prefix(64).prefix { $0 != UInt8(ascii: "\n") }
+    let words = line.split(whereSeparator: isSpace).map { String(decoding: $0, as: UTF8.self) }
+    return line.count < 64 && words.count <= 1 && words.allSatisfy(displayedLanguages.contains)
+  }
+
+  /// Whether text starts like a tag such as `<think>`. Front ends remove these, which would join what
+  /// surrounds them.
+  private static func mayBeRemoved(_ text: ArraySlice<UInt8>) -> Bool {
+    if ["</", "<|", "◁"].contains(where: { text.starts(with: $0.utf8) }) { return true }
+    let tag = text.dropFirst()
+    return text.first == UInt8(ascii: "<") && startsWithLetter(tag) && !couldLoad(tag: tag)
+  }
+
   /// Whether the text after a `<` starts a tag that has attributes, or may get them.
   private static func couldLoad(tag text: ArraySlice<UInt8>) -> Bool {
-    guard let first = text.first, ("a"..."z").contains(Unicode.Scalar(first | 0x20)) else {
-      return false
-    }
-    let end = text.prefix(64).first { isSpace($0) || "/><".utf8.contains($0) }
+    guard startsWithLetter(text) else { return false }
+    let end = text.prefix(64).first { isSpace($0) || $0 >= 0x80 || "/><".utf8.contains($0) }
     return end != UInt8(ascii: ">") || activeTags.contains { starts(text, with: $0) }
+  }
+
+  private static func startsWithLetter(_ text: ArraySlice<UInt8>) -> Bool {
+    text.first.map { ("a"..."z").contains(Unicode.Scalar($0 | 0x20)) } ?? false
   }
 
   private static func isSpace(_ byte: UInt8) -> Bool { byte <= UInt8(ascii: " ") }

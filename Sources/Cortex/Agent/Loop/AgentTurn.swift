@@ -59,7 +59,8 @@ struct AgentTurn<Model: AgentModel>: Sendable {
         id: "chatcmpl-\(SuspendedTurn.newSecret())", model: name,
         created: Int(Date().timeIntervalSince1970),
         includesUsage: request.includesUsage || !request.isStreaming),
-      blocksEmbeds: agent.egress.isRestricted)
+      blocksEmbeds: agent.egress.isRestricted,
+      continuesAnswer: conversation.messages.last?.role == "assistant")
   }
 
   /// Whether server-side tools have been called, which may have had side effects.
@@ -148,11 +149,12 @@ struct AgentTurn<Model: AgentModel>: Sendable {
       report: agent.report)
     let results = try await runner.run(calls, before: deadline) { try await tell($0, &output) }
     let limit = agent.limits.maximumResultBytes
-    await egress.roundEnded(with: results, limit: limit)
     for source in results.filter({ $0.call != nil }).compactMap(\.source)
-    where source.hasPrefix("http") && !sources.contains(source) {
+    where source.hasPrefix("http") && !sources.contains(source) && egress.allowsCitation(of: source)
+    {
       sources.append(source)
     }
+    await egress.roundEnded(with: results, limit: limit)
     for (call, result) in zip(calls, results) {
       conversation.append(
         result.message(

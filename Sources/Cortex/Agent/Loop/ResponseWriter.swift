@@ -22,9 +22,14 @@ struct ResponseWriter: Sendable {
   private var hasRole = false
   /// Whether the next text needs a paragraph break after the text of an earlier round.
   private var needsBreak = false
+  /// Whether the first text needs one too, because no filter has seen what precedes it.
+  private let followsText: Bool
 
-  /// - Parameter blocksEmbeds: Whether to send only text, and only through an `EmbedFilter`.
-  init(_ encoder: ChunkEncoder, blocksEmbeds: Bool) {
+  /// - Parameters:
+  ///   - blocksEmbeds: Whether to send only text, and only through an `EmbedFilter`.
+  ///   - continuesAnswer: Whether the client will append the text to an earlier answer.
+  init(_ encoder: ChunkEncoder, blocksEmbeds: Bool, continuesAnswer: Bool) {
+    followsText = blocksEmbeds && continuesAnswer
     self.encoder = encoder
     filters = blocksEmbeds ? [:] : nil
   }
@@ -69,7 +74,7 @@ struct ResponseWriter: Sendable {
 
   /// Starts a model call, and discards what filters have kept of one that failed.
   mutating func nextRound() {
-    needsBreak = !text.isEmpty
+    needsBreak = followsText || !text.isEmpty
     hasRoundOutput = false
     filters?.removeAll()
   }
@@ -78,7 +83,7 @@ struct ResponseWriter: Sendable {
   mutating func paragraph(_ paragraph: String, isReasoning: Bool) -> [UInt8]? {
     let safe = EmbedFilter.filter(Array(paragraph.utf8))
     if isReasoning { return chunk([("reasoning_content", "\n\n\(safe)\n\n")]) }
-    needsBreak = !text.isEmpty
+    needsBreak = followsText || !text.isEmpty
     return chunk([("content", safe)])
   }
 

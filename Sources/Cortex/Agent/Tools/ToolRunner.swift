@@ -181,8 +181,15 @@ struct ToolRunner: Sendable {
     if cached == nil, isCacheable {
       cached = await store?.read(key).flatMap(ToolResultCache.decode)
     }
-    if let target, let reason = egress.refusal(of: target, isCached: cached != nil) {
-      throw Refusal(reason: reason)
+    var allowed: (any AgentTool)? = tool
+    switch target.map({ egress.decision(on: $0, isCached: cached != nil) }) ?? .allowed {
+    case .refused(let reason): throw Refusal(reason: reason)
+    case .withoutBrowser: allowed = tool.withoutBrowser
+    case .allowed: break
+    }
+    guard let tool = allowed else {
+      throw Refusal(
+        reason: "a browser could pass this URL on to other hosts. open_url can read it.")
     }
     if let cached { return (cached, .cached) }
     let result = try await withDeadline(min(deadline, .now + limits.toolTimeout)) {

@@ -1,3 +1,4 @@
+import LLMProtocols
 import NIOHTTP1
 
 /// What the gateway knows about a path under `/v1/`. A request for any other path is not forwarded.
@@ -44,6 +45,21 @@ struct APIOperation: Sendable {
     "batches": job, "messages/batches": job, "fine_tuning": job, "evals": job, "videos": job,
     "assistants": job, "threads": job, "realtime": delegating, "chatkit/sessions": delegating,
   ]
+
+  /// The paths below which a user may read and delete their own objects.
+  private static let ownedPrefixes = ["files/", "responses/", "chat/completions/", "containers/"]
+
+  /// Returns the IDs in the path of a stored object, or nil if its owner is not recorded, as for a
+  /// list or a batch.
+  static func ids(in path: String, method: HTTPMethod) -> [ObjectID]? {
+    if path == "files", method == .POST { return [] }
+    guard let prefix = ownedPrefixes.first(where: path.hasPrefix),
+      method != .POST || (prefix == "responses/" && path.hasSuffix("/cancel"))
+    else { return nil }
+    return path.dropFirst(prefix.count).split(separator: "/").enumerated().map {
+      ObjectID(String($1), use: $0 == 0 ? .reference : .lookup)
+    }
+  }
 
   /// - Parameter path: The normalized path after `/v1/`.
   static func find(_ path: String) -> Self? {

@@ -16,23 +16,23 @@ struct AccessPolicy: Sendable {
 
   private let hasPrices: Bool
   private let allowsUncounted: Bool
-  private let allowsStoredObjects: Bool
+  /// Whether the objects that providers store need owners.
+  let hasSeveralUsers: Bool
 
   init(_ options: UserOptions) {
     hasPrices = options.hasPrices
     allowsUncounted = options.allowsUncounted
-    allowsStoredObjects = options.allowsStoredObjects
+    hasSeveralUsers = options.hasSeveralUsers
   }
 
   func pinsModel(of caller: Caller) -> Bool { hasPrices || caller.isRestricted }
 
-  /// Whether `check(body:of:isItemized:)` can refuse anything.
-  func readsBodies(of caller: Caller) -> Bool { pinsModel(of: caller) || !allowsStoredObjects }
+  /// Whether the references in a body must be checked.
+  func readsBodies(of caller: Caller) -> Bool { pinsModel(of: caller) || hasSeveralUsers }
 
   /// Checks the path, and removes the headers and query parameters that could name a model.
   func check(_ operation: APIOperation, _ context: RequestContext) throws(APIError) {
     if operation.isUncounted, context.call.method == .POST { try checkUncounted(context.caller) }
-    if operation.isStored, !allowsStoredObjects { throw Self.notShared() }
     if pinsModel(of: context.caller) {
       context.providerHeaders = ForwardedHeaders.harmless(in: context.headers)
     }
@@ -54,7 +54,7 @@ struct AccessPolicy: Sendable {
         param: param)
     }
     if caller.isRestricted, param == nil {
-      throw .forbidden("Your API key is limited to certain models, which this path cannot enforce.")
+      throw .forbidden("You are limited to certain models, which this path cannot enforce.")
     }
   }
 
@@ -65,23 +65,25 @@ struct AccessPolicy: Sendable {
     guard caller.mayUse(model), !isCompound else {
       throw .forbidden(
         model.map { "You are not allowed to use the model \"\($0.prefix(128))\"." }
-          ?? "Your API key is limited to certain models, so the request must name one.",
+          ?? "You are limited to certain models, so the request must name one.",
         param: "model")
     }
   }
 
-  /// Checks what a JSON body refers to, other than its model.
+  /// Checks the models that a JSON body refers to, other than its own.
   ///
   /// - Parameter isItemized: Whether the response would show what another model has used; nil
   ///   stands for one that the provider chooses.
   /// - Returns: The other models that the provider may run and charge for.
-  func check(body: JSONNode, of caller: Caller, isItemized: (String?) -> Bool) throws(APIError)
+  func check(
+    _ references: RequestReferences, in body: JSONNode, of caller: Caller,
+    isItemized: (String?) -> Bool
+  ) throws(APIError)
     -> [String?]
   {
-    let references = try references(in: body)
     if caller.isRestricted, let tools = references.imageTool {
       throw .forbidden(
-        "Your API key is limited to certain models, so omit the tool image_generation.",
+        "You are limited to certain models, so omit the tool image_generation.",
         param: tools.path.joined(separator: "."))
     }
     guard pinsModel(of: caller) else { return [] }
@@ -130,28 +132,16 @@ struct AccessPolicy: Sendable {
   /// Checks a client's event in a realtime session, which can name a model for transcription.
   func check(event: [UInt8], of caller: Caller, sessionModel: String?) throws(APIError) {
     let body = try RequestBody(parsing: event, limits: RequestLimits())
-    for model in try references(in: body.root).models where pinsModel(of: caller) {
+    let references = RequestReferences(in: body.root)
+    if hasSeveralUsers, let id = references.ids.first(where: { $0.use == .reference }) {
+      throw .forbidden("A session cannot use stored objects.", param: id.param)
+    }
+    for model in references.models where pinsModel(of: caller) {
       try check(model: model.string, of: caller)
       guard
         model.string == sessionModel
           || model.path.contains(where: { $0.hasSuffix("transcription") })
       else { throw .forbidden("A session cannot change its model.", param: "model") }
     }
-  }
-
-  /// - Throws: If the body refers to a stored object that it may not use.
-  private func references(in body: JSONNode) throws(APIError) -> RequestReferences {
-    let references = RequestReferences(in: body)
-    if let object = references.storedObject, !allowsStoredObjects {
-      throw Self.notShared(param: object.path.joined(separator: "."))
-    }
-    return references
-  }
-
-  private static func notShared(param: String? = nil) -> APIError {
-    .forbidden(
-      "\(param ?? "This path") uses objects that the provider stores, where all users could read "
-        + "them. Send the content or the history in the request, or ask the operator for "
-        + "--share-stored-objects.", param: param)
   }
 }

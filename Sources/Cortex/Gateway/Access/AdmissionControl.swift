@@ -5,6 +5,7 @@ import LLMProtocols
 import NIOHTTP1
 import OTLP
 import Providers
+import Streaming
 import WebSocket
 
 /// Decides whether an authenticated request may reach a provider: its key must allow the path and
@@ -14,8 +15,8 @@ import WebSocket
 /// an `AdmittedRequest`, which sends it. Unless the request is free, that has reserved tokens and
 /// money, which `GatewayService` settles.
 ///
-/// Each `admit` throws `APIError` with status 403 if the policy refuses, 429 for an exhausted token
-/// budget, or what `Accountant.admit` throws.
+/// Each `admit` throws `APIError` with status 403 if the policy refuses, 404 for another user's ID,
+/// 429 for an exhausted token budget, or what `Accountant.admit` throws.
 final class AdmissionControl: Sendable {
   /// A client can leave just before the provider reports the usage, or its failure.
   private static let readOnTime = Duration.seconds(2)
@@ -40,10 +41,21 @@ final class AdmissionControl: Sendable {
 
   /// Checks what is known before the body is read: the path, and the key's requests per minute.
   ///
-  /// - Throws: `APIError` with status 403 or 429, or `CancellationError`.
+  /// - Throws: `APIError` with status 403, 404, 429 or 503, or `CancellationError`.
   func checkHead(_ context: RequestContext) async throws {
     if let operation = context.operation { try policy.check(operation, context) }
     try await accountant.countRequest(of: context.caller)
+    guard policy.hasSeveralUsers, context.operation?.isStored == true else { return }
+    guard var ids = APIOperation.ids(in: context.call.path, method: context.call.method) else {
+      throw APIError.forbidden(
+        "This path is closed, because all users share the provider's account. You can upload "
+          + "files, and use your own files and responses by their IDs.")
+    }
+    for item in QueryItem.split(context.call.query) {
+      ids.append(ObjectID(try QueryItem.decode(item.value), use: .lookup))
+    }
+    context.call.storedAt = try await accountant.storedObjects.upstream(
+      of: ids, for: context.caller)
   }
 
   func admit(_ request: GenerationRequest, _ context: RequestContext) async throws
@@ -121,14 +133,21 @@ final class AdmissionControl: Sendable {
     if model != nil || isMetered { try policy.check(model: model, of: context.caller) }
     var otherModels: [String?] = []
     if let body, policy.readsBodies(of: context.caller), context.operation?.isUncounted != true {
-      otherModels = try await CPUOffload.run(byteCount: body.byteCount) {
-        try policy.check(body: body, of: context.caller) { isItemized($0, in: context.call) }
+      let references = await CPUOffload.run(byteCount: body.byteCount) {
+        RequestReferences(in: body)
+      }
+      otherModels = try policy.check(references, in: body, of: context.caller) {
+        isItemized($0, in: context.call)
+      }
+      if policy.hasSeveralUsers,
+        let upstream = try await accountant.storedObjects.upstream(
+          of: references.ids, for: context.caller)
+      {
+        context.call.storedAt = context.call.storedAt ?? upstream
       }
     }
+    if policy.hasSeveralUsers { context.issuedIDs = issuedIDs(context, body: body) }
     guard isMetered else { return }
-    context.caller.endUser =
-      (body?.member("user") ?? body?.member("safety_identifier")
-      ?? body?.member("metadata")?.member("user_id"))?.string
     var cost = RequestCost(promptTokens: promptTokens, body: body, api: api)
     cost.otherModels = otherModels
     let admission = try await accountant.admit(
@@ -141,6 +160,29 @@ final class AdmissionControl: Sendable {
     context.call.span = GenAISpan.start(
       for: context.call, isAgent: context.wantsAgent, tracer: tracer)
     if let span = context.call.span { tracker.attach(span) }
+  }
+
+  /// Returns what makes the caller the owner of the IDs in the response, if it can have new ones.
+  private func issuedIDs(_ context: RequestContext, body: JSONNode?) -> IssuedIDs? {
+    let path = context.call.path
+    let store = body?.member("store")?.bool
+    let isStored: Bool
+    switch path {
+    case "files": isStored = true
+    case "responses": isStored = store ?? true
+    case "chat/completions" where store == true || body?.member("audio") != nil:
+      isStored = store == true
+    case "messages": isStored = false
+    // A background response gets its items later. Lists of input repeat the IDs that a client chose.
+    case _
+    where context.call.method == .GET && path.split(separator: "/").dropLast() == ["responses"]:
+      isStored = true
+    default: return nil
+    }
+    return IssuedIDs(isStored: isStored) { [objects = accountant.storedObjects, unowned context] in
+      await objects.add(
+        $0, at: context.log.provider ?? "", for: context.caller, areFiles: path == "files")
+    }
   }
 
   /// Whether each provider of a call would run another model under this name, and report its usage.

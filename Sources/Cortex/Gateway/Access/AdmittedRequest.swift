@@ -40,9 +40,17 @@ struct AdmittedRequest<Request> {
 
   /// Forwards the request, with the provider's name for the model. An upload has no failover.
   func forward() async throws -> ProviderReply where Request == PassthroughBody {
-    let call = context.call
+    var call = context.call
     let source = context.body
     var headers = forwardedHeaders
+    if call.path.hasPrefix("files") {
+      // A file is of use only to a provider that has the client's API.
+      let fitting = providers.providers.all.filter {
+        $0.speaksOnlyMessages == context.usesAnthropicFormat
+      }
+      if call.method == .POST, !fitting.isEmpty { call.upstreams = fitting.map(\.name) }
+      headers.add(contentsOf: ForwardedHeaders.anthropicOptions(in: context.headers))
+    }
     let reply: ProviderReply
     switch request {
     case .json(let json):

@@ -6,6 +6,7 @@ import LLMProtocols
 import Logging
 import NIOHTTP1
 import Providers
+import Streaming
 
 /// One request, as middleware and handlers see it. Confined to the request's task.
 ///
@@ -37,6 +38,8 @@ final class RequestContext {
   var wantsAgent = false
   /// Set by `AdmissionControl`, unless the request is free.
   var usage: UsageTracker?
+  /// Set by `AdmissionControl`, if the IDs in the response need an owner.
+  var issuedIDs: IssuedIDs?
   /// What to charge and report, as far as it is known.
   var outcome = RequestOutcome()
 

@@ -23,7 +23,7 @@ struct ResponseWriter: Sendable {
     case nothing
   }
 
-  let keys: KeyRing?
+  let users: UserDirectory
   /// How long a stream may be idle before the client gets a keep-alive.
   let keepAliveInterval: Duration
   let metrics = StreamMetrics()
@@ -114,7 +114,8 @@ struct ResponseWriter: Sendable {
   {
     let client = client(context)
     client.startKeepAlive(every: keepAliveInterval)
-    let watch = RevocationWatch(keys, context) { _ in context.exchange.channel.close(promise: nil) }
+    let watch = RevocationWatch(users, context) { _ in context.exchange.channel.close(promise: nil)
+    }
     metrics.streamOpened()
     defer {
       metrics.streamClosed()

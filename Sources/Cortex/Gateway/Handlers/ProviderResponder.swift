@@ -21,7 +21,7 @@ struct ProviderResponder: Sendable {
     if upstream.header("cache-control") == nil { headers.append(("cache-control", "no-cache")) }
     let relay = EventRelay(
       reply, endpoint: context.endpoint, includesUsage: includesUsage,
-      promptTokens: context.usage?.promptTokens ?? 0)
+      promptTokens: context.usage?.promptTokens ?? 0, ids: context.issuedIDs)
     return Response(status: upstream.status, headers: headers, body: .events(relay))
   }
 
@@ -40,7 +40,7 @@ struct ProviderResponder: Sendable {
         status: upstream.status, headers: upstream.headers, body: body, context: context)
     }
     if let body = reply.errorBody { return failure(body) }
-    return try await reader.read(upstream) { body in
+    let response = try await reader.read(upstream) { body in
       guard upstream.status < 400 else { return failure(body) }
       return try await CPUOffload.run(byteCount: body.readableBytes) { () throws(APIError) in
         reply.span?.recordResponse(body.readableBytesView)
@@ -50,6 +50,11 @@ struct ProviderResponder: Sendable {
         return try Self.translate(Array(buffer: body), of: reply, with: translation, context)
       }
     }
+    if let ids = context.issuedIDs, case .bytes(let body) = response.body {
+      await CPUOffload.run(byteCount: body.readableBytes) { ids.scan(Array(buffer: body)) }
+      await ids.save()
+    }
+    return response
   }
 
   /// Names the fields that did not reach the provider, in a response header and in the log.

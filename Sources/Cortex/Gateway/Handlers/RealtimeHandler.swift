@@ -11,7 +11,7 @@ import WebSocket
 /// Serves `GET /v1/realtime` by relaying a WebSocket between the client and a provider.
 struct RealtimeHandler: Sendable {
   let admission: AdmissionControl
-  let keys: KeyRing?
+  let users: UserDirectory
 
   func respond(to context: RequestContext) async throws -> Response {
     let handshake: WebSocketUpgradeRequest
@@ -79,7 +79,7 @@ struct RealtimeHandler: Sendable {
     }
     let bound = NIOLoopBound(relay, eventLoop: eventLoop)
     let closed = relay.start()
-    let watch = RevocationWatch(keys, context) { relay.close(with: $0.error) }
+    let watch = RevocationWatch(users, context) { relay.close(with: $0.error) }
     defer { watch?.cancel() }
     await withTaskCancellationHandler {
       if let usage = context.usage { await relay.beginRounds(with: usage) }

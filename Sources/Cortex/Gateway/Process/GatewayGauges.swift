@@ -16,7 +16,7 @@ struct GatewayGauges: Sendable {
       Gauge(label: "cortex_prices_outdated", dimensions: [("source", source)])
         .record(failure == nil ? 0 : 1)
     }
-    if let keys = accountant.keys {
+    if let keys = accountant.users.keys {
       Gauge(label: "cortex_keys_outdated").record(keys.failure == nil ? 0 : 1)
     }
     let all = providers.all

@@ -5,6 +5,7 @@ import LLMProtocols
 import Logging
 import Metrics
 package import NIOCore
+import NIOHTTP1
 package import OTLP
 import Providers
 package import ServiceKit
@@ -62,11 +63,20 @@ package struct GatewayProcess: Sendable {
     let tracing = RequestTracing(
       tracer: telemetry.tracer, isExporting: telemetry.exporter != nil)
     let pool = ProviderPool(providers, tracing: tracing, catalog: catalog?.facts)
-    routes.add("/spend") { await accountant.spendReport.respond(to: $0) }
-    routes.add("/spend.csv") { await accountant.spendReport.export($0) }
     let page = OperatorPage(
       accountant: accountant, providers: providers, sharesSpend: redis != nil)
-    routes.add("/") { await page.respond(to: $0) }
+    let reports: [String: MonitorRoutes.Handler] = [
+      "/": page.respond, "/spend": accountant.spendReport.respond,
+      "/spend.csv": accountant.spendReport.export,
+    ]
+    for (path, respond) in reports {
+      routes.add(path) { request in
+        guard request.isLocal, let refusal = request.hostRefusal else {
+          return await respond(request)
+        }
+        return .text(refusal, status: .forbidden)
+      }
+    }
     let monitor = try MonitorServer(
       name: "monitor", address: options.monitorAddress, option: "monitor-address",
       logger: logger, respond: routes.respond)
@@ -81,15 +91,11 @@ package struct GatewayProcess: Sendable {
       tracing: tracing, accessLog: AccessLogMiddleware(log: accessLog),
       publicRoutes: PublicRoutesMiddleware(
         readiness: readiness,
-        allowsBrowsers: accountant.keys != nil && !options.users.allowsAnonymous),
-      authentication: AuthenticationMiddleware(
-        trustsUserHeader: options.users.trustsUserHeader, keys: accountant.keys,
-        allowsAnonymous: options.users.allowsAnonymous || options.users.reliesOnLoopback,
-        defaultTools: Set(options.users.defaultTools),
-        rejectsBrowserOrigins: options.users.reliesOnLoopback),
+        allowsBrowsers: options.users.keysFile != nil && !options.users.allowsAnonymous),
+      authentication: AuthenticationMiddleware(options.users, users: accountant.users),
       router: Router(
         options, admission: admission, accountant: accountant, providers: providers, agents: agents),
-      writer: ResponseWriter(keys: accountant.keys, keepAliveInterval: options.keepAliveInterval),
+      writer: ResponseWriter(users: accountant.users, keepAliveInterval: options.keepAliveInterval),
       bodyLimits: bodyLimits, logger: logger)
     let connections = Meter(label: "cortex_connections")
     let server = HTTPServer(

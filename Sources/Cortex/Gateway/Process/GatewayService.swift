@@ -61,7 +61,7 @@ struct GatewayService: Sendable {
     defer { context.body.release() }
     do {
       if let response = try await publicRoutes.response(to: context) { return response }
-      try authentication.authenticate(context)
+      try await authentication.authenticate(context)
       switch try await router.respond(to: context) {
       case .ready(let response): return response
       case .pendingStream(let response):

@@ -34,7 +34,7 @@ struct OperatorPage: Sendable {
           let text = "The latest prices of the \(source) are not in use: \(reason.oneLine(to: 300))"
           html.element("p", ["class": "banner", "role": "status"], text)
         }
-        if let reason = accountant.keys?.failure {
+        if let reason = accountant.users.keys?.failure {
           let text = "The keys file cannot be used, so earlier keys still work: \(reason.oneLine())"
           html.element("p", ["class": "banner", "role": "status"], text)
         }

@@ -26,7 +26,7 @@ final class Router: Sendable {
     generation = GenerationHandler(
       admission: admission, providers: providers, responder: responder, agent: agent)
     tokenCount = TokenCountHandler(admission: admission)
-    realtime = RealtimeHandler(admission: admission, keys: accountant.keys)
+    realtime = RealtimeHandler(admission: admission, users: accountant.users)
     passthrough = PassthroughHandler(
       admission: admission, providers: providers, responder: responder)
     models = ModelsHandler(admission: admission, providers: providers, agents: agents)

@@ -94,7 +94,7 @@ extension RequestField {
   var needsStoredState: APIError {
     .invalidRequest(
       "\(path): Nothing is stored for this model, because it is served through another API. "
-        + "Send the whole conversation in `input`.",
+        + "Send the whole conversation in `input`, as frameworks do with store=false.",
       param: path, code: "untranslatable")
   }
 }

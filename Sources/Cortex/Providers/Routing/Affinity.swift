@@ -22,7 +22,7 @@ extension Affinity {
   init(request root: JSONNode, headers: HTTPHeaders, caller: String) {
     let input = root.member("messages") ?? root.member("input")
     let items = input?.elements ?? []
-    usesStoredState = RequestReferences(in: root).storedObject != nil
+    usesStoredState = RequestReferences(in: root).ids.contains { $0.use == .reference }
 
     var hash = StableHash()
     hash.add(field: caller)

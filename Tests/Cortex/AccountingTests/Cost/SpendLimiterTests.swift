@@ -94,8 +94,8 @@ import Testing
       store: MemoryTokenBudgetStore(time: clock), time: clock, logger: .silent)
     let budget = Int.random(in: 1...60, using: &random)
     let limits = [#""team": "t""#, #""budget": \#(budget)"#, #""team": "t", "budget": 100"#]
-    let caller = try Caller(
-      keyWith: limits[Int(seed % 3)], teams: #"{"t": {"budget": \#(budget)}}"#)
+    let caller = try Caller.withKey(
+      having: limits[Int(seed % 3)], teams: #"{"t": {"budget": \#(budget)}}"#)
     var open: [(hold: SpendLimiter.Hold, tokens: Int)] = []
     var spent = 0
     for _ in 0..<400 {
@@ -160,10 +160,11 @@ import Testing
 
 extension Caller {
   /// The owner of a key with these fields of the keys file.
-  fileprivate init(keyWith fields: String, teams: String) throws {
+  fileprivate static func withKey(having fields: String, teams: String) throws -> Caller {
     let hash = SHA256Hash(of: "secret").text
     let text =
       #"{"teams": \#(teams), "keys": [{"sha256": "\#(hash)", "owner": "ada", \#(fields)}]}"#
-    self.init(try #require(try APIKeys(parsing: Array(text.utf8), hasPrices: true).all.first))
+    let file = try APIKeysReader.read(Array(text.utf8))
+    return try Caller("ada", key: file.all.first, claimedTeam: nil, in: file, defaultTools: [])
   }
 }

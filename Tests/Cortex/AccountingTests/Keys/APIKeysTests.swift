@@ -10,7 +10,7 @@ import Testing
   private static let reader = "8cdaaa8b381cbde70435d50a258849ac07086097c8ea3f38aa4db74a0e3c58ae"
   private static let writer = "de13fb9467de2ab7adcdb5b9e6b34fd387f62fa9131f2131bdb701041ca32e12"
 
-  private func keys(_ text: String) throws -> APIKeys { try APIKeys(parsing: Array(text.utf8)) }
+  private func keys(_ text: String) throws -> APIKeys { try APIKeysReader.read(Array(text.utf8)) }
 
   /// A file with one more field in its only entry.
   private func key(_ field: String) throws -> APIKey {
@@ -31,11 +31,11 @@ import Testing
     let reader = try #require(keys.find("sk-reader"))
     #expect(reader.entryNumber == 2)
     #expect(reader.tokenLimit == nil)
-    #expect(reader.models == nil)
+    #expect(reader.limits.models == nil)
     #expect(!reader.isExpired(at: .max))
     let writer = try #require(keys.find("sk-writer"))
     #expect(writer.tokenLimit == 5000)
-    let patterns = try #require(writer.models)
+    let patterns = try #require(writer.limits.models)
     #expect(patterns.map { $0.matches("gpt-4o-mini") } == [true, false])
     #expect(patterns.map { $0.matches("o3") } == [false, true])
     for unknown in [
@@ -47,9 +47,11 @@ import Testing
     #expect(try self.keys(#"{"keys": []}"#).find("sk-reader") == nil)
   }
 
-  @Test func keysShareTheOwnersBudgetUnlessTheyHaveALimit() throws {
-    #expect(try key(#""models": ["*"]"#).budgetKey == "owner:ann")
-    #expect(try key(#""token_limit": 1"#).budgetKey == "key:\(Self.reader)")
+  @Test func keysShareTheUsersTokensUnlessTheyHaveALimit() throws {
+    let budgetKeys = try [#""models": ["*"]"#, #""token_limit": 1"#].map {
+      try Caller("ann", key: key($0), claimedTeam: nil, in: .empty, defaultTools: []).budgetKey
+    }
+    #expect(budgetKeys == ["user:ann", "key:\(Self.reader)"])
   }
 
   @Test(arguments: [
@@ -58,7 +60,7 @@ import Testing
     ("*", "x", true), ("gpt-4o", "GPT-4o", false), ("\u{E9}", "e\u{301}", false),
   ])
   func trailingStarMatchesAnySuffix(pattern: String, model: String, isAllowed: Bool) throws {
-    let models = try key(#""models": ["\#(pattern)"]"#).models
+    let models = try key(#""models": ["\#(pattern)"]"#).limits.models
     #expect(models?.map { $0.matches(model) } == [isAllowed])
   }
 
@@ -122,6 +124,17 @@ import Testing
     #expect(try problems(text).hasPrefix(problem))
   }
 
+  @Test func rejectsKeysThatGiveTheirOwnerTwoTeams() throws {
+    let text = try problems(
+      """
+      {"teams": {"a": {}, "b": {}}, "keys": [
+        {"sha256": "\(Self.reader)", "owner": "ann", "team": "a"},
+        {"sha256": "\(Self.writer)", "owner": "ann", "team": "b"}
+      ]}
+      """)
+    #expect(text.hasPrefix(#"entry 2: "team" is not that of the owner"#))
+  }
+
   @Test func rejectsADuplicateKey() throws {
     let text = try problems(
       """
@@ -149,8 +162,8 @@ import Testing
         entry 1: "token_limit" must be a whole number from 1 to 1000000000000000, without quotes; \
         entry 2: "owner" appears twice; \
         entry 2: a field is unknown; \
-        allowed: sha256, owner, token_limit, models, expires, budget, budget_period, name, team, \
-        requests_per_minute, tools, user_header, user_budget, budget_since; \
+        allowed: sha256, owner, name, team, expires, requests_per_minute, token_limit, user_header, \
+        user_budget, budget_since, budget, budget_period, models, tools; \
         entry 3: "owner" is missing
         """)
   }
@@ -174,7 +187,7 @@ import Testing
         bytes[Int(state >> 33) % bytes.count] = UInt8(truncatingIfNeeded: state >> 24)
       }
       do throws(ConfigurationError) {
-        #expect(try APIKeys(parsing: bytes).all.count == 1)
+        #expect(try APIKeysReader.read(bytes).all.count == 1)
       } catch {
         #expect(!error.problems.isEmpty)
       }

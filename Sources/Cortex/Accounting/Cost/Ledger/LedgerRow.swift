@@ -10,7 +10,7 @@ package struct LedgerRow: Sendable, Hashable {
   package let model: String
   /// The API key's label; empty without a key.
   package let key: String
-  /// The key's team at the time; empty if it had none.
+  /// The user's team at the time; empty if it had none.
   let team: String
   /// The provider that responded.
   var upstream = ""

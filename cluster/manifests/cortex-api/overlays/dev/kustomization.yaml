@@ -25,6 +25,14 @@ configMapGenerator:
       labels:
         app.kubernetes.io/name: cortex-api
         app.kubernetes.io/part-of: hippocampus
+  # Teams and users. Edit the file with `cortex-api keys team` and `cortex-api keys user`.
+  - name: cortex-api-users
+    files:
+      - keys.json
+    options:
+      labels:
+        app.kubernetes.io/name: cortex-api
+        app.kubernetes.io/part-of: hippocampus
 patches:
   - path: patches/agent.yaml
   - path: patches/cortex_api.yaml

@@ -21,7 +21,11 @@ spec:
         - name: Authorization
           prefix: "Bearer "
         - name: x-api-key
-      # Identifies the user to charge. Istio strips this header from incoming requests.
+      # Istio strips these headers from incoming requests.
       outputClaimToHeaders:
+        # The user to charge. Choose the claim with the name that keys and front ends use, such as email.
         - header: X-Auth-Request-User
           claim: sub
+        # One of the teams in keys.json, as a string. A token without this claim gives no team.
+        - header: X-Auth-Request-Team
+          claim: team

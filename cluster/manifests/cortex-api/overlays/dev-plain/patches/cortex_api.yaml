@@ -11,5 +11,7 @@ spec:
             # Without a mesh, any client could forge this header.
             - name: TRUST_USER_HEADER
               $patch: delete
+            - name: TEAM_HEADER
+              $patch: delete
             - name: API_KEYS_FILE
               value: /var/run/secrets/cortex-api/api-keys.json

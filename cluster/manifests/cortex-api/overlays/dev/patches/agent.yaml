@@ -11,7 +11,7 @@ spec:
           env:
             - name: AGENT_MODELS
               value: "*"
-            # For every user whom the mesh identifies. API keys have their own grants.
+            # For every user whose record and team in keys.json name no tools.
             - name: AGENT_TOOLS
               value: web,search,github,slack,google
             - name: MCP_SERVERS

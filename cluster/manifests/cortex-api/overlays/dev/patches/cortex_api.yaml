@@ -27,5 +27,15 @@ spec:
             # The mesh identifies the user; see request_authentication.yaml.
             - name: TRUST_USER_HEADER
               value: "true"
+            - name: TEAM_HEADER
+              value: X-Auth-Request-Team
             - name: API_KEYS_FILE
-              $patch: delete
+              value: /etc/cortex-api-users/keys.json
+          volumeMounts:
+            - name: users
+              mountPath: /etc/cortex-api-users
+              readOnly: true
+      volumes:
+        - name: users
+          configMap:
+            name: cortex-api-users

@@ -1,0 +1,45 @@
+import JSON
+
+/// An ID in a request that may name something which a provider stores.
+package struct ObjectID {
+  /// What a provider does with the ID.
+  package enum Use {
+    /// It loads the object, so the ID must be the caller's.
+    case reference
+    /// It loads the object if it has one. Clients also send IDs that no provider has stored.
+    case lookup
+    /// The request has the object's content too.
+    case label
+  }
+
+  package let text: String
+  package let use: Use
+  private let node: JSONNode?
+
+  /// An ID in the path or the query.
+  package init(_ text: String, use: Use) {
+    self.text = text
+    self.use = use
+    node = nil
+  }
+
+  /// An ID in the body. Anything but a string is nobody's.
+  init(_ node: JSONNode, use: Use) {
+    text = node.string ?? ""
+    self.use = use
+    self.node = node
+  }
+
+  /// The field that has the ID, such as `input.0.id`.
+  package var param: String? { node?.path.joined(separator: ".") }
+
+  /// The error for an ID that is not the caller's. It does not tell whether the object exists.
+  package var notFound: APIError {
+    let message =
+      "The ID \"\(text.prefix(128))\" was not found. An ID works only for the user who received "
+      + "it from this gateway. Send the content or the history in the request."
+    return APIError(
+      status: 404,
+      ErrorObject(message, type: "invalid_request_error", param: param, code: "not_found"))
+  }
+}
