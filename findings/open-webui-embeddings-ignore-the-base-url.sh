@@ -1,11 +1,11 @@
 #!/bin/sh
-# Open WebUI 0.12.4 takes its default key for embeddings from OPENAI_API_KEY, but not its default URL from
-# OPENAI_API_BASE_URL. With a gateway or a local server there, documents and the gateway's key are addressed to
-# api.openai.com, unless RAG_OPENAI_API_BASE_URL is set too.
+# Open WebUI 0.12.4 uses OPENAI_API_BASE_URL for chats, but not as the default for RAG_EMBEDDING_ENGINE=openai. With a
+# gateway or a local server there, embeddings are addressed to api.openai.com, without a key, unless
+# RAG_OPENAI_API_BASE_URL is set too.
 #
 # Output seen:
 #   chat: ['http://127.0.0.1:8080/v1']
-#   embeddings: https://api.openai.com/v1 with the key of-the-gateway
+#   embeddings: https://api.openai.com/v1 with the key ''
 set -eu
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
@@ -20,7 +20,7 @@ FROM_INIT_PY=true DATA_DIR=$folder WEBUI_SECRET_KEY=not-a-secret OFFLINE_MODE=tr
 from open_webui import config
 
 print("chat:", config.OPENAI_API_BASE_URLS)
-print("embeddings:", config.RAG_OPENAI_API_BASE_URL, "with the key", config.RAG_OPENAI_API_KEY)
+print("embeddings:", config.RAG_OPENAI_API_BASE_URL, "with the key", repr(config.RAG_OPENAI_API_KEY))
 assert config.OPENAI_API_BASE_URLS == ["http://127.0.0.1:8080/v1"]
-assert (config.RAG_OPENAI_API_BASE_URL, config.RAG_OPENAI_API_KEY) == ("https://api.openai.com/v1", "of-the-gateway")
+assert (config.RAG_OPENAI_API_BASE_URL, config.RAG_OPENAI_API_KEY) == ("https://api.openai.com/v1", "")
 PYTHON

@@ -144,8 +144,11 @@ class OpenWebUI(test_browser.BrowserCase):
         self.ask(ada)
         expect(ada.get_by_text(ANSWER)).to_be_visible()
         expect(ada.get_by_text("2 Sources")).to_be_visible()
-        ada.reload(wait_until="networkidle")
+        # A finished chat is rendered anew, and that would open the preview too.
+        ada.reload()
         expect(ada.get_by_text(ANSWER)).to_be_visible()
+        expect(ada.get_by_text("2 Sources")).to_be_visible()
+        self.assertEqual(ada.locator("iframe").count(), 0)
         self.assertRegex(self.results, f"{SECRET}.*Bye")
         self.assertEqual([url for url in requested + [request.path for request in self.site.requests] if SECRET in url], [])
 
