@@ -207,7 +207,6 @@ struct CachingObjectStoreTests {
       close(creat("\(parent)/cache", 0o600))
       let fixture = Fixture(in: "\(parent)/cache")
       try await withThrowingTaskGroup(of: Void.self) { group in
-        group.addTask { [cache = fixture.cache] in try await cache.run() }
         defer { group.cancelAll() }
         try await fixture.cache.put("cas/a", "value")
         #expect(try await fixture.cache.text("cas/a") == "value")
@@ -215,6 +214,8 @@ struct CachingObjectStoreTests {
         try await fixture.cache.remove("cas/deleted")
         #expect(unlink("\(parent)/cache") == 0)
         #expect(rename("\(parent)/aside", "\(parent)/cache") == 0)
+        // Any earlier, its first repair could create the directory before the old one is back.
+        group.addTask { [cache = fixture.cache] in try await cache.run() }
         try await waitUntil("the cache is used") {
           fixture.clock.advance(by: .seconds(30))
           let text = try await fixture.cache.text("cas/a")
