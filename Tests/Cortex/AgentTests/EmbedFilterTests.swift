@@ -15,6 +15,10 @@ import Testing
     ("<<think></think>p> a << b", "< <think></think>p> a << b"),
     (#"[!\[a\]](x) <details>"#, #"[! \[a\]](x) < details>"#),
     ("``<think></think>`css", "`` <think></think>`css"),
+    (
+      "Done! [1]\n[2] As it says [3], a[0] = [1, 2]",
+      "Done! [ 1]\n[ 2] As it says [3], a[0] = [1, 2]"
+    ),
     ("Hi! [a](x) Set<Int> <stdio.h> 1 < 2 <é x>", "Hi! [a](x) Set<Int> <stdio.h> 1 < 2 <é x>"),
   ]
 
@@ -40,6 +44,20 @@ import Testing
       let info = match.1.drop(while: \.isWhitespace)
       #expect(info.isEmpty || info.hasPrefix("text") || info.hasPrefix("swift"), "\(shown)")
     }
+  }
+
+  @Test(arguments: 0..<300 as Range<UInt64>)
+  func removingCitationsMakesNoMarkup(seed: UInt64) {
+    var random = SeededRandom(seed: seed)
+    let pieces = [
+      "!", "[a]", "<", "<vi", "deo>", "`", "``", "~~~", "c", "ss", "[1]", "[1]", "[2, 3]", " ",
+      "\n",
+      "\u{A0}", "<think></think>",
+    ]
+    let text = (0..<200).compactMap { _ in pieces.randomElement(using: &random) }.joined()
+    let shown = EmbedFilter.filter(Array(text.utf8)).replacing("<think></think>", with: "")
+      .replacing(/\s*(\[\d+(,\s*\d+)*\])+/, with: "")
+    #expect(shown.firstMatch(of: /!\[|<video|(```|~~~)\h*(css|ss)/)?.0 == nil, "\(text)")
   }
 
   @Test func aCompleteLineIsNotHeldBack() {

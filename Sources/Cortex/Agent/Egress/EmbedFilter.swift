@@ -51,6 +51,8 @@ struct EmbedFilter: Sendable {
       case "!" where rest.first.map(#"[\"#.utf8.contains) == true || mayBeRemoved(rest),
         "<" where couldLoad(tag: rest) || mayBeRemoved(rest):
         output += " ".utf8
+      case "[" where rest.first.map("0123456789".utf8.contains) == true:
+        if mayStartMarkup(output.dropLast()) { output += " ".utf8 }
       default: break
       }
     }
@@ -72,10 +74,17 @@ struct EmbedFilter: Sendable {
     return text.first == UInt8(ascii: "<") && startsWithLetter(tag) && !couldLoad(tag: tag)
   }
 
+  /// Whether the end of a text could become markup if other text were joined to it. Front ends remove
+  /// a citation such as `[1]` with the white space before it, so the end of a line counts too.
+  private static func mayStartMarkup(_ text: ArraySlice<UInt8>) -> Bool {
+    guard let last = text.last(where: { $0 != UInt8(ascii: " ") }) else { return true }
+    return isSpace(last) || last >= 0x80 || "!<>`~".utf8.contains(last)
+  }
+
   /// Whether the text after a `<` starts a tag that has attributes, or may get them.
   private static func couldLoad(tag text: ArraySlice<UInt8>) -> Bool {
     guard startsWithLetter(text) else { return false }
-    let end = text.prefix(64).first { isSpace($0) || $0 >= 0x80 || "/><".utf8.contains($0) }
+    let end = text.prefix(64).first { isSpace($0) || $0 >= 0x80 || "/><[".utf8.contains($0) }
     return end != UInt8(ascii: ">") || activeTags.contains { starts(text, with: $0) }
   }
 
