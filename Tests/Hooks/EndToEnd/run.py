@@ -7,6 +7,7 @@
     make e2e STORE=etcd                        the same with the locks in etcd and the permits in Redis
     make e2e ONLY="rollouts cut-off/plain"     groups or single scenarios
     make e2e ONLY=cortex-api                   the Pod of cortex-api, whose four programs are built only for this group
+    make e2e ONLY=upgrade FROM=REVISION        from the chart and the programs of that revision to the working tree
     make e2e ONLY=chaos SEED=7 CHAOS_SECONDS=120
     make e2e ONLY=hostile-load LOAD_SECONDS=60
 """
@@ -44,7 +45,7 @@ SHORT_LIMIT = 300
 # All other scenarios have the machine to themselves.
 WAITING_GROUPS = {"evictions", "http-kvs", "leases", "on-call", "availability", "off-switch", "idle-keys"}
 ON_SECOND_CLUSTER = {"availability/webhooks-gone", "witness/api-server-down-for-ten-minutes",
-                     "slow-writes", "chaos", "cortex-api", "stores", "install"}
+                     "slow-writes", "chaos", "cortex-api", "stores", "upgrade", "install"}
 # This scenario checks that `make uninstall` leaves nothing, so it must see the objects of the earlier scenarios.
 STAYS_ON_FIRST_CLUSTER = "install/uninstall-and-install"
 

@@ -102,7 +102,7 @@ package final class Informer<Object: Sendable>: Service {
   /// Whether a list has ever been completed, so that a missing object means something.
   package var isSynced: Bool { state.withLock { $0.isSynced } }
 
-  /// Whether it has no list because the API server refuses one, and not merely because that is away.
+  /// Whether it has no list because the API server refuses one, and not because it is unreachable.
   package var isForbidden: Bool { !isSynced && wasForbidden.current }
 
   /// Whether the cache is being compared with a new list.
