@@ -1,7 +1,7 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-// The diagram in docs/concepts/architecture.md says what a module may import; `make lint` checks it.
+// The diagram in docs/design/architecture.md says what a module may import; `make lint` checks it.
 // A target's first argument is its folder in Sources/ or Tests/.
 
 /// The released programs that have an image.

@@ -30,64 +30,59 @@ markdown_extensions:
 nav:
   - Home: README.md
   - Contents: docs/README.md
-  - Components:
+  - docs/guide.md
+  - The hooks:
       - cluster/applications/exactly-one-pod-hook/README.md
       - cluster/applications/at-least-semaphore-pod-hook/README.md
-      - cluster/applications/http-kvs/README.md
-      - cluster/applications/cortex-api/README.md
-      - cluster/applications/redis-proxy/README.md
-      - cluster/applications/exporter-merger/README.md
-      - cluster/applications/chrome-devtools-protocol-server/README.md
-  - Tutorials:
-      - docs/tutorials/singleton-deployment.md
+      - Demo/README.md
+      - docs/concepts/alternatives.md
       - docs/tutorials/cronjob.md
       - docs/tutorials/hot-standby.md
       - docs/tutorials/licences.md
-      - docs/tutorials/build-cache.md
-      - docs/tutorials/local-budget.md
-      - docs/tutorials/coding-client.md
-      - docs/tutorials/chat-front-end.md
-  - How-to guides:
+      - docs/how-to/adopt.md
+      - docs/how-to/launchers.md
+      - docs/how-to/private-images.md
+      - docs/how-to/namespace-policies.md
       - docs/how-to/install.md
       - docs/how-to/gitops.md
       - docs/how-to/managed-clusters.md
-      - docs/how-to/private-images.md
-      - cluster/manifests/README.md
-      - docs/how-to/verify.md
-      - docs/how-to/adopt.md
+      - docs/how-to/stores.md
       - docs/how-to/inspect.md
-      - docs/how-to/launchers.md
       - docs/how-to/turn-off.md
       - docs/how-to/upgrade.md
-      - docs/how-to/migrate.md
-      - docs/how-to/stores.md
-      - docs/how-to/redis.md
-      - docs/how-to/http-kvs.md
-      - docs/how-to/redis-proxy.md
-      - docs/how-to/chrome-devtools-protocol-server.md
-      - docs/how-to/namespace-policies.md
-      - docs/how-to/certificates.md
       - docs/how-to/control-plane.md
+      - docs/how-to/certificates.md
       - docs/how-to/stolen-token.md
-      - docs/how-to/monitoring.md
+      - docs/concepts/guarantees.md
+      - docs/concepts/fencing.md
+      - docs/concepts/rollouts.md
+      - docs/concepts/queue.md
+      - docs/concepts/failover.md
+      - docs/concepts/other-injectors.md
+  - The other programs:
+      - cluster/applications/cortex-api/README.md
+      - docs/tutorials/local-budget.md
+      - docs/tutorials/coding-client.md
+      - docs/tutorials/chat-front-end.md
       - docs/how-to/llm-providers.md
       - docs/how-to/llm-budgets.md
       - docs/how-to/llm-agents.md
       - docs/how-to/vault.md
-  - Concepts:
-      - docs/concepts/alternatives.md
-      - docs/concepts/guarantees.md
-      - docs/concepts/fencing.md
-      - docs/concepts/failover.md
-      - docs/concepts/leases.md
-      - docs/concepts/witness.md
-      - docs/concepts/rollouts.md
-      - docs/concepts/queue.md
-      - docs/concepts/other-injectors.md
+      - cluster/applications/http-kvs/README.md
+      - docs/tutorials/build-cache.md
+      - docs/how-to/http-kvs.md
+      - cluster/applications/redis-proxy/README.md
+      - docs/how-to/redis-proxy.md
+      - cluster/applications/chrome-devtools-protocol-server/README.md
+      - docs/how-to/chrome-devtools-protocol-server.md
+      - cluster/applications/exporter-merger/README.md
+  - For all programs:
+      - cluster/manifests/README.md
+      - docs/how-to/monitoring.md
+      - docs/how-to/redis.md
+      - docs/how-to/verify.md
+      - docs/how-to/migrate.md
       - docs/concepts/security.md
-      - docs/concepts/controller.md
-      - docs/concepts/simulation.md
-      - docs/concepts/architecture.md
   - docs/troubleshooting.md
   - Reference:
       - docs/reference/README.md
@@ -100,6 +95,12 @@ nav:
       - docs/reference/chrome-devtools-protocol-server.md
       - docs/reference/network.md
       - docs/reference/rights.md
+  - Design:
+      - docs/design/architecture.md
+      - docs/design/leases.md
+      - docs/design/witness.md
+      - docs/design/controller.md
+      - docs/design/simulation.md
   - Benchmarks:
       - Benchmarks/RESULTS.md
       - Benchmarks/CLUSTER.md

@@ -15,25 +15,33 @@ class Readme(unittest.TestCase):
     def test_readme(self):
         run_pages(self, "README.md")
 
+    def test_the_way_in_is_short(self):
+        for page, limit in {"README.md": 1000, "docs/guide.md": 4000}.items():
+            with self.subTest(page):
+                self.assertLessEqual(len((ROOT / page).read_text(encoding="utf-8").split()), limit)
+
+    def test_installation_of_the_guide(self):
+        run_pages(self, {"docs/guide.md#Install": "", "docs/guide.md#Uninstall": ""})
+
     def test_contributing(self):
         run_pages(self, "CONTRIBUTING.md")
 
     def test_simulation(self):
         # New seeds would make this test fail at random, so a simulator that only prints its arguments runs.
-        run_pages(self, "docs/concepts/simulation.md", after="""
+        run_pages(self, "docs/design/simulation.md", after="""
             scripts/test/simulate echo 600 --only lock | grep -E '^--seed [0-9]+ --seconds 600 --only lock$'
             if scripts/test/simulate false 600; then exit 1; fi""")
 
     def test_witness(self):
-        run_pages(self, "docs/concepts/witness.md")
+        run_pages(self, "docs/design/witness.md")
 
     def test_load_of_leases(self):
         # A benchmark takes minutes and needs optimised programs, so it only parses its options here.
-        run_pages(self, "docs/concepts/leases.md", substitutions={"COMMIT DIRECTORY": "COMMIT DIRECTORY --help"})
+        run_pages(self, "docs/design/leases.md", substitutions={"COMMIT DIRECTORY": "COMMIT DIRECTORY --help"})
 
     def test_controller(self):
         # The same, so the figures of the page are not compared.
-        run_pages(self, "docs/concepts/controller.md", substitutions={"--only semaphore": "--only semaphore --help"},
+        run_pages(self, "docs/design/controller.md", substitutions={"--only semaphore": "--only semaphore --help"},
                   placeholders={r"(?s)\A.+": "<output>"})
 
     def test_a_page_fails_if_its_make_command_is_wrong(self):

@@ -193,7 +193,7 @@ class CheckImports(ScriptCase):
                   .target(name: "Locks", dependencies: ["Core"], path: "Sources/Hooks/Locks"),
                   .target(name: "Store", dependencies: ["Locks"], path: "Sources/KVS/Store"),
                 ])""",
-            "docs/concepts/architecture.md": "```mermaid\nflowchart TB\n" + "".join(
+            "docs/design/architecture.md": "```mermaid\nflowchart TB\n" + "".join(
                 f"subgraph {component}\n{box}\nend\n"
                 for component, box in [("Shared", "Core"), ("Hooks", "Locks"), ("KVS", "Store")]) + "```",
             "Sources/Shared/Core/Core.swift": "// import Store\n/* */ package import struct Locks.Lock\n",

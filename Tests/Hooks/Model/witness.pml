@@ -1,4 +1,4 @@
-/* One lock with a witness. docs/concepts/witness.md names the rules; `make model` checks every variant.
+/* One lock with a witness. docs/design/witness.md names the rules; `make model` checks every variant.
  *
  * Pod A is modelled in full. Pod B stands for all other Pods, and starts when the Lease is free.
  * Any step can be postponed for ever, which covers partitions, outages, pauses and stale watches.

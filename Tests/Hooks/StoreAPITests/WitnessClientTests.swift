@@ -13,7 +13,7 @@ import Testing
 @testable import Coordination
 @testable import StoreAPI
 
-/// The holder's side of the rules in docs/concepts/witness.md, against scripted replicas.
+/// The holder's side of the rules in docs/design/witness.md, against scripted replicas.
 @Suite(.timeLimit(.minutes(2))) struct WitnessClientTests {
   private static let key = NamespacedKey(namespace: "demo", key: "k")
   private static let token = Token("t")

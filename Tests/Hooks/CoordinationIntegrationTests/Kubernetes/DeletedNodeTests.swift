@@ -11,7 +11,7 @@ import Testing
 @testable import Coordination
 
 extension LeaseTests {
-  /// Rule 10 of docs/concepts/witness.md.
+  /// Rule 10 of docs/design/witness.md.
   @Suite struct DeletedNodeTests {
     /// A lock whose holder and witness are silent. Their Nodes do not exist until a test creates them,
     /// and the other replica's cache never shows them.

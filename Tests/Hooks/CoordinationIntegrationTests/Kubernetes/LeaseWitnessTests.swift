@@ -9,7 +9,7 @@ import Testing
 @testable import Coordination
 
 extension LeaseTests {
-  /// The witness's side of the rules in docs/concepts/witness.md.
+  /// The witness's side of the rules in docs/design/witness.md.
   @Suite struct LeaseWitnessTests {
     private static let tolerance = Duration.seconds(900)
 

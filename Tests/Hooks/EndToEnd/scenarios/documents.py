@@ -40,12 +40,12 @@ def run_command(case, page, start, substitutions):
                check=False, timeout=TIMEOUT)
 
 
-def follow(case, page):
-    """Runs the commands of a page in the scenario's namespace, compares their output, and returns its lines."""
+def follow(case, *parts):
+    """Runs the commands of pages or sections in the scenario's namespace, compares their output, and returns its lines."""
     # These Pods lack the label by which the runner waits for the Pods of earlier scenarios.
     case.cleanup.callback(case.kubectl, "delete", "cronjobs,jobs,deployments", "--all", "--cascade=foreground")
-    commands = list(pages.commands(page))
-    require(commands, f"{page} has no commands")
+    commands = [command for part in parts for command in pages.commands(part)]
+    require(commands, f"{parts} have no commands")
     steps = [pages.shell_step(number, command, {"default/": f"{case.namespace}/"})
              for number, command in enumerate(commands)]
     status, _, *outputs = pages.run_shell(
@@ -86,8 +86,9 @@ def semaphore_quick_start(case):
 
 
 @page_scenario
-def singleton_deployment(case):
-    require_in_order(follow(case, "docs/tutorials/singleton-deployment.md"))
+def guide(case):
+    require_in_order(follow(case, "docs/guide.md#Annotate", "docs/guide.md#Roll out", "docs/guide.md#What can go wrong",
+                            "docs/guide.md#Turn off"))
     return "as documented, overlap 0"
 
 

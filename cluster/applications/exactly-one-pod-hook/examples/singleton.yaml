@@ -1,4 +1,4 @@
-# An ordinary Deployment without a lock. docs/tutorials/singleton-deployment.md guards it.
+# An ordinary Deployment without a lock. docs/guide.md guards it.
 # The application takes ten seconds to shut down.
 apiVersion: apps/v1
 kind: Deployment

@@ -5,7 +5,7 @@ import PodContract
 import Synchronization
 
 /// Proves that the Nodes of a lock's holder and of its witness have both been deleted for the lock's
-/// TTL (rule 10 of docs/concepts/witness.md).
+/// TTL (rule 10 of docs/design/witness.md).
 ///
 /// If either machine was off when its Node was deleted, the holder's grant has ended by then. Only
 /// consistent reads count. The informer shows when one is worth its cost.

@@ -15,7 +15,7 @@ import Synchronization
 /// tolerance. The holder renews by asking the witness for a *promise*, which only restarts a timer in
 /// memory. When neither a promise nor a write has come for the lock's TTL, the witness frees the lock.
 ///
-/// docs/concepts/witness.md numbers the rules that make this safe. `WitnessClient` is the holder's side.
+/// docs/design/witness.md numbers the rules that make this safe. `WitnessClient` is the holder's side.
 package final class Witness: Service {
   /// Where a replica runs, and what it grants.
   package struct Settings: Sendable {
