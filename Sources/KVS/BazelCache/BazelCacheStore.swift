@@ -49,7 +49,7 @@ package struct BazelCacheStore: ObjectStore {
     guard rebuildableKeys.contains(key) else { return try await base.read(key, request, use) }
     guard isAction(key, request) else {
       return try await base.read(key, request) { result in
-        if case .missing = result { outputs.blobIsGone(key) }
+        if case .missing = result { noteMissing(key) }
         return try await use(result)
       }
     }
@@ -71,7 +71,7 @@ package struct BazelCacheStore: ObjectStore {
   ) async throws(ObjectStoreError) -> HeadResult {
     guard isAction(key, request) else {
       let result = try await base.head(key, request)
-      if result == .missing { outputs.blobIsGone(key) }
+      if result == .missing { noteMissing(key) }
       return result
     }
     return switch try await action(key) {
@@ -84,26 +84,42 @@ package struct BazelCacheStore: ObjectStore {
     !request.isUncached && rebuildableKeys.contains(key) && BazelKey(key, as: .action) != nil
   }
 
+  /// Bazel asks only for blobs that a hit has promised, perhaps on another replica. What has removed
+  /// one of them has probably removed others.
+  private func noteMissing(_ key: ObjectKey) {
+    if rebuildableKeys.contains(key), BazelKey(key, as: .blob) != nil { outputs.forgetAll() }
+  }
+
   /// Reads an action, and checks its outputs.
   private func action(_ key: ObjectKey) async throws(ObjectStoreError) -> Action {
     do {
-      let action: Action = try await base.read(key, ReadRequest()) { result in
-        guard case .content(let info, _, let content) = result else { return .missing }
-        guard info.size <= OutputList.maximumBytes else { return .large(info) }
-        return try await limiter.withMessage(ofSize: info.size) {
-          let bytes = try await content.collect()
-          if let list = try? OutputList(actionResult: bytes, of: key),
-            try await !outputs.allExist(list)
-          {
-            return .missing
-          }
-          return info.size <= MessageLimiter.smallBytes ? .buffered(info, bytes) : .large(info)
+      var action = try await checkAction(key, upTo: MessageLimiter.smallBytes)
+      // It waits for its permit between two reads, so that it holds no connection meanwhile.
+      if case .large(let info) = action, info.size <= OutputList.maximumBytes {
+        action = try await limiter.withMessage(ofSize: info.size) {
+          try await checkAction(key, upTo: info.size)
         }
+        // It has been replaced meanwhile, perhaps by one that was too large to check.
+        if case .large(let found) = action, found.etag != info.etag { action = .missing }
       }
       if case .missing = action { onAction(false) } else { onAction(true) }
       return action
     } catch {
       throw error as? ObjectStoreError ?? .cancelled
+    }
+  }
+
+  /// An action of more than `limit` bytes is returned as large, without a check.
+  private func checkAction(_ key: ObjectKey, upTo limit: Int) async throws -> Action {
+    try await base.read(key, ReadRequest()) { result in
+      guard case .content(let info, _, let content) = result else { return .missing }
+      guard info.size <= limit else { return .large(info) }
+      let bytes = try await content.collect()
+      if let list = try? OutputList(actionResult: bytes, of: key), try await !outputs.allExist(list)
+      {
+        return .missing
+      }
+      return info.size <= MessageLimiter.smallBytes ? .buffered(info, bytes) : .large(info)
     }
   }
 

@@ -35,12 +35,6 @@ struct OutputCheck: Sendable {
     return try await oldest(of: outputs.trees, limit: 8, confirmTree) != nil
   }
 
-  /// Notes that a blob is missing. If it was remembered, everything is forgotten:
-  /// directories may have it too, and what has removed it has probably removed others.
-  func blobIsGone(_ key: ObjectKey) {
-    if facts.time(of: .exists(key)) != nil { forgetAll() }
-  }
-
   func forgetAll() { facts.forgetAll() }
 
   /// Confirms up to `limit` blobs at once.

@@ -56,7 +56,7 @@ struct BazelCacheStoreTests {
 
   @Test(
     "One sign of a removal makes it forget all outputs",
-    arguments: ["GET", "HEAD", "DELETE", "directory"])
+    arguments: ["GET", "HEAD", "DELETE", "directory", "a blob that another replica has promised"])
   func forgetting(sign: String) async throws {
     let origin = MemoryObjectStore(clock: clock)
     let other = "ac/" + String(repeating: "b", count: 64)
@@ -66,14 +66,16 @@ struct BazelCacheStoreTests {
     let cache = cache(origin)
     for name in [action, other] { #expect(try await cache.text(name) != nil) }
     for output in outputs { try await origin.remove(output) }
-    // A blob that it has never seen says nothing.
-    #expect(try await cache.get("cas/" + String(repeating: "0", count: 64)) == .missing)
+    // A missing action or a miss of another client says nothing.
+    #expect(try await cache.get("ac/" + String(repeating: "0", count: 64)) == .missing)
+    #expect(try await cache.get(String(repeating: "0", count: 32)) == .missing)
     #expect(try await cache.text(other) != nil)
     switch sign {
     case "GET": _ = try await cache.get(outputs[0])
     case "HEAD": _ = try await cache.head(ObjectKey(outputs[0]), ReadRequest())
     case "DELETE": try await cache.remove(outputs[0])
-    default: await cache.dropCopies(below: "cas/")
+    case "directory": await cache.dropCopies(below: "cas/")
+    default: _ = try await cache.get("cas/" + String(repeating: "0", count: 64))
     }
     #expect(try await cache.get(other) == .missing)
   }
@@ -104,6 +106,18 @@ struct BazelCacheStoreTests {
     let size = OutputList.maximumBytes + 1
     try await origin.put(action, String(repeating: byte, count: size))
     #expect(try await cache(origin).head(ObjectKey(action), ReadRequest()).info?.size == size)
+  }
+
+  /// Each entry has 72 bytes, so the counts are on both sides of the limits of `MessageLimiter`.
+  @Test("An action of any size needs its outputs", arguments: [910, 911, 14_563, 14_564])
+  func largeAction(entries: Int) async throws {
+    let origin = MemoryObjectStore(clock: clock)
+    let output = try await putAction(in: origin)
+    let value = String(repeating: try #require(try await origin.text(action)), count: entries)
+    try await origin.put(action, value)
+    #expect(try await cache(origin).text(action) == value)
+    try await origin.remove(output)
+    #expect(try await cache(origin).get(action) == .missing)
   }
 
   @Test("An output of another size does not count")
