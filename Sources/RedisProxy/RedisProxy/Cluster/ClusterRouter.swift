@@ -230,6 +230,8 @@ final class ClusterRouter {
     isRunningAlone = false
     directCount += 1
     let pending = reserveReply(to: bytes, entry, size: bytes.readableBytes + 256)
+    // The reservation can exceed the limit on memory, which closes the client.
+    guard client.isActive else { return true }
     pending.directConnection = connection
     connection.send(bytes) { [self, client] in
       if client.isActive { receive($0, for: pending) }
