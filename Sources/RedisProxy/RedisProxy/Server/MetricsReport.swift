@@ -1,141 +1,159 @@
 import NIOCore
 import Prometheus
+import RedisTopology
 import RedisUpstream
 
-/// The proxy's Prometheus metrics, summed over its workers (one per event loop).
-struct MetricsReport {
-  let families: [MetricFamily]
+/// The Prometheus metrics of one worker. A scrape adds up the reports of all workers.
+struct MetricsReport: Sendable {
+  private(set) var families: [MetricFamily] = []
 
-  init(_ snapshots: [WorkerSnapshot]) {
-    func sum(_ count: (WorkerSnapshot) -> Int) -> Double {
-      Double(snapshots.reduce(0) { $0 + count($1) })
-    }
-    func counter(
-      _ name: String, _ help: String, _ count: (WorkerMetrics) -> Int
-    ) -> MetricFamily {
-      Self.family(name, .counter, help, [([:], sum { count($0.metrics) })])
-    }
-    families = [
-      Self.family(
-        "tcp_connections", .gauge, "Open connections, by peer.",
-        [(["peer": "client"], sum(\.clients))]
-          + UpstreamRole.allCases.map { role in
-            (["peer": role.name], sum { $0.connections[role] ?? 0 })
-          }),
-      Self.family(
-        "tcp_idle_connections", .gauge,
-        "Clients without a command in flight, and idle dedicated connections.",
-        [(["peer": "client"], sum(\.idleClients))]
-          + UpstreamRole.allCases.map { role in
-            (["peer": role.name], sum { $0.idleConnections[role] ?? 0 })
-          }),
-      Self.commands(snapshots),
-      Self.latency(snapshots),
-      Self.family(
-        "redis_pending_commands", .gauge, "Commands on shared connections without a reply.",
-        UpstreamRole.allCases.map { role in
-          (["upstream": role.name], sum { $0.pending[role] ?? 0 })
-        }),
-      Self.family(
-        "redis_pinned_clients", .gauge, "Clients with a dedicated connection.",
-        [([:], sum(\.pinnedClients))]),
-      counter("redis_pins_total", "Times a client got a dedicated connection.", \.pins),
-      counter(
-        "redis_pool_waits_total", "Times a client waited for a shared connection.",
-        \.waits),
-      counter("redis_connects_total", "Server connections opened.", \.connects),
-      counter(
-        "redis_connect_failures_total", "Failed attempts to connect to a server.",
-        \.connectFailures),
-      Self.family(
-        "redis_waiting_clients", .gauge, "Waiting clients, by what they wait for.",
-        WaitReason.allCases.filter { $0 != .none }.map { wait in
-          (["for": wait.rawValue], sum { $0.waitingClients[wait] ?? 0 })
-        }),
-      Self.family(
-        "redis_clients_refused_total", .counter,
-        "Clients that were rejected or failed to log in, by reason.",
-        RefusalReason.allCases.map { reason in
-          (["reason": reason.rawValue], sum { $0.metrics.refusedClients[reason] ?? 0 })
-        }),
-      Self.family(
-        "redis_commands_refused_total", .counter,
-        "Commands that got no connection in time, by reason.",
-        RefusalReason.allCases.filter { $0 != .clientLimit }.map { reason in
-          (["reason": reason.rawValue], sum { $0.metrics.refusedCommands[reason] ?? 0 })
-        }),
-      counter(
-        "redis_commands_lost_total",
-        "Commands whose connection was lost before the reply; they may have been executed.",
-        \.lostCommands),
-      counter(
-        "redis_replica_fallbacks_total",
-        "Reads sent to the primary because no replica was available.",
-        \.replicaFallbacks),
-      counter(
-        "redis_role_lookups_total", "Times the servers' roles were refreshed after an error reply.",
-        \.roleLookups),
-      counter(
-        "redis_primary_changes_total", "Times the proxy switched to another primary.",
-        \.primaryChanges),
-      counter(
-        "redis_reads_retried_total", "Reads sent again after their replica was lost.",
-        \.retriedReads),
-      counter(
-        "redis_slow_clients_total", "Clients closed because they did not read their replies.",
-        \.slowClients),
-    ]
+  /// Call it on the worker's event loop.
+  init(_ worker: ProxyWorker) {
+    appendConnections(of: worker)
+    appendCommands(of: worker.manager)
+    appendRefusals(worker.manager.metrics)
+    appendCounters(worker.manager.metrics)
   }
 
-  private static func commands(_ snapshots: [WorkerSnapshot]) -> MetricFamily {
-    var all: [String: WorkerMetrics.Commands] = [:]
-    for snapshot in snapshots {
-      for (name, count) in snapshot.commands { all[name, default: .init()].add(count) }
-    }
-    var samples: [([String: String], Double)] = []
-    for (name, count) in all.sorted(by: { $0.key < $1.key }) {
-      for (upstream, number) in [
-        ("primary", count.primary), ("replica", count.reader), ("proxy", count.local),
-      ] where number > 0 {
-        samples.append((["cmd": name, "upstream": upstream], Double(number)))
+  /// Adds another worker's values. It has the same families, but may have run other commands.
+  mutating func add(_ other: MetricsReport) {
+    for index in families.indices {
+      for sample in other.families[index].samples {
+        let position = families[index].samples.firstIndex {
+          $0.name == sample.name && $0.labels == sample.labels
+        }
+        if let position {
+          families[index].samples[position].value += sample.value
+        } else {
+          families[index].samples.append(sample)
+        }
       }
     }
-    return family(
-      "redis_commands_total", .counter,
-      "Commands by name and by where they ran.",
-      samples)
   }
 
-  private static func latency(_ snapshots: [WorkerSnapshot]) -> MetricFamily {
-    var family = MetricFamily(
+  private mutating func appendConnections(of worker: ProxyWorker) {
+    let clients = worker.clients.values
+    let nodes = worker.monitor.cluster?.nodes
+    let idleClients = clients.count(where: { $0.writer.queue.isEmpty && $0.router.wait == .none })
+    var all = ["client": clients.count]
+    var idle = ["client": idleClients]
+    var pending: [String: Int] = [:]
+    for role in UpstreamRole.allCases {
+      let pools = worker.manager.pools(for: role)
+      let toNodes: [RequestConnection] = nodes?.connections.filter { $0.key.role == role } ?? []
+      let idleToNodes: Int = nodes?.idle.count(where: { $0.key.role == role }) ?? 0
+      let shared = worker.manager.sharedConnections(role)
+      let replies: [Int] = shared.map(\.pendingReplies) + toNodes.map(\.pendingReplies)
+      all[role.name] = pools.flatMap(\.connections).count + toNodes.count
+      idle[role.name] = pools.flatMap(\.dedicated.idle).count + idleToNodes
+      pending[role.name] = replies.reduce(0, +)
+    }
+    var waiting: [String: Int] = [:]
+    for reason in WaitReason.allCases where reason != .none {
+      waiting[reason.rawValue] = clients.count(where: { $0.router.wait == reason })
+    }
+    let pinned = clients.count(where: { $0.router.dedicated != nil })
+    append("tcp_connections", .gauge, "Open connections, by peer.", all, by: "peer")
+    append(
+      "tcp_idle_connections", .gauge,
+      "Clients without a command in flight, and idle dedicated connections.", idle, by: "peer")
+    append(
+      "redis_pending_commands", .gauge, "Commands on shared connections without a reply.", pending,
+      by: "upstream")
+    append(
+      "redis_waiting_clients", .gauge, "Waiting clients, by what they wait for.", waiting, by: "for"
+    )
+    append("redis_pinned_clients", .gauge, "Clients with a dedicated connection.", pinned)
+  }
+
+  private mutating func appendCommands(of manager: UpstreamManager) {
+    var commands = MetricFamily(
+      MetricName(sanitizing: "redis_commands_total"), .counter,
+      help: "Commands by name and by where they ran.")
+    for (name, count) in manager.commandCounts.sorted(by: { $0.key < $1.key }) {
+      let places = [("primary", count.primary), ("replica", count.reader), ("proxy", count.local)]
+      for (upstream, number) in places where number > 0 {
+        let labels = [
+          MetricLabel(sanitizing: "cmd", name), MetricLabel(sanitizing: "upstream", upstream),
+        ]
+        commands.samples.append(Sample(commands.name, labels: labels, value: Double(number)))
+      }
+    }
+    var latency = MetricFamily(
       MetricName(sanitizing: "redis_command_duration_seconds"), .histogram,
       help: "Time from a command's arrival to its server's reply.")
     for role in UpstreamRole.allCases {
-      var histogram = LatencyHistogram()
-      for snapshot in snapshots {
-        histogram.add(
-          role == .primary ? snapshot.metrics.primaryLatency : snapshot.metrics.readerLatency)
-      }
-      family.appendHistogram(
+      let histogram =
+        role == .primary ? manager.metrics.primaryLatency : manager.metrics.readerLatency
+      latency.appendHistogram(
         labels: [MetricLabel(sanitizing: "upstream", role.name)], bounds: LatencyHistogram.bounds,
         counts: histogram.counts, sum: histogram.sumSeconds)
     }
-    return family
+    families += [commands, latency]
   }
 
-  private static func family(
-    _ name: String, _ kind: MetricFamily.Kind, _ help: String,
-    _ samples: [(labels: [String: String], value: Double)]
-  ) -> MetricFamily {
-    let name = MetricName(sanitizing: name)
-    return MetricFamily(
-      name, kind, help: help,
-      samples: samples.map { labels, value in
-        Sample(
-          name,
-          labels: labels.sorted { $0.key < $1.key }.map {
-            MetricLabel(sanitizing: $0.key, $0.value)
-          }, value: value)
-      })
+  private mutating func appendRefusals(_ metrics: WorkerMetrics) {
+    var clients: [String: Int] = [:]
+    var commands: [String: Int] = [:]
+    for reason in RefusalReason.allCases {
+      clients[reason.rawValue] = metrics.refusedClients[reason] ?? 0
+      if reason != .clientLimit { commands[reason.rawValue] = metrics.refusedCommands[reason] ?? 0 }
+    }
+    append(
+      "redis_clients_refused_total", .counter,
+      "Clients that were rejected or failed to log in, by reason.", clients, by: "reason")
+    append(
+      "redis_commands_refused_total", .counter,
+      "Commands that got no connection in time, by reason.", commands, by: "reason")
+  }
+
+  private mutating func appendCounters(_ metrics: WorkerMetrics) {
+    append("redis_pins_total", .counter, "Times a client got a dedicated connection.", metrics.pins)
+    append(
+      "redis_pool_waits_total", .counter, "Times a client waited for a shared connection.",
+      metrics.waits)
+    append("redis_connects_total", .counter, "Server connections opened.", metrics.connects)
+    append(
+      "redis_connect_failures_total", .counter, "Failed attempts to connect to a server.",
+      metrics.connectFailures)
+    append(
+      "redis_commands_lost_total", .counter,
+      "Commands whose connection was lost before the reply; they may have been executed.",
+      metrics.lostCommands)
+    append(
+      "redis_replica_fallbacks_total", .counter,
+      "Reads sent to the primary because no replica was available.", metrics.replicaFallbacks)
+    append(
+      "redis_role_lookups_total", .counter,
+      "Times the servers' roles were refreshed after an error reply.", metrics.roleLookups)
+    append(
+      "redis_primary_changes_total", .counter, "Times the proxy switched to another primary.",
+      metrics.primaryChanges)
+    append(
+      "redis_reads_retried_total", .counter, "Reads sent again after their replica was lost.",
+      metrics.retriedReads)
+    append(
+      "redis_slow_clients_total", .counter,
+      "Clients closed because they did not read their replies.", metrics.slowClients)
+  }
+
+  private mutating func append(
+    _ text: String, _ kind: MetricFamily.Kind, _ help: String, _ value: Int
+  ) {
+    let name = MetricName(sanitizing: text)
+    let sample = Sample(name, value: Double(value))
+    families.append(MetricFamily(name, kind, help: help, samples: [sample]))
+  }
+
+  /// Appends a family with one series for each value of `label`.
+  private mutating func append(
+    _ text: String, _ kind: MetricFamily.Kind, _ help: String, _ values: [String: Int],
+    by label: String
+  ) {
+    let name = MetricName(sanitizing: text)
+    let samples = values.sorted { $0.key < $1.key }.map {
+      Sample(name, labels: [MetricLabel(sanitizing: label, $0.key)], value: Double($0.value))
+    }
+    families.append(MetricFamily(name, kind, help: help, samples: samples))
   }
 }

@@ -119,12 +119,13 @@ final class ProxyServer: Service, CustomStringConvertible {
 
   /// Returns the metrics, summed over all workers.
   func metricFamilies() async -> [MetricFamily] {
-    var snapshots: [WorkerSnapshot] = []
+    var total: MetricsReport?
     for worker in workers {
-      let snapshot = try? await worker.eventLoop.submit { WorkerSnapshot(worker.value) }.get()
-      if let snapshot { snapshots.append(snapshot) }
+      var report = try? await worker.eventLoop.submit { MetricsReport(worker.value) }.get()
+      if let total { report?.add(total) }
+      total = report ?? total
     }
-    return MetricsReport(snapshots).families
+    return total?.families ?? []
   }
 
   private func waitForClients() async {

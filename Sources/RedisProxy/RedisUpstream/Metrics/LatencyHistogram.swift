@@ -21,9 +21,4 @@ package struct LatencyHistogram: Sendable {
     let index = 64 - bucket.leadingZeroBitCount
     counts[min(index, counts.count - 1)] += 1
   }
-
-  package mutating func add(_ other: LatencyHistogram) {
-    for index in counts.indices { counts[index] += other.counts[index] }
-    sumNanoseconds &+= other.sumNanoseconds
-  }
 }

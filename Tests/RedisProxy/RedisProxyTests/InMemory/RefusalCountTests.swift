@@ -9,7 +9,7 @@ import Testing
 @Suite struct RefusalCountTests {
   /// The series of a metric that are not 0, by the value of their only label.
   private func series(_ name: String, _ proxy: InMemoryProxy) -> [String: Double] {
-    let samples = MetricsReport([WorkerSnapshot(proxy.worker)]).families
+    let samples = MetricsReport(proxy.worker).families
       .filter { $0.name.text == name }.flatMap(\.samples)
     return Dictionary(
       uniqueKeysWithValues: samples.filter { $0.value != 0 }
@@ -28,6 +28,17 @@ import Testing
     #expect(series("redis_waiting_clients", proxy) == [:])
     #expect(series("redis_commands_refused_total", proxy) == ["unreachable": 2])
     #expect(series("redis_clients_refused_total", proxy) == [:])
+  }
+
+  @Test func theReportsOfWorkersAreAddedUp() throws {
+    let first = try InMemoryProxy()
+    try first.connect().send("GET a")
+    let second = try InMemoryProxy()
+    try second.connect().send("GET a", "SET a b")
+    var report = MetricsReport(first.worker)
+    report.add(MetricsReport(second.worker))
+    let commands = try #require(report.families.first { $0.name.text == "redis_commands_total" })
+    #expect(commands.samples.map(\.value) == [2, 1])
   }
 
   @Test func aClientOverTheLimitWaitsAndIsRejected() throws {
