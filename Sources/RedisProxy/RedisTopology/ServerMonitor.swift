@@ -229,8 +229,7 @@ package final class ServerMonitor: UpstreamTopology {
     }
   }
 
-  /// Logs once that a command is forbidden or disabled, and what the proxy loses by that.
-  func reportRefusal(of command: String) {
+  package func reportRefusal(of command: String) {
     guard refusedCommands.insert(command).inserted else { return }
     let effect =
       switch command {

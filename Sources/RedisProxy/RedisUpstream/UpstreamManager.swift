@@ -198,6 +198,14 @@ package final class UpstreamManager {
   /// Loads the server's command table over a separate connection, because the reply is large.
   func refreshTable(_ key: UpstreamKey) {
     guard tableLoadedAt + .seconds(5) < now else { return }
-    connector.open(key, loadsCommandTable: true) { try? $0.get().close() }
+    connector.open(key) { [self] result in
+      guard case .success(let upstream) = result else { return }
+      upstream.query(RESPCommand("COMMAND")) { [self] reply in
+        if reply.isCommandRefusal { topology?.reportRefusal(of: "COMMAND") }
+        if let loaded = CommandTable(reply: reply) { use(loaded) }
+      }
+      upstream.retire()
+      eventLoop.assumeIsolated().scheduleTask(in: options.connectTimeout) { upstream.abort() }
+    }
   }
 }

@@ -14,6 +14,8 @@ package protocol UpstreamTopology: AnyObject {
     -> String?
   /// Updates the primary's availability from the result of a connection attempt.
   func record(_ result: UpstreamResult, for role: UpstreamRole)
+  /// Logs once that a command is forbidden or disabled, and what the proxy loses by that.
+  func reportRefusal(of command: String)
   /// Routes commands by slot from now on. `identity` is a user whom the cluster has just accepted.
   func foundCluster(as identity: ClientIdentity)
   /// Checks an error reply for signs of a failover.

@@ -17,26 +17,24 @@ import Testing
   @Test func theHandshakeRunsAllStepsInOrder() {
     var setup = UpstreamHandshake(
       version: .three, database: 2,
-      credentials: RedisCredentials(username: "u", password: "p"), loadsCommandTable: true)
+      credentials: RedisCredentials(username: "u", password: "p"))
     #expect(sent(setup.begin()) == "AUTH u p")
     #expect(sent(setup.receive(.simpleString("OK"))) == "HELLO 3")
     #expect(sent(setup.receive(.map([]))) == "SELECT 2")
     #expect(sent(setup.receive(.simpleString("OK"))) == "INFO replication")
     #expect(sent(setup.receive(.simpleError("NOPERM no"))) == "ROLE")
-    #expect(sent(setup.receive(["slave"])) == "COMMAND")
-    guard case .ready(let serverInfo) = setup.receive([]) else {
+    guard case .ready(let serverInfo) = setup.receive(["slave"]) else {
       Issue.record("not ready")
       return
     }
     #expect(serverInfo.status?.role == .replica)
     #expect(serverInfo.refusedCommands == ["INFO"])
     #expect(serverInfo.hello == .map([]))
-    #expect(serverInfo.table == nil)
   }
 
   @Test func theRoleInHelloIsEnough() {
     var setup = UpstreamHandshake(
-      version: .two, database: 0, credentials: nil, loadsCommandTable: false)
+      version: .two, database: 0, credentials: nil)
     _ = setup.begin()
     guard case .ready(let serverInfo) = setup.receive(["role", "replica"]) else {
       Issue.record("not ready")
@@ -47,7 +45,7 @@ import Testing
 
   @Test func aMissingLoginFailsOnlyForRESP3() {
     var setup = UpstreamHandshake(
-      version: .two, database: 0, credentials: nil, loadsCommandTable: false)
+      version: .two, database: 0, credentials: nil)
     #expect(sent(setup.begin()) == "HELLO 2")
     guard case .ready(let serverInfo) = setup.receive(.simpleError("NOAUTH HELLO must be")) else {
       Issue.record("not ready")
@@ -55,7 +53,7 @@ import Testing
     }
     #expect(serverInfo.hello == nil)
     var other = UpstreamHandshake(
-      version: .three, database: 0, credentials: nil, loadsCommandTable: false)
+      version: .three, database: 0, credentials: nil)
     _ = other.begin()
     guard case .refused("NOAUTH x") = other.receive(.simpleError("NOAUTH x")) else {
       Issue.record("not refused")
@@ -65,7 +63,7 @@ import Testing
 
   @Test func aFullServerFailsTheHandshake() {
     var setup = UpstreamHandshake(
-      version: .two, database: 0, credentials: nil, loadsCommandTable: false)
+      version: .two, database: 0, credentials: nil)
     _ = setup.begin()
     let error = "ERR max number of clients reached"
     guard case .refused(error) = setup.receive(.simpleError(error)) else {
@@ -76,8 +74,7 @@ import Testing
 
   @Test func aWrongPasswordReturnsTheServersError() {
     var setup = UpstreamHandshake(
-      version: .two, database: 0, credentials: RedisCredentials(password: "p"),
-      loadsCommandTable: false)
+      version: .two, database: 0, credentials: RedisCredentials(password: "p"))
     #expect(sent(setup.begin()) == "AUTH p")
     guard case .refused("WRONGPASS x") = setup.receive(.simpleError("WRONGPASS x")) else {
       Issue.record("not refused")

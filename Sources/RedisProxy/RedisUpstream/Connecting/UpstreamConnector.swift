@@ -7,7 +7,6 @@ package import Redis
 package final class UpstreamConnector {
   private struct Attempt {
     let key: UpstreamKey
-    let loadsCommandTable: Bool
     let deadline: NIODeadline
     let completion: (UpstreamResult) -> Void
     var failure = UpstreamFailure.unreachable("the connect timeout has passed")
@@ -25,23 +24,19 @@ package final class UpstreamConnector {
   ///
   /// - Parameters:
   ///   - excluded: Addresses to skip, for example because they already have a connection.
-  ///   - loadsCommandTable: Whether to load the server's command table.
   ///   - deadline: Includes name resolution. The default is the connect timeout from now.
   package func open(
-    _ key: UpstreamKey, avoiding excluded: [SocketAddress] = [], loadsCommandTable: Bool = false,
+    _ key: UpstreamKey, avoiding excluded: [SocketAddress] = [],
     until deadline: NIODeadline? = nil, _ completion: @escaping (UpstreamResult) -> Void
   ) {
     let deadline = deadline ?? manager.now + manager.options.connectTimeout
     manager.resolver.refresh(key.role, until: deadline) { [self, manager] in
       let restart: () -> Void = { [self] in
-        open(
-          key, avoiding: excluded, loadsCommandTable: loadsCommandTable, until: deadline, completion
-        )
+        open(key, avoiding: excluded, until: deadline, completion)
       }
       if manager.topology?.postpone(key.role, until: deadline, resume: restart) == true { return }
       let generation = manager.generation
-      let attempt = Attempt(key: key, loadsCommandTable: loadsCommandTable, deadline: deadline) {
-        result in
+      let attempt = Attempt(key: key, deadline: deadline) { result in
         if key.role == .primary, generation != manager.generation {
           // The primary has changed in the meantime.
           try? result.get().close()
@@ -81,16 +76,14 @@ package final class UpstreamConnector {
     return try tlsCache.settings(for: name, tls: manager.options.security.tls(for: name))
   }
 
-  package func handshake(
-    for key: UpstreamKey, at address: RedisAddress?, loadsCommandTable: Bool = false
-  ) -> UpstreamHandshake {
+  package func handshake(for key: UpstreamKey, at address: RedisAddress?) -> UpstreamHandshake {
     let selection = key.selectedBy.map { identity in
       let select = RESPCommand("SELECT", .integer(Int64(key.database)))
       return credentials(of: identity, at: address).map { [$0.authCommand, select] } ?? [select]
     }
     return UpstreamHandshake(
       version: key.version, database: selection == nil ? key.database : 0,
-      credentials: credentials(of: key.identity, at: address), loadsCommandTable: loadsCommandTable,
+      credentials: credentials(of: key.identity, at: address),
       checksReplicationLink: key.role == .reader, beforeLogin: selection ?? [])
   }
 
@@ -126,7 +119,6 @@ package final class UpstreamConnector {
         else {
           manager.endpoints[role]?.succeeded(address)
           manager.metrics.connects += 1
-          if let table = upstream.serverInfo.table { manager.use(table) }
           return attempt.completion(result)
         }
         upstream.close()
@@ -152,9 +144,8 @@ package final class UpstreamConnector {
     // Loading the system's CAs is slow, so it happens before the timeout starts.
     let tls = Result { try self.tls(for: name) }
     let opening = RequestConnection(
-      to: NodeAddress(address), key: key,
-      handshake: handshake(for: key, at: name, loadsCommandTable: attempt.loadsCommandTable),
-      manager: manager)
+      to: NodeAddress(address), key: key, handshake: handshake(for: key, at: name), manager: manager
+    )
     let timer = manager.eventLoop.assumeIsolated().scheduleTask(in: timeout) {
       opening.close(.unreachable("no response within \(timeout.nanoseconds / 1_000_000) ms"))
     }

@@ -1,5 +1,4 @@
 package import Redis
-package import RedisCommands
 
 /// What the handshake found out about a server.
 package struct ServerInfo: Sendable {
@@ -11,18 +10,16 @@ package struct ServerInfo: Sendable {
   package var statusQuery = StatusQuery.info
   /// The names of the commands that were forbidden or disabled.
   package var refusedCommands: [String] = []
-  /// Nil unless it was requested and the server allows `COMMAND`.
-  package var table: CommandTable?
 
   package var isCluster: Bool { hello?["mode"]?.string == "cluster" }
 }
 
-/// Sets up a new Redis connection with `AUTH`, `HELLO`, `SELECT`, a role query and `COMMAND`.
+/// Sets up a new Redis connection with `AUTH`, `HELLO`, `SELECT` and a role query.
 ///
 /// With RESP2, a missing login does not fail the handshake. The server then replies to each of the
 /// client's commands with `NOAUTH`.
 package struct UpstreamHandshake {
-  private enum Step { case auth, hello, select, role, commands, done }
+  private enum Step { case auth, hello, select, role }
 
   package enum Action {
     case send(RESPCommand)
@@ -34,7 +31,6 @@ package struct UpstreamHandshake {
   private let database: Int
   /// The commands that precede `HELLO`.
   private var login: [RESPCommand]
-  private let loadsCommandTable: Bool
   private let checksReplicationLink: Bool
   private var step = Step.auth
   private var needsLogin = false
@@ -45,14 +41,13 @@ package struct UpstreamHandshake {
   ///     `HELLO` does not report.
   ///   - beforeLogin: Commands that must succeed first.
   init(
-    version: RESPVersion, database: Int, credentials: RedisCredentials?, loadsCommandTable: Bool,
+    version: RESPVersion, database: Int, credentials: RedisCredentials?,
     checksReplicationLink: Bool = false, beforeLogin: [RESPCommand] = []
   ) {
     self.checksReplicationLink = checksReplicationLink
     self.version = version
     self.database = database
     login = beforeLogin + (credentials.map { [$0.authCommand] } ?? [])
-    self.loadsCommandTable = loadsCommandTable
   }
 
   mutating func begin() -> Action {
@@ -85,12 +80,7 @@ package struct UpstreamHandshake {
         return queryRole()
       }
       serverInfo.status = ServerStatus(reply) ?? serverInfo.status
-      return queryCommands()
-    case .commands:
-      if reply.isCommandRefusal { serverInfo.refusedCommands.append("COMMAND") }
-      serverInfo.table = CommandTable(reply: reply)
-      return finish()
-    case .done: return .ready(serverInfo)
+      return .ready(serverInfo)
     }
   }
 
@@ -112,22 +102,11 @@ package struct UpstreamHandshake {
   }
 
   private mutating func queryRole() -> Action {
-    guard !needsLogin else { return finish() }
+    guard !needsLogin else { return .ready(serverInfo) }
     let role = serverInfo.status?.role
     let needsMore = role == nil || (checksReplicationLink && role == .replica)
-    guard needsMore, serverInfo.statusQuery != .hello else { return queryCommands() }
+    guard needsMore, serverInfo.statusQuery != .hello else { return .ready(serverInfo) }
     step = .role
     return .send(serverInfo.statusQuery.command)
-  }
-
-  private mutating func queryCommands() -> Action {
-    guard loadsCommandTable else { return finish() }
-    step = .commands
-    return .send(RESPCommand("COMMAND"))
-  }
-
-  private mutating func finish() -> Action {
-    step = .done
-    return .ready(serverInfo)
   }
 }
