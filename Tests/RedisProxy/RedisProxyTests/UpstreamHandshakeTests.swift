@@ -16,12 +16,11 @@ import Testing
 
   @Test func theHandshakeRunsAllStepsInOrder() {
     var setup = UpstreamHandshake(
-      version: .three, database: 2,
-      credentials: RedisCredentials(username: "u", password: "p"))
+      version: .three, setup: [RESPCommand("AUTH", "u", "p"), RESPCommand("SELECT", "2")])
     #expect(sent(setup.begin()) == "AUTH u p")
+    #expect(sent(setup.receive(.simpleString("OK"))) == "SELECT 2")
     #expect(sent(setup.receive(.simpleString("OK"))) == "HELLO 3")
-    #expect(sent(setup.receive(.map([]))) == "SELECT 2")
-    #expect(sent(setup.receive(.simpleString("OK"))) == "INFO replication")
+    #expect(sent(setup.receive(.map([]))) == "INFO replication")
     #expect(sent(setup.receive(.simpleError("NOPERM no"))) == "ROLE")
     guard case .ready(let serverInfo) = setup.receive(["slave"]) else {
       Issue.record("not ready")
@@ -33,8 +32,7 @@ import Testing
   }
 
   @Test func theRoleInHelloIsEnough() {
-    var setup = UpstreamHandshake(
-      version: .two, database: 0, credentials: nil)
+    var setup = UpstreamHandshake(version: .two, setup: [])
     _ = setup.begin()
     guard case .ready(let serverInfo) = setup.receive(["role", "replica"]) else {
       Issue.record("not ready")
@@ -44,16 +42,14 @@ import Testing
   }
 
   @Test func aMissingLoginFailsOnlyForRESP3() {
-    var setup = UpstreamHandshake(
-      version: .two, database: 0, credentials: nil)
+    var setup = UpstreamHandshake(version: .two, setup: [])
     #expect(sent(setup.begin()) == "HELLO 2")
     guard case .ready(let serverInfo) = setup.receive(.simpleError("NOAUTH HELLO must be")) else {
       Issue.record("not ready")
       return
     }
     #expect(serverInfo.hello == nil)
-    var other = UpstreamHandshake(
-      version: .three, database: 0, credentials: nil)
+    var other = UpstreamHandshake(version: .three, setup: [])
     _ = other.begin()
     guard case .refused("NOAUTH x") = other.receive(.simpleError("NOAUTH x")) else {
       Issue.record("not refused")
@@ -62,8 +58,7 @@ import Testing
   }
 
   @Test func aFullServerFailsTheHandshake() {
-    var setup = UpstreamHandshake(
-      version: .two, database: 0, credentials: nil)
+    var setup = UpstreamHandshake(version: .two, setup: [])
     _ = setup.begin()
     let error = "ERR max number of clients reached"
     guard case .refused(error) = setup.receive(.simpleError(error)) else {
@@ -73,8 +68,7 @@ import Testing
   }
 
   @Test func aWrongPasswordReturnsTheServersError() {
-    var setup = UpstreamHandshake(
-      version: .two, database: 0, credentials: RedisCredentials(password: "p"))
+    var setup = UpstreamHandshake(version: .two, setup: [RESPCommand("AUTH", "p")])
     #expect(sent(setup.begin()) == "AUTH p")
     guard case .refused("WRONGPASS x") = setup.receive(.simpleError("WRONGPASS x")) else {
       Issue.record("not refused")

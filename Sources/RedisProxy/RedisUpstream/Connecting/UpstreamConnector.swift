@@ -77,14 +77,14 @@ package final class UpstreamConnector {
   }
 
   package func handshake(for key: UpstreamKey, at address: RedisAddress?) -> UpstreamHandshake {
-    let selection = key.selectedBy.map { identity in
-      let select = RESPCommand("SELECT", .integer(Int64(key.database)))
-      return credentials(of: identity, at: address).map { [$0.authCommand, select] } ?? [select]
+    func login(as identity: ClientIdentity) -> [RESPCommand] {
+      credentials(of: identity, at: address).map { [$0.authCommand] } ?? []
     }
+    var setup = login(as: key.selectedBy ?? key.identity)
+    if key.database != 0 { setup.append(RESPCommand("SELECT", .integer(Int64(key.database)))) }
+    if key.selectedBy != nil { setup += login(as: key.identity) }
     return UpstreamHandshake(
-      version: key.version, database: selection == nil ? key.database : 0,
-      credentials: credentials(of: key.identity, at: address),
-      checksReplicationLink: key.role == .reader, beforeLogin: selection ?? [])
+      version: key.version, setup: setup, checksReplicationLink: key.role == .reader)
   }
 
   private func noAddress(for role: UpstreamRole) -> UpstreamFailure {

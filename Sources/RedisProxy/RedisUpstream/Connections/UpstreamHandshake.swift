@@ -14,12 +14,12 @@ package struct ServerInfo: Sendable {
   package var isCluster: Bool { hello?["mode"]?.string == "cluster" }
 }
 
-/// Sets up a new Redis connection with `AUTH`, `HELLO`, `SELECT` and a role query.
+/// Sets up a new Redis connection with `AUTH`, `SELECT`, `HELLO` and a role query.
 ///
 /// With RESP2, a missing login does not fail the handshake. The server then replies to each of the
 /// client's commands with `NOAUTH`.
 package struct UpstreamHandshake {
-  private enum Step { case auth, hello, select, role }
+  private enum Step { case setup, hello, role }
 
   package enum Action {
     case send(RESPCommand)
@@ -28,50 +28,45 @@ package struct UpstreamHandshake {
   }
 
   private let version: RESPVersion
-  private let database: Int
-  /// The commands that precede `HELLO`.
-  private var login: [RESPCommand]
+  /// The commands before `HELLO` that have no reply yet.
+  private var setup: [RESPCommand]
   private let checksReplicationLink: Bool
-  private var step = Step.auth
-  private var needsLogin = false
+  private var step = Step.setup
   private var serverInfo = ServerInfo()
 
   /// - Parameters:
+  ///   - setup: The `AUTH` and `SELECT` commands, which must all succeed.
   ///   - checksReplicationLink: Whether to ask a replica if it is connected to its primary, which
   ///     `HELLO` does not report.
-  ///   - beforeLogin: Commands that must succeed first.
-  init(
-    version: RESPVersion, database: Int, credentials: RedisCredentials?,
-    checksReplicationLink: Bool = false, beforeLogin: [RESPCommand] = []
-  ) {
-    self.checksReplicationLink = checksReplicationLink
+  init(version: RESPVersion, setup: [RESPCommand], checksReplicationLink: Bool = false) {
     self.version = version
-    self.database = database
-    login = beforeLogin + (credentials.map { [$0.authCommand] } ?? [])
+    self.setup = setup
+    self.checksReplicationLink = checksReplicationLink
   }
 
   mutating func begin() -> Action {
-    login.isEmpty ? sendHello() : .send(login.removeFirst())
+    if let command = setup.first { return .send(command) }
+    step = .hello
+    return .send(RESPCommand("HELLO", .integer(Int64(version.rawValue))))
   }
 
   package mutating func receive(_ reply: RESPValue) -> Action {
-    let error = reply.error
     switch step {
-    case .auth:
-      if let error { return .refused(withoutPassword(error)) }
-      return begin()
+    case .setup:
+      let command = setup.removeFirst()
+      guard let error = reply.error else { return begin() }
+      // An "unknown command" error quotes the arguments.
+      let quotesPassword = command.name == "AUTH" && error.hasPrefix("ERR unknown command")
+      return .refused(quotesPassword ? "ERR the server does not support AUTH" : error)
     case .hello:
-      if let error {
+      if let error = reply.error {
         // A server at its `maxclients` limit sends this for any command, then disconnects.
         guard version == .two, !error.hasPrefix("ERR max number") else { return .refused(error) }
-        needsLogin = reply.errorCode == "NOAUTH"
+        if reply.errorCode == "NOAUTH" { return .ready(serverInfo) }
       } else {
         serverInfo.hello = reply
         serverInfo.status = ServerStatus(reply)
       }
-      return select()
-    case .select:
-      if let error { return .refused(error) }
       return queryRole()
     case .role:
       if let fallback = serverInfo.statusQuery.fallback(after: reply) {
@@ -84,25 +79,7 @@ package struct UpstreamHandshake {
     }
   }
 
-  /// Redacts an "unknown command" error, which quotes the arguments.
-  private func withoutPassword(_ error: String) -> String {
-    guard error.hasPrefix("ERR unknown command") else { return error }
-    return "ERR the server does not support AUTH"
-  }
-
-  private mutating func sendHello() -> Action {
-    step = .hello
-    return .send(RESPCommand("HELLO", .integer(Int64(version.rawValue))))
-  }
-
-  private mutating func select() -> Action {
-    guard database != 0 else { return queryRole() }
-    step = .select
-    return .send(RESPCommand("SELECT", .integer(Int64(database))))
-  }
-
   private mutating func queryRole() -> Action {
-    guard !needsLogin else { return .ready(serverInfo) }
     let role = serverInfo.status?.role
     let needsMore = role == nil || (checksReplicationLink && role == .replica)
     guard needsMore, serverInfo.statusQuery != .hello else { return .ready(serverInfo) }
