@@ -16,7 +16,7 @@ final class SentinelDiscovery {
 
   private unowned let monitor: ServerMonitor
   private unowned let manager: UpstreamManager
-  private let configuration: SentinelConfiguration
+  private let configuration: SentinelOptions
   private let credentials: ReloadingCredentials
   private var sentinelEndpoints: EndpointSet
   private var isResolving = false
@@ -26,12 +26,11 @@ final class SentinelDiscovery {
   private var ticksSinceFirstReport = 0
   private var defersUpdates = false
 
-  init(_ configuration: SentinelConfiguration, monitor: ServerMonitor) {
+  init(_ configuration: SentinelOptions, monitor: ServerMonitor) {
     self.configuration = configuration
     self.monitor = monitor
     manager = monitor.manager
-    credentials = ReloadingCredentials(
-      configuration.credentials, files: configuration.credentialFiles, logger: manager.logger)
+    credentials = ReloadingCredentials(sentinels: configuration, logger: manager.logger)
     sentinelEndpoints = EndpointSet(configuration.addresses, near: [])
   }
 

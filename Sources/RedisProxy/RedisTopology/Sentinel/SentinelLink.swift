@@ -19,7 +19,7 @@ final class SentinelLink {
   private let address: SocketAddress
   /// The entry of `--sentinel-address` that resolved to `address`.
   private let configuredAddress: RedisAddress
-  private let configuration: SentinelConfiguration
+  private let configuration: SentinelOptions
   private let credentials: ReloadingCredentials
   private unowned let monitor: ServerMonitor
   private unowned let manager: UpstreamManager
@@ -33,7 +33,7 @@ final class SentinelLink {
   private var isClosed = false
 
   init(
-    address: SocketAddress, configuredAddress: RedisAddress, configuration: SentinelConfiguration,
+    address: SocketAddress, configuredAddress: RedisAddress, configuration: SentinelOptions,
     credentials: ReloadingCredentials, monitor: ServerMonitor, onPollFinished: @escaping () -> Void
   ) {
     self.address = address
@@ -78,7 +78,7 @@ final class SentinelLink {
       if reply.error == nil { subscribe() }
     }
     poll()
-    let tls = configuredAddress.usesTLS ? configuration.tls : nil
+    let tls: RedisTLS? = configuredAddress.usesTLS ? manager.options.security.tls : nil
     let settings = Result { try tlsCache.settings(for: configuredAddress, tls: tls) }
     newConnection.open([address], tls: settings, timeout: .seconds(5))
   }

@@ -16,9 +16,7 @@ package final class CredentialsMonitor {
 
   init(_ manager: UpstreamManager) {
     self.manager = manager
-    credentials = ReloadingCredentials(
-      manager.options.security.credentials, files: manager.options.security.credentialFiles,
-      logger: manager.logger)
+    credentials = ReloadingCredentials(manager.options.security, logger: manager.logger)
     verified = credentials.current(at: manager.options.primary?.first)
   }
 

@@ -2,12 +2,6 @@ package import Logging
 package import Redis
 import ServiceKit
 
-/// The files that a user name and a password were read from; nil for a value given directly.
-package struct CredentialFiles: Sendable {
-  var username: String?
-  var password: String?
-}
-
 /// Credentials that follow their files, as when Kubernetes updates a mounted Secret.
 ///
 /// While a file is missing, empty or not UTF-8, its last valid content stays in use.
@@ -16,11 +10,13 @@ package struct ReloadingCredentials {
   private let username: ReloadingFile<String>?
   private let password: ReloadingFile<String>?
 
-  package init(_ initial: RedisCredentials?, files: CredentialFiles, logger: Logger) {
-    self.initial = initial
-    username = Self.watch("user name file", path: files.username, logger: logger)
-    password = Self.watch("password file", path: files.password, logger: logger)
+  init(_ options: some LoginOptions, logger: Logger) {
+    initial = options.credentials
+    username = Self.watch("user name file", path: options.usernameFromFile?.file, logger: logger)
+    password = Self.watch("password file", path: options.password?.file, logger: logger)
   }
+
+  package init(sentinels: SentinelOptions, logger: Logger) { self.init(sentinels, logger: logger) }
 
   /// Returns the credentials, after reading any file that has changed.
   ///

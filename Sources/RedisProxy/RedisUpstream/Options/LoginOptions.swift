@@ -15,10 +15,6 @@ extension LoginOptions {
     }
   }
 
-  var credentialFiles: CredentialFiles {
-    CredentialFiles(username: usernameFromFile?.file, password: password?.file)
-  }
-
   /// - Parameter prefix: The first word of the options' names.
   func validateLogin(_ prefix: String) {
     if username != nil, usernameFromFile != nil {

@@ -1,21 +1,21 @@
 import ArgumentParser
-import Redis
+package import Redis
 import ServiceKit
 
 /// The options for the sentinels that know the primary and its replicas.
-struct SentinelOptions: ParsableArguments, LoginOptions {
+package struct SentinelOptions: ParsableArguments, LoginOptions {
   @Option(
     "sentinel-address", .sentinels,
     help: """
       The sentinels that report the primary and its replicas, separated by commas. Each is a \
       host, with port 26379 unless given, or a redis:// URL. Replaces --remote-address.
       """)
-  private var addresses: [RedisAddress]?
+  private var listed: [RedisAddress]?
 
   @Option(
     "sentinel-master-name", .string, help: "The name under which the sentinels monitor the primary."
   )
-  private var masterName: String?
+  private var name: String?
 
   @Option("sentinel-username", .string, help: "The proxy's user on the sentinels.")
   var username: String?
@@ -37,19 +37,19 @@ struct SentinelOptions: ParsableArguments, LoginOptions {
     "sentinel-tls", help: "Connect to the sentinels with TLS, using the files for the servers.")
   private var usesTLS = false
 
-  var isEnabled: Bool { addresses != nil }
+  var isEnabled: Bool { listed != nil }
+  package var masterName: String { name ?? "" }
 
-  func configuration(tls: RedisTLS) -> SentinelConfiguration? {
-    guard var addresses else { return nil }
+  /// The sentinels, with `--sentinel-tls` applied.
+  package var addresses: [RedisAddress] {
+    var addresses = listed ?? []
     for index in addresses.indices where usesTLS { addresses[index].usesTLS = true }
-    return SentinelConfiguration(
-      addresses: addresses, masterName: masterName ?? "", credentials: credentials,
-      credentialFiles: credentialFiles, tls: tls)
+    return addresses
   }
 
-  func validate() {
+  package func validate() {
     validateLogin("sentinel")
-    let hasName = masterName?.isEmpty == false
+    let hasName = !masterName.isEmpty
     if isEnabled, !hasName {
       OptionContext.reject(
         "sentinel-master-name", value: nil, allowed: "the name in the sentinels' `sentinel monitor`"

@@ -60,13 +60,13 @@ package struct UpstreamOptions: ParsableArguments, Sendable {
   var maximumLifetime = TimeAmount.zero
 
   @OptionGroup(title: "Topology") package var topology: TopologyOptions
-  @OptionGroup(title: "Credentials and TLS") var security: SecurityOptions
+  @OptionGroup(title: "Credentials and TLS") package var security: SecurityOptions
   @OptionGroup(title: "Sentinel") private var sentinels: SentinelOptions
 
   package init() {}
 
   /// Nil if the servers are listed in `primary` and `reader`.
-  package var sentinel: SentinelConfiguration? { sentinels.configuration(tls: security.tls) }
+  package var sentinel: SentinelOptions? { sentinels.isEnabled ? sentinels : nil }
 
   /// The configured servers of a role. It is empty if the sentinels report them.
   package func addresses(_ role: UpstreamRole) -> [RedisAddress] {
