@@ -15,13 +15,6 @@ package final class ServerMonitor: UpstreamTopology {
   /// Seconds before the primary's failure that a replica may have lost its link and still be read.
   private static let stalenessLimit: Int64 = 30
 
-  /// A connection attempt that waits until the primary is known.
-  private struct Postponed {
-    let role: UpstreamRole
-    let deadline: NIODeadline
-    let resume: () -> Void
-  }
-
   /// Nil unless a server has said that it is a node of a cluster.
   package private(set) var cluster: Cluster?
   /// Called whenever the cluster's slots have been read.
@@ -35,7 +28,8 @@ package final class ServerMonitor: UpstreamTopology {
   private lazy var roleChecker = RoleChecker(self)
   private lazy var sentinels = manager.options.sentinel.map { SentinelDiscovery($0, monitor: self) }
   private var probes: RoleProbes?
-  private var postponed: [Postponed] = []
+  /// Restarts the connection attempts that wait until the primary is known.
+  private var postponed: [() -> Void] = []
   private var primarySeenAt: NIODeadline?
   private var hasReachedPrimary = false
   private var refusedCommands: Set<String> = []
@@ -158,27 +152,16 @@ package final class ServerMonitor: UpstreamTopology {
     _ role: UpstreamRole, until deadline: NIODeadline, resume: @escaping () -> Void
   ) -> Bool {
     startProbesIfNeeded()
-    guard shouldPostpone(role, until: deadline) else { return false }
-    postponed.append(Postponed(role: role, deadline: deadline, resume: resume))
+    guard !manager.isClosed, manager.now < deadline else { return false }
+    let isUnknown = sentinels?.knowsPrimary == false || probes?.isSettled == false
+    guard isUnknown || (role == .primary && isFailingOver) else { return false }
+    postponed.append(resume)
     return true
   }
 
+  /// Restarts all postponed attempts. Those that still have to wait are postponed again.
   func resumePostponed() {
-    let all = postponed
-    postponed = []
-    for attempt in all {
-      if shouldPostpone(attempt.role, until: attempt.deadline) {
-        postponed.append(attempt)
-      } else {
-        attempt.resume()
-      }
-    }
-  }
-
-  private func shouldPostpone(_ role: UpstreamRole, until deadline: NIODeadline) -> Bool {
-    guard !manager.isClosed, manager.now < deadline else { return false }
-    if sentinels?.knowsPrimary == false || probes?.isSettled == false { return true }
-    return role == .primary && isFailingOver
+    for resume in exchange(&postponed, with: []) { resume() }
   }
 
   package func candidates(for role: UpstreamRole) -> [SocketAddress] {
