@@ -54,13 +54,9 @@ import Testing
     #expect(order.isEmpty)
   }
 
-  @Test func localRepliesKeepTheirPosition() {
-    var order = ReplyQueue<Int>()
-    let isKept = order.append(local: bytes("now"))
-    #expect(!isKept)
-    _ = order.append(1)
-    let isKeptBehind = order.append(local: bytes("later"))
-    #expect(isKeptBehind)
+  @Test func aBufferedReplyKeepsItsPosition() {
+    var order = expecting(1, 2)
+    order.buffer(bytes("later"), replies: 1, from: 2)
     _ = order.append(1)
     let released = order.written(1)
     #expect(released == [bytes("later")])

@@ -223,9 +223,7 @@ final class CommandRouter {
 
   private func reply(_ value: RESPValue) {
     guard client.isActive, !session.suppressesNextReply() else { return }
-    var bytes = ByteBuffer()
-    bytes.writeRESP(value, version: session.key.version)
-    writer.write(local: bytes)
+    writer.write(local: ByteBuffer(reply: value, version: session.key.version))
     client.scheduleFlush()
   }
 

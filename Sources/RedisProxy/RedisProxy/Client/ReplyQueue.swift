@@ -6,10 +6,10 @@ import NIOCore
 /// counter. Replies that arrive early are buffered. One delivery must never span two runs;
 /// ``append(_:)`` reports whether a run continues.
 struct ReplyQueue<Source: Equatable> {
-  /// Consecutive replies from one connection, or one reply that the proxy generated.
-  private enum Run {
-    case replies(from: Source, count: Int)
-    case local(ByteBuffer)
+  /// Consecutive replies from one connection.
+  private struct Run {
+    var source: Source
+    var count: Int
   }
 
   private struct Buffered {
@@ -21,11 +21,11 @@ struct ReplyQueue<Source: Equatable> {
   private var runs = CircularBuffer<Run>(initialCapacity: 1)
   private var buffered: [Buffered] = []
 
-  /// The number of server replies that have not been written.
+  /// The number of replies that have not been written.
   private(set) var outstanding = 0
   /// The number of commands sent so far, which is the sequence number of the last one.
   private(set) var expected = 0
-  /// The number of server replies that have been written.
+  /// The number of replies that have been written.
   var completed: Int { expected - outstanding }
   /// The size of the replies that arrived early.
   private(set) var bufferedBytes = 0
@@ -38,45 +38,30 @@ struct ReplyQueue<Source: Equatable> {
   mutating func append(_ source: Source) -> Bool {
     outstanding += 1
     expected += 1
-    if let last = runs.last, case .replies(source, let count) = last {
-      runs[runs.index(before: runs.endIndex)] = .replies(from: source, count: count + 1)
+    if runs.last?.source == source {
+      runs[runs.index(before: runs.endIndex)].count += 1
       return true
     }
-    runs.append(.replies(from: source, count: 1))
+    runs.append(Run(source: source, count: 1))
     return false
   }
 
-  /// Queues a reply that the proxy generated.
-  ///
-  /// - Returns: False, without queueing it, if it can be written immediately.
-  mutating func append(local reply: ByteBuffer) -> Bool {
-    guard !runs.isEmpty else { return false }
-    runs.append(.local(reply))
-    return true
-  }
-
   /// Returns whether the next reply to write comes from `source`.
-  func isNext(_ source: Source) -> Bool {
-    if let first = runs.first, case .replies(source, _) = first { true } else { false }
-  }
+  func isNext(_ source: Source) -> Bool { runs.first?.source == source }
 
   /// Returns the sequence number, from 1, of the first command waiting for `source`, or `Int.max`.
   func firstSequenceNumber(from source: Source) -> Int {
     var sequenceNumber = completed + 1
-    for case .replies(let other, let count) in runs {
-      if other == source { return sequenceNumber }
-      sequenceNumber += count
+    for run in runs {
+      if run.source == source { return sequenceNumber }
+      sequenceNumber += run.count
     }
     return .max
   }
 
   /// Expects from `new` the replies that were to come from `old`. Nothing may be expected from `new`.
   mutating func replace(_ old: Source, with new: Source) {
-    for index in runs.indices {
-      if case .replies(old, let count) = runs[index] {
-        runs[index] = .replies(from: new, count: count)
-      }
-    }
+    for index in runs.indices where runs[index].source == old { runs[index].source = new }
     for index in buffered.indices where buffered[index].source == old {
       buffered[index].source = new
     }
@@ -86,15 +71,8 @@ struct ReplyQueue<Source: Equatable> {
   ///
   /// - Returns: The buffered replies that can be written now.
   mutating func written(_ replies: Int) -> [ByteBuffer] {
-    guard replies > 0, let first = runs.first, case .replies(let source, let count) = first else {
-      return []
-    }
-    outstanding -= replies
-    if count > replies {
-      runs[runs.startIndex] = .replies(from: source, count: count - replies)
-      return []
-    }
-    _ = runs.popFirst()
+    guard replies > 0, !runs.isEmpty else { return [] }
+    guard removeReplies(replies) else { return [] }
     return runs.isEmpty ? [] : release()
   }
 
@@ -112,27 +90,23 @@ struct ReplyQueue<Source: Equatable> {
     }
   }
 
+  /// Removes replies from the first run. Returns whether they were its last.
+  private mutating func removeReplies(_ replies: Int) -> Bool {
+    outstanding -= replies
+    runs[runs.startIndex].count -= replies
+    guard runs[runs.startIndex].count <= 0 else { return false }
+    _ = runs.popFirst()
+    return true
+  }
+
   private mutating func release() -> [ByteBuffer] {
     var ready: [ByteBuffer] = []
-    while let first = runs.first {
-      switch first {
-      case .local(let reply):
-        ready.append(reply)
-        runs.removeFirst()
-      case .replies(let source, let count):
-        guard let index = buffered.firstIndex(where: { $0.source == source }) else { return ready }
-        let next = buffered.remove(at: index)
-        for chunk in next.chunks {
-          bufferedBytes -= chunk.readableBytes
-          ready.append(chunk)
-        }
-        outstanding -= next.replies
-        if next.replies < count {
-          runs[runs.startIndex] = .replies(from: source, count: count - next.replies)
-        } else {
-          runs.removeFirst()
-        }
-      }
+    while let run = runs.first, let index = buffered.firstIndex(where: { $0.source == run.source })
+    {
+      let next = buffered.remove(at: index)
+      for chunk in next.chunks { bufferedBytes -= chunk.readableBytes }
+      ready += next.chunks
+      _ = removeReplies(next.replies)
     }
     return ready
   }

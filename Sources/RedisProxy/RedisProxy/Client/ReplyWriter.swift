@@ -101,7 +101,10 @@ final class ReplyWriter {
 
   /// Writes a reply that the proxy generated, after all earlier replies.
   func write(local reply: ByteBuffer) {
-    if !queue.append(local: reply) { send(reply, from: nil) }
+    guard !queue.isEmpty else { return send(reply, from: nil) }
+    // The client stands in for a connection whose reply has arrived early.
+    _ = queue.append(ObjectIdentifier(client))
+    queue.buffer(reply, replies: 1, from: ObjectIdentifier(client))
   }
 
   /// Flushes the channel and writes as much of the backlog as it accepts.
