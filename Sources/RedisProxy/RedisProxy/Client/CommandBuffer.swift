@@ -69,17 +69,8 @@ struct CommandBuffer {
 
   /// Scans the next command without removing it. Repeated calls do not scan the same bytes again.
   mutating func peek() throws(RESPScanError) -> Peeked {
-    let step = try scan()
-    if step == .command { return .complete(Complete(name: scanner.name, length: scanner.length)) }
-    return try peek(after: step)
-  }
-
-  private mutating func peek(
-    after first: RESPCommandScanner.Step
-  ) throws(RESPScanError) -> Peeked {
-    var step = first
     while true {
-      switch step {
+      switch try scan() {
       case .command: return .complete(Complete(name: scanner.name, length: scanner.length))
       case .inline: try convertInlineCommand()
       case .empty:
@@ -93,7 +84,6 @@ struct CommandBuffer {
         if available >= Self.limit { throw .bulkTooLong }
         return .incomplete
       }
-      step = try scan()
     }
   }
 
