@@ -240,7 +240,7 @@ package final class ServerMonitor: UpstreamTopology {
   {
     manager.generation += 1
     for pool in manager.pools(for: .primary) {
-      pool.abort(where: closing)
+      for upstream in pool.connections where closing(upstream) { upstream.abort() }
       pool.retire(where: retiring)
     }
   }

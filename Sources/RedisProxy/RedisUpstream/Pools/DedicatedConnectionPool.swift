@@ -111,22 +111,18 @@ package final class DedicatedConnectionPool {
 
   package func open() {
     attemptsInFlight += 1
-    manager.connector.open(key) { [weak self] result in
-      guard let self else {
-        try? result.get().close()
-        return
-      }
-      self.attemptsInFlight -= 1
+    manager.connector.open(key) { [self] result in
+      attemptsInFlight -= 1
       switch result {
       case .success(let upstream):
-        self.failures = 0
-        self.add(upstream)
+        failures = 0
+        add(upstream)
       case .failure(let failure):
-        self.failures += 1
-        self.retryAt = self.manager.retryTime(afterFailures: self.failures)
-        self.failRequests(failure)
+        failures += 1
+        retryAt = manager.retryTime(afterFailures: failures)
+        failRequests(failure)
       }
-      self.openMore()
+      openMore()
     }
   }
 
@@ -182,9 +178,5 @@ package final class DedicatedConnectionPool {
     {
       open()
     }
-  }
-
-  func closeAll() {
-    for upstream in idle { upstream.close() }
   }
 }

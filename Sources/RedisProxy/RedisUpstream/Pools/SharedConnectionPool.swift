@@ -135,19 +135,15 @@ package final class SharedConnectionPool {
       return wake()
     }
     let used = connections.filter(\.isAvailable).map(\.address)
-    manager.connector.open(key, avoiding: used) { [weak self] result in
-      guard let self else {
-        try? result.get().close()
-        return
-      }
-      self.isConnecting = false
+    manager.connector.open(key, avoiding: used) { [self] result in
+      isConnecting = false
       switch result {
       case .success(let upstream):
-        self.logSuccess(upstream)
-        self.failures = 0
-        self.add(upstream)
+        logSuccess(upstream)
+        failures = 0
+        add(upstream)
       case .failure(let failure):
-        self.failed(failure)
+        failed(failure)
       }
     }
   }

@@ -42,15 +42,7 @@ package final class UpstreamPool {
     dedicated.retire(where: isOutdated)
   }
 
-  /// Closes the matching connections immediately, even with commands in flight.
-  package func abort(where isLost: (UpstreamConnection) -> Bool) {
-    for upstream in connections where isLost(upstream) {
-      upstream.abort()
-    }
-  }
-
   func closeAll() {
-    for upstream in shared.connections { upstream.close() }
-    dedicated.closeAll()
+    for upstream in shared.connections + dedicated.idle { upstream.close() }
   }
 }
