@@ -18,7 +18,6 @@ final class ReplyBacklog {
 
   private let total: Total
   private var chunks = CircularBuffer<ByteBuffer>()
-  private var tail = ByteBuffer()
   /// The number of bytes held.
   private(set) var count = 0 {
     didSet { total.add(count - oldValue) }
@@ -32,25 +31,19 @@ final class ReplyBacklog {
     var rest = bytes
     count += rest.readableBytes
     while rest.readableBytes > 0 {
-      if tail.writableBytes == 0 {
-        if tail.readableBytes > 0 { chunks.append(tail) }
-        tail = ByteBufferAllocator().buffer(capacity: Self.chunkSize)
-      }
+      let hasRoom = (chunks.last?.writableBytes ?? 0) > 0
+      var tail =
+        hasRoom ? chunks.removeLast() : ByteBufferAllocator().buffer(capacity: Self.chunkSize)
       let length = min(rest.readableBytes, tail.writableBytes)
       if let part = rest.readSlice(length: length) { tail.writeImmutableBuffer(part) }
+      chunks.append(tail)
     }
   }
 
   /// Removes and returns the oldest chunk, or nil if the backlog is empty.
   func next() -> ByteBuffer? {
-    guard count > 0 else { return nil }
-    if let chunk = chunks.popFirst() {
-      count -= chunk.readableBytes
-      return chunk
-    }
-    let chunk = tail
-    tail = ByteBuffer()
-    count = 0
+    guard let chunk = chunks.popFirst() else { return nil }
+    count -= chunk.readableBytes
     return chunk
   }
 }
