@@ -22,13 +22,4 @@ extension Span where Element == UInt8 {
     }
     return true
   }
-
-  /// - Parameter word: Lowercase ASCII letters, or punctuation.
-  package func containsIgnoringCase(_ word: StaticString) -> Bool {
-    let length = word.utf8CodeUnitCount
-    guard count >= length else { return false }
-    return (0...count - length).contains { start in
-      (0..<length).allSatisfy { self[start + $0] | 0x20 == word.utf8Start[$0] }
-    }
-  }
 }

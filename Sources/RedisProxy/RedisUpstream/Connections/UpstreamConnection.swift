@@ -339,7 +339,9 @@ package final class UpstreamConnection: ChannelDuplexHandler {
       let reply = bytes.extracting(start..<next)
       isReset = framer.isSimpleString && reply.starts(with: "+RESET\r\n")
       // An error that does not name RESET belongs to an earlier command.
-      if framer.isError, reply.containsIgnoringCase("reset") { isResetRefused = true }
+      guard framer.isError else { continue }
+      let text = String(buffer: buffer.slice(offsets: start..<next))
+      if text.lowercased().contains("reset") { isResetRefused = true }
     }
     guard let owner else { return }
     if position > 0 { owner.deliver(buffer.slice(offsets: 0..<position), replies: 0, from: self) }
