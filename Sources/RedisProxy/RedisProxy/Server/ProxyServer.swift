@@ -58,9 +58,9 @@ final class ProxyServer: Service, CustomStringConvertible {
     var bootstrap = Self.bootstrap(group, workers, registry, tls)
     if case .tcp = options.address {
       // The same as Redis's `tcp-keepalive 300`, so that dead clients are eventually closed.
-      for (option, value) in TCPKeepalive.options(idle: 300, interval: 100, count: 3) {
-        bootstrap = bootstrap.childChannelOption(option, value: value)
-      }
+      bootstrap = bootstrap.childChannelOption(.tcpOption(.keepaliveIdle), value: 300)
+        .childChannelOption(.tcpOption(.keepaliveInterval), value: 100)
+        .childChannelOption(.tcpOption(.keepaliveCount), value: 3)
     }
     do {
       switch options.address {

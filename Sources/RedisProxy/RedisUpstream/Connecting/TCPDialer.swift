@@ -11,37 +11,27 @@ package enum TCPDialer {
   package static func connect(
     _ eventLoop: any EventLoop, _ address: SocketAddress, _ timeout: TimeAmount
   ) -> EventLoopFuture<any Channel> {
-    var bootstrap = ClientBootstrap(group: eventLoop)
+    // Keepalive detects a dead server even while the connection is idle or blocked.
+    ClientBootstrap(group: eventLoop)
       .connectTimeout(timeout)
       .channelOption(.socketOption(.so_keepalive), value: 1)
-      .channelOption(TCPKeepalive.userTimeout, value: 20_000)
+      .channelOption(.tcpOption(.keepaliveIdle), value: 10)
+      .channelOption(.tcpOption(.keepaliveInterval), value: 5)
+      .channelOption(.tcpOption(.keepaliveCount), value: 3)
+      .channelOption(.tcpOption(.userTimeout), value: 20_000)
       .channelOption(.writeBufferWaterMark, value: .init(low: 256 << 10, high: 1 << 20))
-    // Keepalive detects a dead server even while the connection is idle or blocked.
-    for (option, value) in TCPKeepalive.options(idle: 10, interval: 5, count: 3) {
-      bootstrap = bootstrap.channelOption(option, value: value)
-    }
-    return bootstrap.connect(to: address)
+      .connect(to: address)
   }
 }
 
 /// Linux socket options that detect a dead peer; see tcp(7).
-package enum TCPKeepalive {
-  package typealias Option = ChannelOptions.Types.SocketOption
-
+extension NIOBSDSocket.Option {
+  /// `TCP_KEEPIDLE`: the idle seconds before the first probe.
+  package static let keepaliveIdle = NIOBSDSocket.Option(rawValue: 4)
+  /// `TCP_KEEPINTVL`: the seconds between probes.
+  package static let keepaliveInterval = NIOBSDSocket.Option(rawValue: 5)
+  /// `TCP_KEEPCNT`: the number of failed probes that close the connection.
+  package static let keepaliveCount = NIOBSDSocket.Option(rawValue: 6)
   /// `TCP_USER_TIMEOUT`: how long sent data may stay unacknowledged, in milliseconds.
-  static let userTimeout = option(18)
-
-  /// - Parameters:
-  ///   - idle: The idle seconds before the first probe (`TCP_KEEPIDLE`).
-  ///   - interval: The seconds between probes (`TCP_KEEPINTVL`).
-  ///   - count: The number of failed probes that close the connection (`TCP_KEEPCNT`).
-  package static func options(idle: Int, interval: Int, count: Int) -> [(
-    option: Option, value: Int
-  )] {
-    [(option(4), idle), (option(5), interval), (option(6), count)]
-  }
-
-  private static func option(_ number: CInt) -> Option {
-    Option(level: .tcp, name: NIOBSDSocket.Option(rawValue: number))
-  }
+  static let userTimeout = NIOBSDSocket.Option(rawValue: 18)
 }
