@@ -25,25 +25,18 @@ final class ProxyServer: Service, CustomStringConvertible {
   /// Binds the address and starts to connect to the servers.
   ///
   /// - Parameter certificates: Nil to serve clients without TLS.
-  init(
-    options: ProxyOptions, certificates: ServingCertificates? = nil, logger: Logger
-  ) async throws(FatalError) {
+  init(options: ProxyOptions, certificates: ServingCertificates?, logger: Logger) async throws {
     let group = MultiThreadedEventLoopGroup(numberOfThreads: options.eventLoops)
     let registry = ClientRegistry(limit: options.maximumConnections)
     var workers: [NIOLoopBound<ProxyWorker>] = []
     for eventLoop in group.makeIterator() {
-      do {
-        workers.append(
-          try await eventLoop.submit {
-            let worker = ProxyWorker(
-              eventLoop: eventLoop, options: options, registry: registry, logger: logger
-            )
-            worker.start()
-            return NIOLoopBound(worker, eventLoop: eventLoop)
-          }.get())
-      } catch {
-        throw FatalError("an event loop failed to start: \(error)")
+      let started: EventLoopFuture<NIOLoopBound<ProxyWorker>> = eventLoop.submit {
+        let worker = ProxyWorker(
+          eventLoop: eventLoop, options: options, registry: registry, logger: logger)
+        worker.start()
+        return NIOLoopBound(worker, eventLoop: eventLoop)
       }
+      workers.append(try await started.get())
     }
     self.group = group
     self.registry = registry
@@ -55,7 +48,7 @@ final class ProxyServer: Service, CustomStringConvertible {
         clientCAFile: options.clientCAFile, applicationProtocols: [])
       tls = try ServingCertificates.makeContext(configuration, server: "proxy")
     }
-    var bootstrap = Self.bootstrap(group, workers, registry, tls)
+    var bootstrap = Self.bootstrap(group, workers, tls)
     if case .tcp = options.address {
       // The same as Redis's `tcp-keepalive 300`, so that dead clients are eventually closed.
       bootstrap = bootstrap.childChannelOption(.tcpOption(.keepaliveIdle), value: 300)
@@ -141,7 +134,6 @@ final class ProxyServer: Service, CustomStringConvertible {
 
   private static func bootstrap(
     _ group: MultiThreadedEventLoopGroup, _ workers: [NIOLoopBound<ProxyWorker>],
-    _ registry: ClientRegistry,
     _ tls: NIOSSLContext?
   ) -> ServerBootstrap {
     let byEventLoop = Dictionary(
@@ -164,7 +156,7 @@ final class ProxyServer: Service, CustomStringConvertible {
             try channel.pipeline.syncOperations.addHandler(NIOSSLServerHandler(context: tls))
           }
           try channel.pipeline.syncOperations.addHandler(
-            ClientHandler(worker: worker, id: registry.nextID()))
+            ClientHandler(worker: worker, id: worker.registry.nextID()))
         }
       }
   }
