@@ -144,32 +144,12 @@ package final class DedicatedConnectionPool {
   /// Removes a connection that has closed.
   package func remove(_ upstream: UpstreamConnection) { idle.removeAll { $0 === upstream } }
 
-  /// Closes the matching connections; leased ones when they are released.
-  package func retire(where isOutdated: (UpstreamConnection) -> Bool) {
-    for upstream in leased.values where isOutdated(upstream) { upstream.retire() }
-    closeIdle(where: isOutdated)
-  }
-
-  private func closeIdle(where isUnwanted: (UpstreamConnection) -> Bool) {
-    // Closing re-enters this pool, so the list is updated first.
-    let unwanted = idle.filter(isUnwanted)
-    guard !unwanted.isEmpty else { return }
-    idle.removeAll { upstream in unwanted.contains { $0 === upstream } }
-    for upstream in unwanted { upstream.close() }
-  }
-
-  /// Enforces the lifetime, the idle timeout, request deadlines and the minimum of idle
-  /// connections.
+  /// Enforces the idle timeout, request deadlines and the minimum of idle connections.
   package func performMaintenance(now: NIODeadline) {
     let options = manager.options
-    retire { $0.isRetiring || $0.retireAt <= now }
-    var surplus = idle.count - options.minimumIdleConnections
-    closeIdle { upstream in
-      guard surplus > 0, upstream.idleSince + options.maximumIdleTime <= now else {
-        return false
-      }
-      surplus -= 1
-      return true
+    let surplus = idle.filter { !$0.isRetiring }.dropLast(options.minimumIdleConnections)
+    for upstream in surplus where upstream.idleSince + options.maximumIdleTime <= now {
+      upstream.close()
     }
     failRequests(.unreachable("no connection was opened in time"))
     openMore()

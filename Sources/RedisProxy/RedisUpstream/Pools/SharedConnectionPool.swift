@@ -194,12 +194,7 @@ package final class SharedConnectionPool {
   /// Removes a connection that has closed.
   package func remove(_ upstream: UpstreamConnection) { connections.removeAll { $0 === upstream } }
 
-  package func retire(where isOutdated: (UpstreamConnection) -> Bool) {
-    for upstream in connections where isOutdated(upstream) { upstream.retire() }
-  }
-
-  /// Enforces the lifetime, the idle timeout and wait deadlines, and closes clients that stall
-  /// others.
+  /// Enforces the idle timeout and wait deadlines, and closes clients that stall others.
   package func performMaintenance(now: NIODeadline) {
     let options = manager.options
     // Clients cache their connection, so `select()` does not see all use.
@@ -207,11 +202,10 @@ package final class SharedConnectionPool {
       upstream.wasUsed = false
       lastUse = now
     }
-    retire { $0.retireAt <= now }
     for upstream in connections { upstream.closeIfRetired() }
     // Connections of the proxy's own user to database 0 stay open for new clients.
     if key.identity != .proxy || key.database != 0, lastUse + options.maximumIdleTime <= now {
-      retire(where: \.isIdle)
+      for upstream in connections where upstream.isIdle { upstream.retire() }
     }
     for upstream in connections {
       guard let client = upstream.pausedBy, upstream.hasClients(besides: client),

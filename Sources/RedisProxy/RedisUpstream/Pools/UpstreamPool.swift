@@ -33,13 +33,13 @@ package final class UpstreamPool {
 
   package func performMaintenance(now: NIODeadline) {
     shared.performMaintenance(now: now)
+    retire { $0.retireAt <= now }
     dedicated.performMaintenance(now: now)
   }
 
-  /// Closes the matching connections after their remaining replies.
+  /// Closes the matching connections after their remaining replies, or at the end of a lease.
   package func retire(where isOutdated: (UpstreamConnection) -> Bool) {
-    shared.retire(where: isOutdated)
-    dedicated.retire(where: isOutdated)
+    for upstream in connections where isOutdated(upstream) { upstream.retire() }
   }
 
   func closeAll() {
