@@ -6,12 +6,6 @@ extension ByteBuffer {
     if offsets.count == readableBytes { return self }
     return getSlice(at: readerIndex + offsets.lowerBound, length: offsets.count) ?? ByteBuffer()
   }
-
-  /// Copies the readable bytes of `other` into new storage.
-  package init(copying other: ByteBuffer) {
-    self.init()
-    writeImmutableBuffer(other)
-  }
 }
 
 extension Span where Element == UInt8 {

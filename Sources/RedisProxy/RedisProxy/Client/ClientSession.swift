@@ -95,7 +95,7 @@ struct ClientSession {
           + "select the RESP protocol version at the same time")
     }
     key = change.key
-    if let name = change.name { self.name = ByteBuffer(copying: name) }
+    if let name = change.name { self.name = ByteBuffer(buffer: name) }
     guard var entries = hello.entries else { return hello }
     let isCluster = hello["mode"]?.string == "cluster"
     for index in entries.indices {
@@ -176,7 +176,7 @@ struct ClientSession {
     case "GETNAME": return .reply(name.readableBytes > 0 ? .bulkString(name) : .null)
     case "SETNAME":
       guard Self.isValidName(arguments.words[2]) else { return .invalidName }
-      name = ByteBuffer(copying: arguments.words[2])
+      name = ByteBuffer(buffer: arguments.words[2])
       return .ok
     case "SETINFO": return setInfo(arguments)
     case "REPLY":

@@ -138,7 +138,7 @@ final class ReplyWriter {
 
   /// Copies a small slice, so that it does not retain a large receive buffer.
   private static func compact(_ bytes: ByteBuffer) -> ByteBuffer {
-    bytes.readableBytes * 8 < bytes.storageCapacity ? ByteBuffer(copying: bytes) : bytes
+    bytes.readableBytes * 8 < bytes.storageCapacity ? ByteBuffer(buffer: bytes) : bytes
   }
 
   // MARK: Backpressure

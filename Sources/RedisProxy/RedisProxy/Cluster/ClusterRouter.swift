@@ -205,7 +205,7 @@ final class ClusterRouter {
     for (index, part) in parts.enumerated() {
       submit(
         SlotRequest(part, mode) { [self] result in
-          results[index] = ByteBuffer(copying: result)
+          results[index] = ByteBuffer(buffer: result)
           hold(bytes: result.readableBytes)
           missing -= 1
           guard missing == 0, client.isActive else { return }
@@ -288,7 +288,7 @@ final class ClusterRouter {
     // Behind a slow reply, this one would retain a whole receive buffer for long.
     let isHeldUp =
       replies.first.map { manager.cachedNow - $0.startedAt > .milliseconds(20) } == true
-    pending.bytes = isHeldUp ? ByteBuffer(copying: reply) : reply
+    pending.bytes = isHeldUp ? ByteBuffer(buffer: reply) : reply
     expectedReplyBytes = max(reply.readableBytes, expectedReplyBytes * 7 / 8)
     hold(bytes: reply.readableBytes)
     client.scheduleFlush()

@@ -1,6 +1,5 @@
 import NIOCore
 import Redis
-import RedisCommands
 
 /// Finds the boundaries and types of the replies on one Redis connection, across socket reads.
 struct ReplyFramer {
@@ -24,7 +23,7 @@ struct ReplyFramer {
   }
 
   /// Keeps a copy of unscanned bytes, so that they do not retain the whole receive buffer.
-  mutating func keepPartialLine(_ bytes: ByteBuffer) { partialLine = ByteBuffer(copying: bytes) }
+  mutating func keepPartialLine(_ bytes: ByteBuffer) { partialLine = ByteBuffer(buffer: bytes) }
 
   mutating func prependPartialLine(to bytes: ByteBuffer) -> ByteBuffer {
     guard partialLine.readableBytes > 0 else { return bytes }
