@@ -102,15 +102,10 @@ struct CommandBuffer {
   }
 
   private mutating func convertInlineCommand() throws(RESPScanError) {
-    var length = scanner.length
+    let length = scanner.length
     scanner.reset()
     guard let line = bytes.readSlice(length: length) else { return }
-    length -= 1
-    if length > 0, line.getInteger(at: line.readerIndex + length - 1, as: UInt8.self) == 0x0D {
-      length -= 1
-    }
-    guard let text = line.getSlice(at: line.readerIndex, length: length) else { return }
-    let words = try InlineCommand.words(text.readableBytesUInt8Span)
+    let words = try InlineCommand.words(line.readableBytesUInt8Span)
     if !words.isEmpty { inlineCommand = InlineCommand.encode(words) }
   }
 

@@ -5,7 +5,7 @@ package import NIOCore
 package enum InlineCommand {
   /// Splits a line as Redis's `sdssplitargs` does, including quotes and escapes.
   ///
-  /// - Parameter line: The line without its terminator.
+  /// - Parameter line: The line. Its terminator may be included, and counts as white space.
   package static func words(_ line: Span<UInt8>) throws(RESPScanError) -> [[UInt8]] {
     var words: [[UInt8]] = []
     var index = 0
