@@ -8,8 +8,6 @@ package struct LatencyHistogram: Sendable {
   package private(set) var counts = [UInt64](repeating: 0, count: LatencyHistogram.bounds.count + 1)
   private(set) var sumNanoseconds: Int64 = 0
 
-  package init() {}
-
   /// The sum of all latencies in seconds.
   package var sumSeconds: Double { Double(sumNanoseconds) / 1e9 }
 

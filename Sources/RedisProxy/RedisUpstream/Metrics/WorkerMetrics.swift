@@ -9,9 +9,7 @@ package struct WorkerMetrics: Sendable {
     /// Handled by the proxy.
     package var local: UInt64 = 0
 
-    package init() {}
-
-    package mutating func add(_ other: Commands) {
+    mutating func add(_ other: Commands) {
       primary += other.primary
       reader += other.reader
       local += other.local
