@@ -266,6 +266,9 @@ tests:
         values: 1x40
       - series: lock_store_errors_total{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",node="store"}
         values: 0x10 0+12x30
+      # The replica restarts in the outage, and cannot check its policy then.
+      - series: sidecar_tokens_available{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+        values: 1x12 0x28
       - series: key_controllers_lacking_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="ledger",outcome="store_unavailable"}
         values: _x10 1x30
       - series: lock_held{namespace="shop",pod="writer-1",instance="10.0.0.1:65531"}

@@ -230,6 +230,7 @@ groups:
       - alert: ExactlyOneRenewalsNeedWebhook
         expr: |
           min by (namespace) (sidecar_tokens_available and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}) == 0
+          unless on (namespace) ALERTS{alertname="ExactlyOneStoreAway"}
         for: 5m
         labels:
           severity: warning
