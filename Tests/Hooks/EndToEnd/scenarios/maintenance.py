@@ -2,6 +2,7 @@
 
 import time
 
+import monitoring
 from case import has_condition, require, scenario
 from installation import HOOKS, LOCK
 from workloads import deployment, lock, stateful_set
@@ -84,7 +85,8 @@ def only_node_is_replaced(case):
 def new_node_comes_much_later(case):
     """By the time of day, the outage tolerance of one workload is over by then. The new replicas cannot know that."""
     short = {"short": (deployment, lock("short", None, EXPIRATION, outage_tolerance=180))}
-    figures = replace_only_node(case, GUARDED | short, absence=200)
+    # The alerts need three minutes, and a scrape, its timeout and two evaluations come on top.
+    figures = replace_only_node(case, GUARDED | short, absence=180 + 4 * monitoring.INTERVAL)
     for name in ("ExactlyOneWebhookGone", "AtLeastSemaphoreWebhookGone"):
         case.expect_alert(name)
     return figures
