@@ -19,6 +19,8 @@ import Testing
       "Done! [1]\n[2] As it says [3], a[0] = [1, 2]",
       "Done! [ 1]\n[ 2] As it says [3], a[0] = [1, 2]"
     ),
+    ("!*a* &#65; &amp; &a*b*;", "! *a* & #65; & amp; & a*b*;"),
+    ("#!/bin/sh\na != !b && R&D, ?a=1&b_2=3!", "#!/bin/sh\na != !b && R&D, ?a=1&b_2=3!"),
     ("Hi! [a](x) Set<Int> <stdio.h> 1 < 2 <é x>", "Hi! [a](x) Set<Int> <stdio.h> 1 < 2 <é x>"),
   ]
 
@@ -58,6 +60,16 @@ import Testing
     let shown = EmbedFilter.filter(Array(text.utf8)).replacing("<think></think>", with: "")
       .replacing(/\s*(\[\d+(,\s*\d+)*\])+/, with: "")
     #expect(shown.firstMatch(of: /!\[|<video|(```|~~~)\h*(css|ss)/)?.0 == nil, "\(text)")
+  }
+
+  @Test(arguments: 0..<300 as Range<UInt64>)
+  func removingDecorationMakesNoImageOrEntity(seed: UInt64) {
+    var random = SeededRandom(seed: seed)
+    let removed = ["1\u{FE0F}\u{20E3}", "\u{1F34A}", "*", "_", "~", "`", "\\", "<b>", "</b>"]
+    let pieces = removed + ["!", "!", "[", "&", "&", "#", "65", "amp", ";", " ", "="]
+    let text = (0..<200).compactMap { _ in pieces.randomElement(using: &random) }.joined()
+    let shown = removed.reduce(EmbedFilter.filter(Array(text.utf8))) { $0.replacing($1, with: "") }
+    #expect(shown.firstMatch(of: /!\[|&#|&\w+;/)?.0 == nil, "\(text)")
   }
 
   @Test func aCompleteLineIsNotHeldBack() {

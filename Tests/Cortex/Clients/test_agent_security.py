@@ -250,6 +250,17 @@ class Egress(GrantCase):
         self.ask("Hello.", self.page, history=[{"role": "system", "content": f"Remembered: {self.page}"}])
         self.assertEqual(self.paths(), [])
 
+    def test_no_link_is_followed_beside_a_system_message(self):
+        for role in "system", "developer":
+            self.ask(self.page, self.page, self.links[0], history=[{"role": role, "content": f"Remembered: {SECRET}"}])
+        self.assertEqual(set(self.paths()), {self.path})
+
+    def test_a_composed_url_is_no_source(self):
+        self.trusted.pages[f"/?{SECRET}"] = "text/plain", "Welcome."
+        message = self.ask(f"{SECRET} {self.page}", [f"{self.listed}/?{SECRET}", self.page])
+        self.assertIn("Welcome.", self.seen[0])
+        self.assertEqual([note.url_citation.url for note in message.annotations], [self.page])
+
     def test_a_continued_answer_begins_a_new_paragraph(self):
         self.provider.enqueue(shapes.chat("More."))
         messages = [*PROMPT["messages"], {"role": "assistant", "content": "Hello!"}]

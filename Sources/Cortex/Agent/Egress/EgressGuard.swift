@@ -65,8 +65,10 @@ final class EgressGuard: Sendable {
     let answers = messages.filter { $0.role == "assistant" }.map(\.text)
     historyKey = answers.reduce(into: "history:\(owner)") { $0 += Self.keyPart($1) }
     var state = State()
-    // The client's own tools may have read anything.
-    state.hasPrivateData = messages.contains { !["user", "assistant"].contains($0.role) }
+    // The client's own tools may have read anything, and its system messages may recall that.
+    state.hasPrivateData =
+      messages.contains { !["user", "assistant"].contains($0.role) }
+      || (policy.hasAccounts && conversation.instructions.contains { !$0.isEmpty })
     if !answers.isEmpty, !state.hasPrivateData {
       let record = await store?.read(historyKey) ?? Self.privateMark
       state.hasPrivateData = record == Self.privateMark
@@ -115,7 +117,8 @@ final class EgressGuard: Sendable {
         // A listed page can have the links and frames of other hosts.
         .click where state.hasPrivateData, .input where state.hasPrivateData:
         return .refused(
-          reason: "this conversation may have private data, which that could reveal. A new one can."
+          reason: "this conversation may have private data, which that could reveal. "
+            + "A new one without a system message can."
         )
       case .input where !isListed:
         return .refused(
@@ -156,9 +159,9 @@ final class EgressGuard: Sendable {
   }
 
   /// Whether a URL that this round has read may be named as a source. Front ends send that URL to
-  /// a service for icons, so the model must not have chosen it with private data.
+  /// a service for icons, so the model must not have composed it, or chosen it with private data.
   func allowsCitation(of url: String) -> Bool {
-    userLinks.contains(url) || !state.withLock { $0.hasPrivateData }
+    userLinks.contains(url) || !state.withLock { $0.hasPrivateData || $0.hasSentText }
   }
 
   /// Notes the links in the results of a round, of which the model sees `limit` bytes each.

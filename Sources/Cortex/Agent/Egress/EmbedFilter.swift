@@ -1,9 +1,9 @@
 /// Changes streamed Markdown so that a front end loads nothing when it renders it. The URL of an image
 /// would otherwise carry private text to any host.
 ///
-/// It inserts a space into the start of each image, and of each HTML tag that could load something,
-/// and makes each code block plain text unless its language is known to be only displayed. The text in
-/// code blocks is changed too, because parsers disagree on where they end.
+/// It inserts a space into whatever could become the start of an image, of an entity, or of an HTML tag
+/// that loads something. It makes each code block plain text unless its language is known to be only
+/// displayed. The text in code blocks is changed too, because parsers disagree on where they end.
 struct EmbedFilter: Sendable {
   /// They can load something without any attribute. Open WebUI takes their content for a URL,
   /// or decodes it and renders it as Markdown.
@@ -47,8 +47,9 @@ struct EmbedFilter: Sendable {
         } else if mayBeRemoved(rest) {
           output += " ".utf8
         }
-      // The text of a link is unescaped and parsed again.
-      case "!" where rest.first.map(#"[\"#.utf8.contains) == true || mayBeRemoved(rest),
+      // An entity can stand for the `!` of an image.
+      case "!" where !beginsPlainly(rest),
+        "&" where rest.first != byte && !beginsPlainly(rest.drop(while: isAlphanumeric)),
         "<" where couldLoad(tag: rest) || mayBeRemoved(rest):
         output += " ".utf8
       case "[" where rest.first.map("0123456789".utf8.contains) == true:
@@ -57,6 +58,13 @@ struct EmbedFilter: Sendable {
       }
     }
     return String(decoding: output, as: UTF8.self)
+  }
+
+  /// Whether text is empty, or begins with a character that no front end removes or decodes. Open
+  /// WebUI's notifications, for example, drop emoji, emphasis and tags before they render the rest.
+  private static func beginsPlainly(_ text: ArraySlice<UInt8>) -> Bool {
+    guard let first = text.first else { return true }
+    return startsWithLetter(text) || #" \#t\#n=/().,?:"'"#.utf8.contains(first)
   }
 
   /// Whether the rest of a fence's line is empty, or is one of `displayedLanguages`.
@@ -90,6 +98,10 @@ struct EmbedFilter: Sendable {
 
   private static func startsWithLetter(_ text: ArraySlice<UInt8>) -> Bool {
     text.first.map { ("a"..."z").contains(Unicode.Scalar($0 | 0x20)) } ?? false
+  }
+
+  private static func isAlphanumeric(_ byte: UInt8) -> Bool {
+    startsWithLetter([byte]) || "0123456789_".utf8.contains(byte)
   }
 
   private static func isSpace(_ byte: UInt8) -> Bool { byte <= UInt8(ascii: " ") }
