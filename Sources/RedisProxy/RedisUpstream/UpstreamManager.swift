@@ -27,8 +27,7 @@ package final class UpstreamManager {
   /// Called when a connection to the primary has ended unexpectedly.
   package var onPrimaryLost: ((UpstreamConnection, _ wasLeased: Bool) -> Void)?
 
-  // Every command uses the unchecked properties, never re-entrantly. Checks cost 3 % of the CPU.
-  @exclusivity(unchecked) package var metrics = WorkerMetrics()
+  package var metrics = WorkerMetrics()
   package var endpoints: [UpstreamRole: EndpointSet]
   /// The primary is unavailable and there may be replicas to read from.
   package var isPrimaryDown = false
@@ -38,9 +37,9 @@ package final class UpstreamManager {
   package var generation = 0
   /// On a cluster, ``pools`` only serve logins and `CLIENT` commands, at any node.
   package var isCluster = false
-  @exclusivity(unchecked) package private(set) var table = CommandTable.builtIn
+  package private(set) var table = CommandTable.builtIn
   /// The time of the last socket read. It saves a clock read per command.
-  @exclusivity(unchecked) package private(set) var cachedNow = NIODeadline.now()
+  package private(set) var cachedNow = NIODeadline.now()
   package private(set) var pools: [UpstreamKey: UpstreamPool] = [:]
   package private(set) var isClosed = false
 

@@ -26,9 +26,8 @@ final class ClusterRouter {
   private let cluster: Cluster
   private let total: ReplyBacklog.Total
   private lazy var transaction = ClusterTransaction(router: self, cluster: cluster)
-  // Every command changes these two, and never re-entrantly.
-  @exclusivity(unchecked) private var queues: [Int: SlotQueue] = [:]
-  @exclusivity(unchecked) private var replies = CircularBuffer<PendingReply>(initialCapacity: 1)
+  private var queues: [Int: SlotQueue] = [:]
+  private var replies = CircularBuffer<PendingReply>(initialCapacity: 1)
   private var primaries = PrimaryConnections()
   /// The direct commands in flight that no queue has taken over.
   private var directCount = 0

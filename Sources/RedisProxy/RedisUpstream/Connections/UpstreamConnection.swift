@@ -55,7 +55,7 @@ package final class UpstreamConnection: ChannelDuplexHandler {
   /// Nil once the connection has closed.
   private var context: ChannelHandlerContext?
 
-  // As in `UpstreamManager`, the unchecked properties are never accessed re-entrantly.
+  // These three are never accessed re-entrantly. Checks cost 8 % more instructions per command.
   @exclusivity(unchecked) private var outbound = ByteBuffer()
   private var isFlushScheduled = false
   private var waitingForWritability: [any UpstreamClient] = []
