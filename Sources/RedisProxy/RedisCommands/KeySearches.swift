@@ -45,17 +45,14 @@ package final class KeySearches: Sendable {
     guard command.entry.runsScript || command.kind == .script else { return nil }
     let words = command.arguments.words
     guard words.count > 2 else { return nil }
-    let found: [Search]
+    var found: [Search] = []
     switch command.entry.name {
     case "eval", "eval_ro": found = remember(words[1])
     case "evalsha", "evalsha_ro": found = searches(ofDigest: words[1]) ?? []
-    case "script" where command.subcommand == "load":
-      // A script that uses its keys may be called with a hash tag, as that of Dramatiq is.
-      let search = remember(words[2]).first
-      return words[2].readableBytesView.contains("KEYS[".utf8) ? nil : search?.command
-    case "function" where command.subcommand == "load":
-      return inspect(words[words.count - 1]).first?.command
-    default: return nil
+    // Only a call shows whether a script stays in one slot. A function is never known to.
+    case "script" where command.subcommand == "load": _ = remember(words[2])
+    case "function" where command.subcommand == "load": found = inspect(words[words.count - 1])
+    default: break
     }
     return found.first { !isConfined($0, command) }?.command
   }
@@ -83,21 +80,25 @@ package final class KeySearches: Sendable {
       !isLiteral || search.arguments.contains("{"),
       let tag = command.keys.first.flatMap(HashSlot.tag)
     else { return false }
-    let arguments = command.arguments.words.dropFirst(3 + command.keys.count)
-    if search.arguments.contains("ARGV"), !search.arguments.contains("KEYS[") {
-      return arguments.contains { HashSlot.tag(of: $0) == tag }
+    // A wildcard before the tag also matches keys that have another tag first.
+    func hasTag(_ pattern: ByteBuffer) -> Bool {
+      let start = pattern.readableBytesView.first(where: "*?[{".utf8.contains)
+      return start == UInt8(ascii: "{") && HashSlot.tag(of: pattern) == tag
     }
-    let patterns = arguments.filter { $0.readableBytesView.last == UInt8(ascii: "*") }
-    return patterns.allSatisfy { HashSlot.tag(of: $0) == tag }
+    let arguments = command.arguments.words.dropFirst(3)
+    if search.arguments.contains("ARGV"), !search.arguments.contains("KEYS[") {
+      return arguments.dropFirst(command.keys.count).contains(where: hasTag)
+    }
+    return arguments.filter { $0.readableBytesView.last == UInt8(ascii: "*") }.allSatisfy(hasTag)
   }
 
   /// Finds the calls whose first argument is the quoted name of a search.
   private func inspect(_ source: ByteBuffer) -> [Search] {
     let lines = String(buffer: source).uppercased().split(whereSeparator: \.isNewline)
     let code = lines.map { $0[..<($0.firstRange(of: "--")?.lowerBound ?? $0.endIndex)] }.joined()
-      .filter { !$0.isWhitespace }.replacing("'", with: "\"")
-    return code.split(separator: "CALL(\"").dropFirst().compactMap { call -> Search? in
-      let name = String(call.prefix { $0 != "\"" })
+      .filter { !$0.isWhitespace }
+    return code.split(separator: /CALL\(?(?:["']|\[=*\[)/).dropFirst().compactMap { call in
+      let name = String(call.prefix { !"\"']".contains($0) })
       let rest = call.dropFirst(name.count).prefix { $0 != ")" }.prefix(200)
       return Self.commands.contains(name) ? Search(command: name, arguments: String(rest)) : nil
     }

@@ -31,7 +31,7 @@ package final class ServerMonitor: UpstreamTopology {
   /// Restarts the connection attempts that wait until the primary is known.
   private var postponed: [() -> Void] = []
   private var primarySeenAt: NIODeadline?
-  private var hasReachedPrimary = false
+  private(set) var hasReachedPrimary = false
   private var refusedCommands: Set<String> = []
 
   package init(_ manager: UpstreamManager) {

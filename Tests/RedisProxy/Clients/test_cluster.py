@@ -131,14 +131,19 @@ class Redis8(unittest.TestCase):
         search = "return redis.call('keys', ARGV[1])"
         sha = self.client.script_load("return redis.call('keys', KEYS[1])")
         self.assertEqual(self.client.evalsha(sha, 1, "{a}*"), ["{a}1"])
-        for command in (("EVALSHA", sha.upper(), 1, "*"), ("SCRIPT", "LOAD", search),
+        for command in (("EVALSHA", sha.upper(), 1, "*"), ("EVALSHA", self.client.script_load(search), 0, "*"),
+                        ("EVALSHA", sha, 1, "*{a}*"), ("EVAL", search, 1, "{a}", "?{a}*"),
+                        ("EVAL", 'return redis.call"dbsize"', 0), ("EVAL", "return redis.call([[keys]], '*')", 0),
                         ("EVAL", search, 0, "*"), ("EVAL_RO", search, 1, "a", "*"), ("EVAL", search, 1, "{a}", "*"),
-                        ("SCRIPT", "LOAD", 'local call = redis.pcall return call( "Scan", 0)'),
+                        ("EVAL", 'local call = redis.pcall return call( "Scan", 0)', 0),
                         ("EVAL", "return redis.call('FLUSHDB')", 1, "{a}"), ("EVAL", search, 1, "{a}", "k?"),
                         ("EVAL", "return redis.call('keys', 'k*')", 1, "{a}"),
                         ("FUNCTION", "LOAD", "#!lua name=a\nredis.register_function('a', function() redis.call('dbsize') end)")):
             self.assertRegex(raw(*command), rb"^-ERR redis-proxy: a script that calls [A-Z]+ cannot", command)
         self.assertEqual(self.client.eval(search, 1, "{a}", "{a}*"), ["{a}1"])
+        scan = self.client.register_script("return redis.call('scan', 0, 'match', ARGV[1], 'count', 99)[2]")
+        self.assertEqual(scan(["{a}"], ["{a}*"]), ["{a}1"])
+        self.assertRegex(raw("MULTI") + raw("EVAL", search, 0, "*") + raw("EXEC"), rb"(?s)calls KEYS.*EXECABORT")
         self.assertEqual(self.client.eval("return redis.call('hkeys', KEYS[1])", 1, "keys"), [])
         self.assertEqual(self.client.eval("-- redis.call('keys')\nreturn redis.status_reply('scan')", 0), "scan")
         self.assertEqual(self.client.dbsize(), 4)
@@ -157,6 +162,11 @@ class Redis8(unittest.TestCase):
             self.assertEqual(int(read(["a"], client=client)), 1)
         self.assertEqual(read(["a"], client=siblings[1].pipeline()).execute(), [b"1"])
         self.assertEqual(self.client.dbsize(), len(KEYS))
+
+    def test_the_primaries_of_its_shards_are_no_conflict(self):
+        with Proxy(",".join(node.address for node in self.cluster.primaries)) as proxy, redis.Redis(port=proxy.port) as client:
+            self.assertTrue(client.mset(dict.fromkeys(KEYS, 1)))
+        self.assertNotIn("Several servers", proxy.output)
 
     def test_a_count_covers_all_shards_or_is_absent(self):
         for seconds, key in zip((100, 200, None), KEYS, strict=True):

@@ -116,8 +116,9 @@ final class ClusterTransaction {
     guard command.keys.allSatisfy({ HashSlot.of($0) == slot }) else {
       return finish(Self.crossSlotError)
     }
-    guard [.plain, .script, .blocking, .optionallyBlocking].contains(kind),
-      case .forward = router.plan(command)
+    let plan = router.plan(command)
+    if case .refuse(let error) = plan { return finish(ByteBuffer(error: error)) }
+    guard [.plain, .script, .blocking, .optionallyBlocking].contains(kind), case .forward = plan
     else {
       let name = command.entry.name.uppercased()
       return finish(

@@ -9,7 +9,7 @@ struct PrimaryConnections {
 
   /// Returns nil if something has changed since ``update(from:settings:)``, or the node is unusable.
   func connection(for slot: Int, in cluster: Cluster) -> RequestConnection? {
-    guard version == cluster.version, let shard = cluster.map.shardIndex(of: slot),
+    guard version == cluster.nodes.version, let shard = cluster.map.shardIndex(of: slot),
       let connection = byShard[shard], !connection.isSilent
     else { return nil }
     return connection
@@ -18,6 +18,6 @@ struct PrimaryConnections {
   /// No command may be in flight on the earlier connections.
   mutating func update(from cluster: Cluster, settings: UpstreamKey) {
     byShard = cluster.map.shards.map { cluster.nodes.existingConnection(to: $0.primary, settings) }
-    version = cluster.version
+    version = cluster.nodes.version
   }
 }

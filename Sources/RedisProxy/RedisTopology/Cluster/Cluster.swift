@@ -15,7 +15,7 @@ package final class Cluster {
   private static let epochLifetime = TimeAmount.seconds(10)
 
   package let nodes: NodePool
-  package private(set) var map = SlotMap() { didSet { mapVersion += 1 } }
+  package private(set) var map = SlotMap() { didSet { nodes.version += 1 } }
   /// The user that asks for the map: a client's, if the proxy has no credentials of its own.
   package var identity: ClientIdentity
 
@@ -23,7 +23,6 @@ package final class Cluster {
   private let seeds: [RedisAddress]
   private let nearRanges: [AddressRange]
   private let onUpdate: () -> Void
-  private var mapVersion = 0
   private var rotation = 0
   /// When a node last replied to `COMMAND`; nil while the next refresh has to ask.
   private var tableReadAt: NIODeadline?
@@ -42,9 +41,6 @@ package final class Cluster {
     nodes = NodePool(seed: seeds[0], manager: manager)
     refreshSoon()
   }
-
-  /// Grows whenever the map or a shared connection changes.
-  package var version: Int { mapVersion + nodes.version }
 
   /// Healthy while any shard is usable, because the others' failure must not take the Pod out of
   /// service.

@@ -24,8 +24,8 @@ package final class NodePool {
   private let seed: RedisAddress
   private var all: [ObjectIdentifier: RequestConnection] = [:]
   private var shared: [Key: RequestConnection] = [:] { didSet { version += 1 } }
-  /// Grows whenever a shared connection is added or removed.
-  private(set) var version = 0
+  /// Grows whenever a slot may have got another shared connection.
+  package internal(set) var version = 0
   package private(set) var idle: [RequestConnection] = []
   private var failures: [NodeAddress: (time: NIODeadline, since: NIODeadline, reason: String)] = [:]
   /// The connections that close after their last reply or the end of their lease.

@@ -18,6 +18,7 @@ final class RoleProbes {
   private unowned let monitor: ServerMonitor
   private unowned let manager: UpstreamManager
   private var probes: [SocketAddress: RoleProbe] = [:]
+  private var reportedPrimaries: Set<SocketAddress> = []
   private var tickCount = 0
   private var defersElection = false
 
@@ -60,8 +61,10 @@ final class RoleProbes {
     election.update(probes.compactMapValues(\.status), at: manager.now)
     isSettled = true
     let primary = election.primary
-    if let primary, !election.otherPrimaries.isSubset(of: before.otherPrimaries) {
-      let others = election.otherPrimaries.map(\.text).sorted().joined(separator: ", ")
+    // Only a connection shows whether these are the shards of a cluster.
+    let conflict = monitor.hasReachedPrimary ? election.otherPrimaries : []
+    if let primary, !conflict.isSubset(of: exchange(&reportedPrimaries, with: conflict)) {
+      let others = conflict.map(\.text).sorted().joined(separator: ", ")
       manager.logger.warning(
         "Several servers report the primary role; only one of them is used",
         metadata: ["server": "\(primary.text)", "ignored": "\(others)"])
