@@ -15,7 +15,7 @@ To guard a workload, add these annotations to its Pod template:
 
 {annotations}
 
-Next, follow the tutorial in {tutorial}"""
+Next, follow {tutorial}"""
 TUTORIALS = {"exactly-one-pod-hook": "docs/guide.md",
              "at-least-semaphore-pod-hook": "docs/tutorials/licences.md"}
 
