@@ -166,7 +166,7 @@ class Redis8(unittest.TestCase):
     def test_the_primaries_of_its_shards_are_no_conflict(self):
         with Proxy(",".join(node.address for node in self.cluster.primaries)) as proxy, redis.Redis(port=proxy.port) as client:
             self.assertTrue(client.mset(dict.fromkeys(KEYS, 1)))
-        self.assertNotIn("Several servers", proxy.output)
+            self.assertNotIn("Several servers", proxy.output)
 
     def test_a_count_covers_all_shards_or_is_absent(self):
         for seconds, key in zip((100, 200, None), KEYS, strict=True):
