@@ -117,7 +117,9 @@ struct Contender {
     switch stage {
     case .unacknowledged: "The Job controller has not reacted."
     case .otherQueue: "It waits in the other hook's queue."
-    case .noPod: "It has no Pod."
+    case .noPod:
+      entry.job?.hasEndedPods == true
+        ? "Its last Pod has ended, and the next does not exist yet." : "It has no Pod."
     case .gated, .noNode: "Its Pod has no node, or has another scheduling gate."
     case .noSidecar:
       hasKubelet ? "Its Pod has not started on its node." : "Its Pod's node does not respond."

@@ -1,3 +1,4 @@
+import Core
 package import JSON
 package import PodContract
 
@@ -97,7 +98,8 @@ package struct PodAnnotations: Sendable, Hashable {
         throw PodRefusal(
           .invalidLength,
           "valid length is not set: set the annotation \(identity.lengthAnnotation) to a number "
-            + "of permits from \(range.lowerBound) to \(range.upperBound)")
+            + "of permits from \(range.lowerBound) to \(range.upperBound)"
+            + Self.mention(of: requested))
       }
       if let maximum = rules.maximumLeaseLength, number > maximum {
         throw PodRefusal(
@@ -115,7 +117,7 @@ package struct PodAnnotations: Sendable, Hashable {
         .invalidExpiration,
         "valid expiration is not set: set the annotation \(identity.expirationAnnotation) to a "
           + "number of seconds from \(rules.expiration.lowerBound) to "
-          + "\(rules.expiration.upperBound)")
+          + "\(rules.expiration.upperBound)\(Self.mention(of: expiration))")
     }
     self.length = length
     self.expiration = seconds
@@ -145,7 +147,7 @@ package struct PodAnnotations: Sendable, Hashable {
       throw PodRefusal(
         .invalidAnnotation,
         "outage-tolerance must be a number of seconds from 0 to "
-          + "\(LockTerms.toleranceRange.upperBound)")
+          + "\(LockTerms.toleranceRange.upperBound)\(mention(of: text))")
     }
     return seconds
   }
@@ -169,6 +171,11 @@ package struct PodAnnotations: Sendable, Hashable {
           + #"; the only other field is "stopSignal""#)
     }
     return commands
+  }
+
+  /// The end of a sentence that refuses a value, such as `, not "30s"`. Empty if there is no value.
+  private static func mention(of text: String?) -> String {
+    text.map { ", not \($0.truncated(toBytes: 40).debugDescription)" } ?? ""
   }
 
   /// Parses an integer in `range` that consists only of ASCII digits.

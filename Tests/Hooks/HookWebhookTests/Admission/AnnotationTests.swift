@@ -41,6 +41,15 @@ import Testing
       Pods.pod(expiration: text), "valid expiration is not set", .invalidExpiration)
   }
 
+  @Test(arguments: [
+    ("30s", #""30s""#), ("5\n", #""5\n""#),
+    (String(repeating: "9", count: 500), "\"\(String(repeating: "9", count: 40))\""),
+  ])
+  func aRefusedNumberIsQuoted(text: String, quoted: String) async throws {
+    let verdict = try await AdmissionFixture().create(Pods.pod(expiration: text))
+    #expect(verdict.response.denial?.message.hasSuffix(", not \(quoted)") == true)
+  }
+
   @Test(arguments: [nil, .null, 60, true, ["60"]] as [JSONValue?])
   func expirationIsNotAString(value: JSONValue?) async throws {
     try await expectDenied(
