@@ -5,8 +5,8 @@ enum HTMLTarget {
   private static let address = WebAddress("https://example.com/a/b?c")
 
   static func run(_ input: [UInt8]) throws -> Bool {
-    let decoding = TextDecoding(input, contentType: "text/html", isMarkup: true)
-    guard let address, let html = try? decoding.decode(input) else { return false }
+    let html = try? TextDecoding.decode(input, contentType: "text/html", isMarkup: true)
+    guard let address, let html else { return false }
     var options = ReadablePage.Options()
     options.fragment = "a"
     let page = HTMLPage(html, at: address, options)

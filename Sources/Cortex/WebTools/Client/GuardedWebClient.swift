@@ -194,12 +194,8 @@ private enum BoundedBody {
         isTruncated = plain.count > limit
         return
       }
-      do throws(GzipError) {
-        var failure: GzipError?
-        part.withUnsafeReadableBytes { bytes in
-          do throws(GzipError) { try decompressor.append(bytes) } catch { failure = error }
-        }
-        if let failure { throw failure }
+      do {
+        try part.withUnsafeReadableBytes { try decompressor.append($0) }
         isTruncated = decompressor.bytes.count > limit
       } catch {
         isTruncated = true

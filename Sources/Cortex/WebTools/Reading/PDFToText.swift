@@ -5,59 +5,36 @@ import SystemPackage
 
 /// Extracts the text of a downloaded PDF for the model, with `pdftotext` from poppler-utils. It
 /// uses reading order, because layout mode interleaves columns.
-package struct PDFToText: Sendable {
-  package var executable = "pdftotext"
+enum PDFToText {
   /// The timeout per document.
-  package var timeout = Duration.seconds(30)
+  private static let timeout = Duration.seconds(30)
   /// The address space limit in KiB. A small document can demand any amount of memory.
   private static let memoryLimitKiB = 1 << 20
 
-  package init() {}
+  private static let notInstalled = ExtractionError(
+    .missingProgram, "PDF cannot be read here: pdftotext is not installed (package poppler-utils).")
 
   /// Returns the program's output, which may exceed `limit` by one buffer.
-  func run(_ document: [UInt8], limit: Int) async throws(ExtractionError) -> [UInt8] {
-    _ = Self.ignoreBrokenPipes
-    let outcome: Outcome
+  static func run(_ document: [UInt8], limit: Int) async throws(ExtractionError) -> [UInt8] {
+    _ = ignoreBrokenPipes
     do {
-      outcome = try await withDeadline(.now + timeout) { try await read(document, limit: limit) }
+      let text = try await withDeadline(.now + timeout) { try await read(document, limit: limit) }
+      try Task.checkCancellation()
+      return text
+    } catch _ where Task.isCancelled {
+      throw ExtractionError(.cancelled, "Reading the PDF was cancelled.")
     } catch is DeadlineExceededError {
-      outcome = .timedOut
-    } catch let error as SubprocessError where error.code == .executableNotFound {
-      outcome = .missing
-    } catch {
-      throw Task.isCancelled
-        ? ExtractionError(.cancelled, "Reading the PDF was cancelled.")
-        : ExtractionError(.unreadable, "The PDF could not be read: \(error)")
-    }
-    if Task.isCancelled { throw ExtractionError(.cancelled, "Reading the PDF was cancelled.") }
-    return try text(of: outcome)
-  }
-
-  private enum Outcome {
-    case text([UInt8])
-    case missing
-    case timedOut
-    case failed(TerminationStatus)
-  }
-
-  private func text(of outcome: Outcome) throws(ExtractionError) -> [UInt8] {
-    switch outcome {
-    case .text(let text): return text
-    case .missing:
-      throw ExtractionError(
-        .missingProgram,
-        "PDF cannot be read here: \(executable) is not installed (package poppler-utils).")
-    case .timedOut:
       throw ExtractionError(.timedOut, "The PDF could not be read within \(timeout).")
-    case .failed(.exited(3)):
-      throw ExtractionError(.unreadable, "The PDF does not permit copying its text.")
-    case .failed:
-      throw ExtractionError(
-        .unreadable, "The PDF cannot be read: it is damaged, too large, or needs a password.")
+    } catch let error as SubprocessError where error.code == .executableNotFound {
+      throw notInstalled
+    } catch let error as ExtractionError {
+      throw error
+    } catch {
+      throw ExtractionError(.unreadable, "The PDF could not be read: \(error)")
     }
   }
 
-  private func read(_ document: [UInt8], limit: Int) async throws -> Outcome {
+  private static func read(_ document: [UInt8], limit: Int) async throws -> [UInt8] {
     let result = try await Subprocess.run(
       configuration, input: .inputWriter, output: .sequence, error: .discarded
     ) { execution in
@@ -75,8 +52,14 @@ package struct PDFToText: Sendable {
     }
     let text = result.closureResult
     // Output beyond the limit means that the process was killed above.
-    if result.terminationStatus.isSuccess || text.count > limit { return .text(text) }
-    return result.terminationStatus == .exited(127) ? .missing : .failed(result.terminationStatus)
+    if result.terminationStatus.isSuccess || text.count > limit { return text }
+    switch result.terminationStatus {
+    case .exited(127): throw notInstalled
+    case .exited(3): throw ExtractionError(.unreadable, "The PDF does not permit copying its text.")
+    default:
+      throw ExtractionError(
+        .unreadable, "The PDF cannot be read: it is damaged, too large, or needs a password.")
+    }
   }
 
   /// Ignores errors, because the process may exit before it has read all input.
@@ -90,16 +73,11 @@ package struct PDFToText: Sendable {
 
   /// Uses a shell to set the memory limit. Only `PATH` is passed on, because a malicious document
   /// may compromise the process.
-  private var configuration: Configuration {
+  private static var configuration: Configuration {
     let path = getenv("PATH").map { String(cString: $0) } ?? "/usr/local/bin:/usr/bin:/bin"
     return Configuration(
       executable: .path("/bin/sh"),
-      arguments: [
-        "-c", "ulimit -v \(Self.memoryLimitKiB); exec \"$0\" \"$@\"", executable, "-q", "-enc",
-        "UTF-8",
-        "-",
-        "-",
-      ],
+      arguments: ["-c", "ulimit -v \(memoryLimitKiB); exec pdftotext -q -enc UTF-8 - -"],
       environment: .custom(["PATH": path]), workingDirectory: "/")
   }
 }

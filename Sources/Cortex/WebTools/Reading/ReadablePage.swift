@@ -14,8 +14,6 @@ package struct ReadablePage: Sendable, Hashable {
     package init() {}
   }
 
-  /// The final URL, after redirects.
-  package let address: WebAddress
   /// The title on one line, or an empty string.
   package let title: String
   package let text: String
@@ -25,16 +23,14 @@ package struct ReadablePage: Sendable, Hashable {
   package private(set) var section: Int?
 
   /// Extracts the text in time and memory proportional to the response's size.
-  package init(
-    _ response: WebResponse, _ options: Options = .init(), pdf: PDFToText = .init()
-  ) async throws(ExtractionError) {
-    address = response.address
+  package init(_ response: WebResponse, _ options: Options = .init()) async throws(ExtractionError)
+  {
     var notes: [String] = []
     let contentType = response.header("content-type") ?? ""
     switch ContentKind(response) {
     case .html:
-      let decoding = TextDecoding(response.body, contentType: contentType, isMarkup: true)
-      let page = HTMLPage(try decoding.decode(response.body), at: address, options)
+      let html = try TextDecoding.decode(response.body, contentType: contentType, isMarkup: true)
+      let page = HTMLPage(html, at: response.address, options)
       title = page.title
       text = String(String(decoding: page.text, as: UTF8.self).prefix(bytes: options.maximumBytes))
       if page.text.count > options.maximumBytes { notes = ["Cut: there is more text."] }
@@ -42,12 +38,12 @@ package struct ReadablePage: Sendable, Hashable {
       if let offset = page.section, offset < text.utf8.count { section = offset }
     case .text:
       let isMarkup = response.mediaType.hasSuffix("xml")
-      let decoding = TextDecoding(response.body, contentType: contentType, isMarkup: isMarkup)
+      let all = try TextDecoding.decode(response.body, contentType: contentType, isMarkup: isMarkup)
       title = ""
-      (text, notes) = Self.truncate(try decoding.decode(response.body), to: options.maximumBytes)
+      (text, notes) = Self.truncate(all, to: options.maximumBytes)
     case .pdf:
       title = ""
-      let output = try await pdf.run(response.body, limit: options.maximumBytes)
+      let output = try await PDFToText.run(response.body, limit: options.maximumBytes)
       let all = PDFPages.text(output)
       text = String(all.prefix(bytes: options.maximumBytes))
       if output.count > options.maximumBytes { notes = ["Cut: there is more text."] }

@@ -1,28 +1,21 @@
 /// Detects a text's encoding as browsers do: from a byte order mark, then the `Content-Type`, then
 /// a declaration in the first 1024 bytes.
-struct TextDecoding {
+enum TextDecoding {
   private static let sniffedBytes = 1024
 
-  let encoding: TextEncoding
-  /// The length of the byte order mark.
-  let bomLength: Int
-
-  /// `isMarkup` means that the body may declare its encoding, as HTML and XML do.
-  init(_ body: [UInt8], contentType: String, isMarkup: Bool) {
-    if let (encoding, length) = Self.byteOrderMark(body) {
-      self.encoding = encoding
-      bomLength = length
-      return
-    }
-    bomLength = 0
-    let declared = isMarkup ? Self.declaration(body.prefix(Self.sniffedBytes)) : nil
-    encoding =
-      Self.charset(in: contentType).flatMap { TextEncoding(label: $0) } ?? declared ?? .utf8
-  }
-
   /// Returns the body as UTF-8, without a byte order mark.
-  func decode(_ body: [UInt8]) throws(ExtractionError) -> [UInt8] {
-    encoding == .utf8 && bomLength == 0 ? body : try encoding.decoding(body[bomLength...])
+  ///
+  /// - Parameter isMarkup: Whether the body may declare its encoding, as HTML and XML do.
+  static func decode(
+    _ body: [UInt8], contentType: String, isMarkup: Bool
+  ) throws(ExtractionError) -> [UInt8] {
+    if let (encoding, length) = byteOrderMark(body) {
+      return try encoding.decoding(body[length...])
+    }
+    let declared = isMarkup ? declaration(body.prefix(sniffedBytes)) : nil
+    let encoding: TextEncoding =
+      charset(in: contentType).flatMap { TextEncoding(label: $0) } ?? declared ?? .utf8
+    return encoding == .utf8 ? body : try encoding.decoding(body[...])
   }
 
   private static func byteOrderMark(_ body: [UInt8]) -> (TextEncoding, Int)? {
