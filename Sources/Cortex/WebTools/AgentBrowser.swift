@@ -36,8 +36,7 @@ package final class AgentBrowser: Sendable {
       }
       guard isRequested == true else { return }
       do {
-        let browser = try await Browser.connect(
-          to: endpoint, configuration: CDPConfiguration(), on: group)
+        let browser = try await Browser.connect(to: endpoint, on: group)
         state.update { $0 = .ready(browser) }
         await browser.run()
         state.update { $0 = .idle }
@@ -115,8 +114,7 @@ package final class AgentBrowser: Sendable {
   ) async throws -> PageText? {
     let navigation = try await open(address, in: page)
     guard navigation?.isDownload != true else { return nil }
-    var options = AccessibleText.Options()
-    options.maximumBytes = ReadablePage.Options().maximumBytes
+    let options = AccessibleText.Options(maximumBytes: ReadablePage.Options().maximumBytes)
     let marker = SectionMarker()
     // A page that is just redirecting cannot be marked, but it can still be read.
     if let fragment { try? await marker.insert(at: fragment, in: page) }

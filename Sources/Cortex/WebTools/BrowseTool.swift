@@ -121,9 +121,7 @@ package final class BrowseTool: AgentTool {
   }
 
   private func read(_ page: Page) async throws -> ToolResult {
-    var options = AccessibleText.Options()
-    options.includesElementIDs = true
-    options.maximumBytes = 40_000
+    let options = AccessibleText.Options(maximumBytes: 40_000, includesElementIDs: true)
     let text = try await page.accessibleText(options)
     let end = text.isTruncated ? "\n[… there is more on the page: open_url reads all of it …]" : ""
     return ToolResult(text.text + end, source: page.url)

@@ -37,15 +37,10 @@ final class Browser: Sendable {
   /// - Returns: Why the connection ended.
   @discardableResult
   func run() async -> CDPError {
-    await withTaskGroup(of: CDPError?.self) { group in
-      group.addTask { await self.client.run() }
-      group.addTask {
-        await self.backgroundCommands.run(with: self.client)
-        return nil
-      }
+    await withTaskGroup(of: Void.self, returning: CDPError.self) { group in
+      group.addTask { await self.backgroundCommands.run(with: self.client) }
       defer { group.cancelAll() }
-      for await end in group { if let end { return end } }
-      return CDPError(.closed(code: nil), "the browser's connection has ended")
+      return await client.run()
     }
   }
 

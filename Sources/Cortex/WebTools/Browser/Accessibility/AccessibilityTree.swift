@@ -18,7 +18,6 @@ struct AccessibilityTree: Sendable {
     var level = 0
     /// States such as `checked`, `disabled` and `collapsed`.
     var states: [String] = []
-    var isFocusable = false
   }
 
   private(set) var nodes: [String: Node] = [:]
@@ -63,7 +62,6 @@ extension AccessibilityTree.Node {
     switch name {
     case "url": url = value.string ?? ""
     case "level": level = value.integer ?? 0
-    case "focusable": isFocusable = isTrue
     case "checked", "pressed":
       if isTrue { states.append(name) } else if value.string == "mixed" { states.append("mixed") }
     case "expanded": states.append(isTrue ? "expanded" : "collapsed")

@@ -110,8 +110,7 @@ final class Page: Sendable {
       let navigations = monitor.activity.navigationCount
       let reply = try await call("Page.navigate", ["url": .string(url)], timeout: timeout)
       let loader = reply["loaderId"]?.string
-      let isDownload = reply["isDownload"]?.bool == true
-      if isDownload {
+      if reply["isDownload"]?.bool == true {
         return try await navigation(withDownloadAfter: downloads, until: deadline, loader)
       }
       if let text = reply["errorText"]?.string, !text.isEmpty {
@@ -278,14 +277,8 @@ final class Page: Sendable {
   }
 
   /// Captures the visible part of the page as a JPEG file.
-  ///
-  /// - Parameter quality: From 0 to 100.
-  func screenshot(
-    quality: Int = 80, timeout: Duration = .seconds(30)
-  ) async throws(CDPError) -> [UInt8] {
-    let params: JSONValue = [
-      "captureBeyondViewport": false, "format": "jpeg", "quality": .number(String(quality)),
-    ]
+  func screenshot(timeout: Duration = .seconds(30)) async throws(CDPError) -> [UInt8] {
+    let params: JSONValue = ["captureBeyondViewport": false, "format": "jpeg", "quality": 80]
     let reply = try await reply(to: "Page.captureScreenshot", params, timeout: timeout)
     guard let text = reply["data"]?.string, let data = Data(base64Encoded: text) else {
       throw CDPError(.malformed, "Page.captureScreenshot: the result has no data")

@@ -32,8 +32,8 @@ struct PageActivity: Sendable {
   }
 
   struct Response: Sendable, Hashable {
-    var url = ""
-    var status: Int?
+    let url: String
+    let status: Int?
   }
 
   private static let maximumRequests = 10_000
@@ -88,10 +88,8 @@ struct PageActivity: Sendable {
     guard let id = event["requestId"]?.string, id == event["loaderId"]?.string, isMainFrame(event),
       let details = event["response"]
     else { return }
-    responses.change(id, default: Response()) { response in
-      response.url = details["url"]?.string ?? ""
-      response.status = details["status"]?.integer
-    }
+    let response = Response(url: details["url"]?.string ?? "", status: details["status"]?.integer)
+    responses.set(response, for: id)
   }
 
   private mutating func startNavigation(_ event: CDPEvent) {
@@ -126,7 +124,7 @@ struct PageActivity: Sendable {
 
   private mutating func beginDownload(_ event: CDPEvent) {
     guard let id = event["guid"]?.string else { return }
-    downloads.change(id, default: "") { $0 = event["url"]?.string ?? "" }
+    downloads.set(event["url"]?.string ?? "", for: id)
   }
 }
 
@@ -142,13 +140,11 @@ struct RecentEntries<Entry: Sendable>: Sendable {
   subscript(key: String) -> Entry? { entries.last { $0.key == key }?.entry }
   var last: Entry? { entries.last?.entry }
 
-  mutating func change(_ key: String, default new: Entry, _ change: (inout Entry) -> Void) {
+  mutating func set(_ entry: Entry, for key: String) {
     if let index = entries.lastIndex(where: { $0.key == key }) {
-      change(&entries[index].entry)
+      entries[index].entry = entry
       return
     }
-    var entry = new
-    change(&entry)
     entries.append((key, entry))
     count += 1
     if entries.count > limit { entries.removeFirst() }

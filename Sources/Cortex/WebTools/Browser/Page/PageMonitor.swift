@@ -4,11 +4,8 @@ import Synchronization
 
 /// Updates a ``PageActivity`` from events, and resumes the tasks that wait for a condition on it.
 final class PageMonitor: Sendable {
-  private struct Waiter: Sendable {
-    /// Completes the wait and returns true if the condition holds.
-    let tryComplete: @Sendable (PageActivity) -> Bool
-    let fail: @Sendable (CDPError) -> Void
-  }
+  /// Ends a wait and returns true if its condition holds or the page has ended.
+  private typealias Waiter = @Sendable (PageActivity) -> Bool
 
   private struct State {
     var activity: PageActivity
@@ -29,12 +26,7 @@ final class PageMonitor: Sendable {
   private func update(_ change: (inout PageActivity) -> Void) {
     state.withLock { state in
       change(&state.activity)
-      for (id, waiter) in state.waiters {
-        if let end = state.activity.end {
-          waiter.fail(end)
-        } else if !waiter.tryComplete(state.activity) {
-          continue
-        }
+      for (id, tryFinish) in state.waiters where tryFinish(state.activity) {
         state.waiters[id] = nil
       }
     }
@@ -50,20 +42,18 @@ final class PageMonitor: Sendable {
     where match: @escaping @Sendable (PageActivity) -> Value?
   ) async throws(CDPError) -> Value {
     let pending = PendingResult<Value>()
+    let tryFinish: Waiter = { activity in
+      if let end = activity.end {
+        pending.finish(.failure(end))
+        return true
+      }
+      guard let value = match(activity) else { return false }
+      pending.finish(.success(value))
+      return true
+    }
     let id = state.withLock { state -> UInt64 in
       state.lastID += 1
-      if let end = state.activity.end {
-        pending.finish(.failure(end))
-      } else if let value = match(state.activity) {
-        pending.finish(.success(value))
-      } else {
-        state.waiters[state.lastID] = Waiter(
-          tryComplete: { activity in
-            guard let value = match(activity) else { return false }
-            pending.finish(.success(value))
-            return true
-          }, fail: { pending.finish(.failure($0)) })
-      }
+      if !tryFinish(state.activity) { state.waiters[state.lastID] = tryFinish }
       return state.lastID
     }
     defer { state.withLock { state in _ = state.waiters.removeValue(forKey: id) } }
