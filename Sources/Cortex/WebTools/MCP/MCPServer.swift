@@ -8,11 +8,11 @@ package struct MCPServer: Sendable {
   /// The Streamable HTTP endpoint. The query may hold a key, so messages never include it.
   package var address: WebAddress
   /// Headers for every request, usually `Authorization`.
-  package var headers: [(name: String, value: Secret)]
+  package var headers: [(name: String, value: Secret)] = []
   /// The tools to offer, by their names on the server. Nil offers all.
   package var tools: Set<String>?
   /// The timeout of a tool call. Progress notifications do not extend it.
-  package var timeout: Duration
+  package var timeout = Duration.seconds(60)
   /// The timeout for opening a session or fetching a page of the tool list.
   package var controlTimeout = Duration.seconds(20)
 
@@ -24,15 +24,4 @@ package struct MCPServer: Sendable {
   package var definitionLimit = 32 << 10
   /// How long the tool list is cached unless the server reports a change.
   package var listLifetime = Duration.seconds(300)
-
-  package init(
-    name: String, address: WebAddress, headers: [(name: String, value: Secret)] = [],
-    tools: Set<String>? = nil, timeout: Duration = .seconds(60)
-  ) {
-    self.name = name
-    self.address = address
-    self.headers = headers
-    self.tools = tools
-    self.timeout = timeout
-  }
 }

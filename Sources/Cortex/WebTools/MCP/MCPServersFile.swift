@@ -68,9 +68,7 @@ package struct MCPServersFile {
       ["http", "streamable-http", "streamableHttp"].contains(type) ? type : nil
     }
     guard let address else { return nil }
-    var server = MCPServer(name: name, address: address)
-    server.headers = headers
-    server.tools = tools
+    var server = MCPServer(name: name, address: address, headers: headers, tools: tools)
     if let timeout { server.timeout = timeout }
     return server
   }
@@ -115,10 +113,7 @@ private enum HeaderSyntax {
   ]
 
   static func isName(_ text: String) -> Bool {
-    (1...256).contains(text.utf8.count)
-      && text.utf8.allSatisfy { byte in
-        byte.isASCIILetter || byte.isASCIIDigit || "!#$%&'*+-.^_`|~".utf8.contains(byte)
-      }
+    (1...256).contains(text.utf8.count) && text.utf8.allSatisfy(\.isHTTPTokenByte)
   }
 
   static func isValue(_ text: String) -> Bool {

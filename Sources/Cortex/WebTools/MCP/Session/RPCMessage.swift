@@ -11,16 +11,12 @@ enum RPCMessage: Sendable {
   case request(id: ArraySlice<UInt8>, method: String)
   case notification(method: String, params: JSONNode?)
 
-  static let limits = (depth: 100, values: 1 << 18)
-
   /// Parses one message, or a batch as revision 2025-03-26 allows.
   static func read(_ bytes: [UInt8], limit: Int) throws(JSONError) -> [RPCMessage] {
-    let root = try JSONDocument(
-      parsing: bytes, limits: .init(bytes: limit, depth: limits.depth, values: limits.values)
-    ).root
-    guard root.isArray else { return try [RPCMessage(root)].compactMap { $0 } }
+    let limits = JSONDocument.Limits(bytes: limit, depth: 100, values: 1 << 18)
+    let root = try JSONDocument(parsing: bytes, limits: limits).root
     var messages: [RPCMessage] = []
-    for element in root.elements {
+    for element in root.isArray ? root.elements : [root] {
       if let message = try RPCMessage(element) { messages.append(message) }
     }
     return messages

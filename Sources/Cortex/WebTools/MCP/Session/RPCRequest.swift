@@ -10,13 +10,18 @@ struct RPCRequest: Sendable {
 
   /// Encodes the request. Its ID is also the progress token.
   func encoded(id: Int) -> [UInt8] {
-    var params = params
-    if wantsProgress { params?["_meta"] = ["progressToken": .number(String(id))] }
-    return Self.message(method, params) { $0.field("id", id) }
+    var message: JSONValue = [
+      "jsonrpc": "2.0", "id": .number(String(id)), "method": .string(method),
+    ]
+    message["params"] = params
+    if wantsProgress { message["params"]?["_meta"] = ["progressToken": .number(String(id))] }
+    return message.encoded
   }
 
   static func notification(_ method: String, _ params: JSONValue? = nil) -> [UInt8] {
-    message(method, params) { _ in }
+    var message: JSONValue = ["jsonrpc": "2.0", "method": .string(method)]
+    message["params"] = params
+    return message.encoded
   }
 
   /// Encodes the response to a server's request. This client declares no capabilities, so it
@@ -34,22 +39,6 @@ struct RPCRequest: Sendable {
           writer.field("code", RPCError.methodNotFound)
           writer.field("message", "Method not found: this client supports only ping")
         }
-      }
-    }
-    return writer.bytes
-  }
-
-  private static func message(
-    _ method: String, _ params: JSONValue?, _ addID: (inout JSONWriter) -> Void
-  ) -> [UInt8] {
-    var writer = JSONWriter()
-    writer.object { writer in
-      writer.field("jsonrpc", "2.0")
-      addID(&writer)
-      writer.field("method", method)
-      if let params {
-        writer.key("params")
-        params.write(to: &writer)
       }
     }
     return writer.bytes

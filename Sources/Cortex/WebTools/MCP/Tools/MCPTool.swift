@@ -7,13 +7,7 @@ package struct MCPTool: AgentTool {
   package let definition: ToolDefinition
   /// The tool's name on the server.
   package let remoteName: String
-  private let client: MCPClient
-
-  init(_ client: MCPClient, remoteName: String, _ definition: ToolDefinition) {
-    self.client = client
-    self.remoteName = remoteName
-    self.definition = definition
-  }
+  let client: MCPClient
 
   package func target(of arguments: JSONValue) -> ToolTarget? {
     ToolTarget(.account("mcp:\(client.server.name)"), host: client.server.address.host)

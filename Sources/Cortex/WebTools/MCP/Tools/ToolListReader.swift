@@ -5,14 +5,10 @@ import JSON
 /// Validates a Model Context Protocol (MCP) server's `tools/list` responses, and converts their
 /// entries to tools that the agent can offer to the model.
 struct ToolListReader {
-  private struct Entry {
-    let name: String
-    var definition: ToolDefinition
-  }
-
   private let server: MCPServer
   private let instructions: ToolDefinition.Instructions?
-  private var entries: [Entry] = []
+  /// With the names that the tools have on the server.
+  private var entries: [ToolDefinition] = []
   private var skipped: [String] = []
   private(set) var isFull = false
 
@@ -26,12 +22,10 @@ struct ToolListReader {
 
   mutating func add(_ node: JSONNode) {
     guard !isFull else { return }
-    let name: String
     do throws(JSONError) {
-      guard let text = try node.field("name")?.string, !text.isEmpty, text.utf8.count <= 512 else {
+      guard let name = try node.field("name")?.string, !name.isEmpty, name.utf8.count <= 512 else {
         return skipped.append("a tool without a name of at most 512 bytes")
       }
-      name = text
       if let wanted = server.tools, !wanted.contains(name) { return }
       guard !entries.contains(where: { $0.name == name }) else { return }
       guard node.rawBytes.count <= server.definitionLimit else {
@@ -47,7 +41,7 @@ struct ToolListReader {
         return skipped.append(
           "\(name.oneLine(to: 100)): its input schema is not an object with properties")
       }
-      entries.append(Entry(name: name, definition: definition))
+      entries.append(definition)
     } catch {
       skipped.append("an invalid tool: \(error)")
     }
@@ -57,10 +51,10 @@ struct ToolListReader {
     let names = ToolNames(server: server.name, tools: entries.map(\.name))
     var list = MCPToolList(skipped: skipped)
     for entry in entries {
-      var definition = entry.definition
+      var definition = entry
       definition.name = names.name(of: entry.name)
       definition.instructions = instructions
-      list.tools.append(MCPTool(client, remoteName: entry.name, definition))
+      list.tools.append(MCPTool(definition: definition, remoteName: entry.name, client: client))
     }
     if !isFull {
       for name in (server.tools ?? []).subtracting(entries.map(\.name)).sorted() {
@@ -76,20 +70,19 @@ struct ToolListReader {
   ) throws(JSONError) -> ToolDefinition? {
     let title = try node.field("title")?.string
     let description = try node.field("description")?.string
-    var schema: JSONValue?
+    var schema: JSONValue = [:]
     if let node = try node.field("inputSchema") { schema = try JSONValue(node) }
     // Providers require an object schema with `properties`, and assume the dialect.
-    if schema?.object == nil { schema = [:] }
-    schema?["$schema"] = nil
-    schema?["type"] = "object"
+    if schema.object == nil { schema = [:] }
+    schema["$schema"] = nil
+    schema["type"] = "object"
     // OpenAI rejects these keywords at the top level. The server still validates its input.
-    for key in ["oneOf", "anyOf", "allOf", "enum", "not"] where schema?[key] != nil {
-      guard schema?["properties"]?.object != nil else { return nil }
-      schema?[key] = nil
+    for key in ["oneOf", "anyOf", "allOf", "enum", "not"] where schema[key] != nil {
+      guard schema["properties"]?.object != nil else { return nil }
+      schema[key] = nil
     }
-    if schema?["properties"]?.object == nil { schema?["properties"] = [:] }
+    if schema["properties"]?.object == nil { schema["properties"] = [:] }
     // Not cacheable: no MCP annotation promises a stable result.
-    return ToolDefinition(
-      name: name, description: description ?? title ?? name, parameters: schema ?? [:])
+    return ToolDefinition(name: name, description: description ?? title ?? name, parameters: schema)
   }
 }
