@@ -1,4 +1,5 @@
 import ArgumentParser
+import HTTPClient
 import ServiceKit
 import WebTools
 
@@ -48,10 +49,31 @@ struct AgentAccountOptions: ParsableArguments {
     help: "A URL to use instead of https://www.googleapis.com, such as a proxy.")
   private var googleURL: WebAddress?
 
-  var accounts: AgentAccounts {
-    AgentAccounts(
-      github: github, githubURL: githubURL, slack: slack, slackURL: slackURL, google: google,
-      googleURL: googleURL)
+  /// A service without an account has no connector, and is fetched like any other website.
+  func connectors(_ client: some WebClient) -> [any Connector] {
+    var connectors: [any Connector] = []
+    if let token = github?.reveal {
+      connectors.append(
+        githubURL.map {
+          GitHubConnector(
+            client: client, token: token, api: $0.appending("/api/v3"), site: $0.origin)
+        } ?? GitHubConnector(client: client, token: token))
+    }
+    if let token = slack?.reveal {
+      connectors.append(
+        slackURL.map {
+          SlackConnector(client: client, token: token, api: $0.appending("/api"), files: $0.origin)
+        } ?? SlackConnector(client: client, token: token))
+    }
+    if let google {
+      connectors.append(
+        googleURL.map {
+          GoogleDriveConnector(
+            client: client, credentials: google, drive: $0.appending("/drive/v3"),
+            sheets: $0.appending("/v4"), tokens: $0.appending("/token"))
+        } ?? GoogleDriveConnector(client: client, credentials: google))
+    }
+    return connectors
   }
 
   private var google: GoogleCredentials? {
@@ -80,5 +102,11 @@ extension OptionFormat<WebAddress> {
     Self(allowed: "https://host or http://host:port, without a path") { text in
       WebAddress(text).flatMap { $0.target == "/" ? $0 : nil }
     }
+  }
+}
+
+extension WebAddress {
+  fileprivate func appending(_ path: String) -> WebAddress {
+    WebAddress(origin: origin, path: path)
   }
 }

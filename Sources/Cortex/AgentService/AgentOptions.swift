@@ -91,7 +91,7 @@ package struct AgentOptions: ParsableArguments, Sendable {
     help: "Private networks in which agents may open pages, such as 10.1.0.0/16,192.168.7.9/32.")
   var allowedNetworks: [AddressRange] = []
 
-  @OptionGroup private var accountOptions: AgentAccountOptions
+  @OptionGroup var accounts: AgentAccountOptions
 
   package init() {}
 
@@ -100,8 +100,6 @@ package struct AgentOptions: ParsableArguments, Sendable {
     return !name.contains("*") && WebAddress("https://\(name)")?.host == name
       ? pattern.lowercased() : nil
   }
-
-  var accounts: AgentAccounts { accountOptions.accounts }
 
   var limits: AgentLimits {
     var limits = AgentLimits()

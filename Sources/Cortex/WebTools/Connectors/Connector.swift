@@ -23,15 +23,11 @@ package struct WebLink: Sendable, Hashable {
   /// The text after the `#`, not decoded.
   package let fragment: String?
 
-  package init(_ address: WebAddress, fragment: String? = nil) {
-    self.address = address
-    self.fragment = fragment
-  }
-
   /// Returns nil if the text is not a valid ``WebAddress``.
   package init?(_ text: String) {
     guard let address = WebAddress(text) else { return nil }
-    let fragment = text.firstIndex(of: "#").map { text[text.index(after: $0)...] }
-    self.init(address, fragment: fragment.map { String($0.filter { !$0.isWhitespace }) })
+    self.address = address
+    let written = text.firstIndex(of: "#").map { text[text.index(after: $0)...] }
+    fragment = written.map { String($0.filter { !$0.isWhitespace }) }
   }
 }

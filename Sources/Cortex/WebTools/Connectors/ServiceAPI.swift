@@ -61,21 +61,17 @@ struct ServiceAPI: Sendable {
     ToolError("\(name) returned an unexpected response (unexpected JSON).")
   }
 
+  /// The error for a status of 500 or higher.
+  func serverError(_ response: WebResponse) -> ToolError {
+    ToolError("\(name) returned a server error (\(response.status)). Try again later.")
+  }
+
   /// The error for a rate-limited request. `seconds` is nil if the service gave no delay.
   func rateLimited(for seconds: Int64?) -> ToolError {
-    ToolError(
-      "The rate limit of \(name) is exceeded. Try again \(RetryDelay.text(seconds ?? 60)).")
-  }
-}
-
-/// Reads and formats the delay that a service requests before a retry.
-enum RetryDelay {
-  /// Returns `Retry-After` in seconds. The date form is ignored: none of the services uses it.
-  static func seconds(of response: WebResponse) -> Int64? {
-    response.header("retry-after").flatMap { Int64($0) }
+    ToolError("The rate limit of \(name) is exceeded. Try again \(Self.delay(seconds ?? 60)).")
   }
 
-  static func text(_ seconds: Int64) -> String {
+  private static func delay(_ seconds: Int64) -> String {
     switch seconds {
     case ...1: "in a second"
     case ...119: "in \(seconds) seconds"
@@ -85,4 +81,9 @@ enum RetryDelay {
     default: "in a few days"
     }
   }
+}
+
+extension WebResponse {
+  /// `Retry-After` in seconds. The date form is ignored: none of the services uses it.
+  var retryAfter: Int64? { header("retry-after").flatMap { Int64($0) } }
 }

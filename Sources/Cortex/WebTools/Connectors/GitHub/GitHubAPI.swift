@@ -58,7 +58,7 @@ struct GitHubAPI: Sendable {
         "GitHub rejected the token: the operator must renew it.")
     case 403, 429:
       // https://docs.github.com/rest/using-the-rest-api/rate-limits-for-the-rest-api
-      if let seconds = RetryDelay.seconds(of: response) { return service.rateLimited(for: seconds) }
+      if let seconds = response.retryAfter { return service.rateLimited(for: seconds) }
       if response.header("x-ratelimit-remaining") == "0" {
         let reset = response.header("x-ratelimit-reset").flatMap { Int64($0) }
         return service.rateLimited(
@@ -69,8 +69,7 @@ struct GitHubAPI: Sendable {
       }
       return ToolError("The token may not read this on GitHub: \(message)")
     case 410: return ToolError("This was deleted on GitHub: \(message)")
-    case 500...:
-      return ToolError("GitHub returned a server error (\(response.status)). Try again later.")
+    case 500...: return service.serverError(response)
     default: return ToolError("GitHub refused (\(response.status)): \(message)")
     }
   }

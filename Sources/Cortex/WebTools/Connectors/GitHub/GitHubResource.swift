@@ -97,19 +97,17 @@ enum GitHubResource: Hashable {
     guard components.count >= 2, !reservedPaths.contains(components[0].lowercased()) else {
       return nil
     }
-    let isName: (String) -> Bool = { name in
-      name.utf8.allSatisfy { byte in
-        byte.isASCIILetter || byte.isASCIIDigit || "-_.".utf8.contains(byte)
-      }
-    }
     guard isName(components[0]), isName(components[1]) else { return nil }
     let name = components[1].hasSuffix(".git") ? String(components[1].dropLast(4)) : components[1]
     return name.isEmpty ? nil : GitHubRepository(owner: components[0], name: name)
   }
 
+  private static func isName(_ text: String) -> Bool {
+    text.utf8.allSatisfy { $0.isAlphanumeric(or: "-_.") }
+  }
+
   private static func isHash(_ text: String) -> Bool {
-    (4...64).contains(text.utf8.count)
-      && text.utf8.allSatisfy { Character(Unicode.Scalar($0)).isHexDigit }
+    (4...64).contains(text.utf8.count) && text.utf8.allSatisfy { $0.hexDigitValue != nil }
   }
 
   /// Top-level paths of GitHub's own pages, which are not repository owners.

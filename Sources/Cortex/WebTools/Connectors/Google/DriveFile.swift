@@ -40,7 +40,6 @@ struct DriveFile: Hashable {
   }
 
   static func isID(_ text: String) -> Bool {
-    !text.isEmpty && text.utf8.count <= 200
-      && text.utf8.allSatisfy { $0.isASCIILetter || $0.isASCIIDigit || "-_".utf8.contains($0) }
+    (1...200).contains(text.utf8.count) && text.utf8.allSatisfy { $0.isAlphanumeric(or: "-_") }
   }
 }

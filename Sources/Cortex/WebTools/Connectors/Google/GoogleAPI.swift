@@ -63,15 +63,14 @@ struct GoogleAPI: Sendable {
       (403, _)
     where reason.lowercased().hasSuffix("limitexceeded")
       && reason != "exportSizeLimitExceeded":
-      return drive.rateLimited(for: RetryDelay.seconds(of: response))
+      return drive.rateLimited(for: response.retryAfter)
     case (403, "exportSizeLimitExceeded"):
       return ToolError("This is too large: Google exports no more than 10 MB.")
     case (403, "accessNotConfigured"):
       return ToolError("Google's API is not enabled for the credentials in use: \(message)")
     case (403, _), (404, _):
       return ToolError("This does not exist on Google Drive, or is not shared with \(account).")
-    case (500..., _):
-      return ToolError("Google returned a server error (\(response.status)). Try again later.")
+    case (500..., _): return drive.serverError(response)
     default: return ToolError("Google refused (\(response.status)): \(message)")
     }
   }

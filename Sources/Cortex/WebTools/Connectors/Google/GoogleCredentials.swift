@@ -20,7 +20,7 @@ package struct GoogleServiceAccount: Sendable, CustomStringConvertible {
   let keyID: String?
   /// The token endpoint.
   let tokens: WebAddress
-  let key: GoogleSigningKey
+  private let key: _RSA.Signing.PrivateKey
 
   /// An invalid key file. The description never includes the file's contents.
   package struct ValidationError: Error, Sendable, Hashable, CustomStringConvertible {
@@ -38,7 +38,10 @@ package struct GoogleServiceAccount: Sendable, CustomStringConvertible {
     guard let email = value["client_email"]?.string, !email.isEmpty else {
       throw ValidationError(description: "the service account key lacks \"client_email\"")
     }
-    guard let key = value["private_key"]?.string.flatMap(GoogleSigningKey.init(pem:)) else {
+    // This accepts PKCS #8 and PKCS #1, and rejects keys shorter than 2048 bits.
+    guard let pem = value["private_key"]?.string,
+      let key = try? _RSA.Signing.PrivateKey(pemRepresentation: pem)
+    else {
       throw ValidationError(
         description: "\"private_key\" of the service account is not an RSA key in PEM format")
     }
@@ -69,23 +72,8 @@ package struct GoogleServiceAccount: Sendable, CustomStringConvertible {
       $0.field("iat", now)
       $0.field("exp", now + 3600)
     }
-    return try key.token(header: header.bytes, claims: claims.bytes)
-  }
-}
-
-/// A private RSA key for RS256 signatures (RFC 7518, section 3.3).
-struct GoogleSigningKey: Sendable {
-  private let key: _RSA.Signing.PrivateKey
-
-  /// Parses PKCS #8 or PKCS #1. Returns nil for an invalid key or one shorter than 2048 bits.
-  init?(pem: String) {
-    guard let key = try? _RSA.Signing.PrivateKey(pemRepresentation: pem) else { return nil }
-    self.key = key
-  }
-
-  /// Signs a JSON header and claims, and returns the compact JWT (RFC 7515, section 7.1).
-  func token(header: [UInt8], claims: [UInt8]) throws -> String {
-    let signed = "\(Base64URL.encode(header)).\(Base64URL.encode(claims))"
+    // The compact form (RFC 7515, section 7.1) with an RS256 signature (RFC 7518, section 3.3).
+    let signed = "\(Base64URL.encode(header.bytes)).\(Base64URL.encode(claims.bytes))"
     let signature = try key.signature(
       for: SHA256.hash(data: Array(signed.utf8)), padding: .insecurePKCS1v1_5)
     return "\(signed).\(Base64URL.encode(signature.rawRepresentation))"

@@ -51,10 +51,8 @@ actor GoogleTokenCache {
         .POST, address, headers: ["content-type": "application/x-www-form-urlencoded"],
         body: Array(ServiceAPI.form(fields).utf8), limit: 64 << 10, timeout: .seconds(10),
         redirects: 0))
-    if response.status == 429 { throw service.rateLimited(for: RetryDelay.seconds(of: response)) }
-    if response.status >= 500 {
-      throw ToolError("Google returned a server error (\(response.status)). Try again later.")
-    }
+    if response.status == 429 { throw service.rateLimited(for: response.retryAfter) }
+    if response.status >= 500 { throw service.serverError(response) }
     let payload = try service.json(response)
     guard response.status == 200 else {
       let code = (payload["error"]?.string ?? "\(response.status)").oneLine(to: 100)

@@ -24,9 +24,8 @@ struct SlackAPI: Sendable {
         limit: ServiceAPI.maximumResponseBytes, redirects: 0))
     switch response.status {
     case 200: break
-    case 429: throw service.rateLimited(for: RetryDelay.seconds(of: response))
-    case 500...:
-      throw ToolError("Slack returned a server error (\(response.status)). Try again later.")
+    case 429: throw service.rateLimited(for: response.retryAfter)
+    case 500...: throw service.serverError(response)
     default: throw ToolError("Slack refused (\(response.status)).")
     }
     let payload = try service.json(response)
@@ -56,7 +55,7 @@ struct SlackAPI: Sendable {
       return ToolError("The bot's token for Slack lacks the scope \(scope).")
     case "invalid_auth", "not_authed", "token_revoked", "token_expired", "account_inactive":
       return ToolError("Slack rejected the token: the operator must renew it.")
-    case "ratelimited": return service.rateLimited(for: RetryDelay.seconds(of: response))
+    case "ratelimited": return service.rateLimited(for: response.retryAfter)
     default: return ToolError("Slack refused: \(code)")
     }
   }
@@ -67,7 +66,7 @@ struct SlackAPI: Sendable {
     // Without access, Slack redirects to a login page.
     let response = try await service.send(
       WebRequest(.GET, address, credentials: credentials, limit: limit, redirects: 0))
-    if response.status == 429 { throw service.rateLimited(for: RetryDelay.seconds(of: response)) }
+    if response.status == 429 { throw service.rateLimited(for: response.retryAfter) }
     let isLogin = response.mediaType == "text/html" && file.mediaType != "text/html"
     return response.status == 200 && !isLogin ? response : nil
   }
