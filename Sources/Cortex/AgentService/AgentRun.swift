@@ -117,14 +117,9 @@ extension ToolReport {
 
 /// Forwards chunks as events of the client's API. The last events wait until the tokens are charged.
 private struct StreamedOutput: AgentOutput {
-  private let client: StreamClient
-  private var translator: StreamTranslator?
-  private var pending: [ServerSentEvent] = []
-
-  init(client: StreamClient, translator: StreamTranslator?) {
-    self.client = client
-    self.translator = translator
-  }
+  let client: StreamClient
+  var translator: StreamTranslator?
+  var pending: [ServerSentEvent] = []
 
   mutating func send(_ data: [UInt8]) async throws {
     let event = ServerSentEvent(data: data)

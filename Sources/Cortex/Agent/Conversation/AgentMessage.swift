@@ -3,8 +3,6 @@ import LLMProtocols
 
 /// A message in the agent's conversation with the model, encoded in the chat completions format.
 struct AgentMessage: Sendable {
-  private static let limits = JSONDocument.Limits(bytes: 64 << 20)
-
   let role: String
   /// A JSON object.
   let bytes: [UInt8]
@@ -36,11 +34,13 @@ struct AgentMessage: Sendable {
 
   init(role: String, text: String) { self.init(role: role) { $0.field("content", text) } }
 
+  private var root: JSONNode? {
+    (try? JSONDocument(parsing: bytes, limits: .init(bytes: 64 << 20)))?.root
+  }
+
   /// The text of the content, whether that is a string or a list of parts.
   var text: String {
-    guard
-      let content = (try? JSONDocument(parsing: bytes, limits: Self.limits))?.root.member("content")
-    else { return "" }
+    guard let content = root?.member("content") else { return "" }
     return content.string
       ?? content.elements.map { $0.string ?? $0.member("text")?.string ?? "(an image or a file)" }
       .joined(separator: "\n\n")
@@ -48,7 +48,6 @@ struct AgentMessage: Sendable {
 
   /// The message as a line of a transcript, with placeholders for tool calls and attachments.
   var transcript: String {
-    let root = (try? JSONDocument(parsing: bytes, limits: Self.limits))?.root
     let calls = (root?.member("tool_calls")?.elements ?? []).map { call in
       let function = call.member("function")
       return "\n(calls \(function?.member("name")?.string ?? "?") with "
@@ -60,7 +59,7 @@ struct AgentMessage: Sendable {
   /// Returns a tool result with at most `limit` bytes of text, or nil if it is already short.
   func truncated(to limit: Int) -> AgentMessage? {
     guard bytes.count > limit + 500 else { return nil }
-    let id = (try? JSONDocument(parsing: bytes, limits: Self.limits))?.root.member("tool_call_id")
+    let id = root?.member("tool_call_id")
     // Start from the original text if possible, so that the omitted bytes are counted correctly.
     let render =
       render ?? { [role, id = id?.string, text] limit in

@@ -21,14 +21,10 @@ struct SuspendedTurn: Sendable {
     self.delimiters = delimiters
   }
 
-  /// Returns a random string with at least 128 bits of entropy.
+  /// Returns a cryptographically random string with at least 128 bits of entropy.
   static func newSecret() -> String {
     let letters = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789")
-    var generator = SystemRandomNumberGenerator()
-    return String(
-      (0..<secretLength).map { _ in
-        letters[Int.random(in: letters.indices, using: &generator)]
-      })
+    return String((0..<secretLength).map { _ in letters[Int.random(in: letters.indices)] })
   }
 
   /// Returns a tool call ID within OpenAI's limit of 40 characters.

@@ -3,8 +3,7 @@
 /// The delimiter is random, so a page's author cannot forge the closing line.
 enum UntrustedText {
   static func newDelimiter() -> String {
-    var generator = SystemRandomNumberGenerator()
-    let number = UInt64.random(in: .min ... .max, using: &generator)
+    let number = UInt64.random(in: .min ... .max)
     let digits = String(number, radix: 36)
     return String(repeating: "0", count: max(0, 13 - digits.count)) + digits
   }

@@ -1,3 +1,5 @@
+import Core
+
 /// Changes streamed Markdown so that a front end loads nothing when it renders it. The URL of an image
 /// would otherwise carry private text to any host.
 ///
@@ -97,12 +99,10 @@ struct EmbedFilter: Sendable {
   }
 
   private static func startsWithLetter(_ text: ArraySlice<UInt8>) -> Bool {
-    text.first.map { ("a"..."z").contains(Unicode.Scalar($0 | 0x20)) } ?? false
+    text.first?.isASCIILetter == true
   }
 
-  private static func isAlphanumeric(_ byte: UInt8) -> Bool {
-    startsWithLetter([byte]) || "0123456789_".utf8.contains(byte)
-  }
+  private static func isAlphanumeric(_ byte: UInt8) -> Bool { byte.isAlphanumeric(or: "_") }
 
   private static func isSpace(_ byte: UInt8) -> Bool { byte <= UInt8(ascii: " ") }
 

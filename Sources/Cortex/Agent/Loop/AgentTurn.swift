@@ -36,7 +36,7 @@ struct AgentTurn<Model: AgentModel>: Sendable {
     self.request = request
     self.owner = owner
     self.agent = agent
-    self.model = RetryingModel(model)
+    self.model = RetryingModel(model: model)
     self.spent = spent
     clientTools = Set(
       (request.tools?.elements ?? []).compactMap { $0.member("function")?.member("name")?.string })

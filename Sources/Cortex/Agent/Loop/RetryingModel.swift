@@ -8,8 +8,6 @@ struct RetryingModel<Model: AgentModel>: AgentModel {
   /// The deadline for retries. Nil disables them and leaves retrying to the client.
   var deadline: ContinuousClock.Instant?
 
-  init(_ model: Model) { self.model = model }
-
   func send(_ body: [UInt8]) async throws -> Model.Response {
     for _ in 1..<Self.attempts {
       do {

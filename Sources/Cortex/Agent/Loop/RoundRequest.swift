@@ -10,17 +10,13 @@ struct RoundRequest: Sendable {
   /// `serverTools` must not share names with the client's tools.
   init(_ request: ChatCompletionRequest, serverTools: [ToolDefinition]) {
     self.request = request
-    let encoded = serverTools.map { definition in
-      var writer = JSONWriter()
-      writer.object { tool in
-        tool.field("type", "function")
-        tool.object("function") { function in
-          function.field("name", definition.name)
-          function.field("description", definition.description)
-          function.field("parameters", json: definition.parameters)
-        }
-      }
-      return writer.bytes
+    let encoded = serverTools.map { definition -> [UInt8] in
+      let function: JSONValue = [
+        "name": .string(definition.name), "description": .string(definition.description),
+        "parameters": definition.parameters,
+      ]
+      let tool: JSONValue = ["type": "function", "function": function]
+      return tool.encoded
     }
     tools = encoded + (request.tools?.elements ?? []).map { Array($0.rawBytes) }
   }

@@ -1,31 +1,22 @@
-import JSON
-
 /// The tools that the agent offers to the model and runs on the server, by name.
 package struct ToolRegistry: Sendable {
-  private let tools: [String: any AgentTool]
-  /// The definitions in registration order.
-  let definitions: [ToolDefinition]
+  /// The tools in registration order.
+  package let all: [any AgentTool]
 
   /// If two tools have the same name, the first wins.
   package init(_ tools: [any AgentTool]) {
-    var found: [String: any AgentTool] = [:]
-    var definitions: [ToolDefinition] = []
-    for tool in tools where found[tool.definition.name] == nil {
-      found[tool.definition.name] = tool
-      definitions.append(tool.definition)
-    }
-    self.tools = found
-    self.definitions = definitions
+    var names: Set<String> = []
+    all = tools.filter { names.insert($0.definition.name).inserted }
   }
 
-  package var all: [any AgentTool] { definitions.compactMap { tools[$0.name] } }
+  var definitions: [ToolDefinition] { all.map { $0.definition } }
 
   package var names: [String] { definitions.map(\.name) }
 
-  subscript(name: String) -> (any AgentTool)? { tools[name] }
+  subscript(name: String) -> (any AgentTool)? { all.first { $0.definition.name == name } }
 
   func without(_ names: Set<String>) -> ToolRegistry {
-    ToolRegistry(definitions.compactMap { names.contains($0.name) ? nil : tools[$0.name] })
+    ToolRegistry(all.filter { !names.contains($0.definition.name) })
   }
 
   func first(_ count: Int) -> ToolRegistry { ToolRegistry(Array(all.prefix(max(0, count)))) }
