@@ -15,42 +15,22 @@ struct DrainingServer: Service {
   let gracePeriod: Duration
   let logger: Logger
 
-  private enum Event {
-    case connectionsEnded
-    case drainTimedOut
-    case abortTimedOut
-  }
-
   /// The part of the grace period that is reserved for work after the last response.
   private var cleanupTime: Duration { min(.seconds(3), gracePeriod / 3) }
 
   func run() async throws {
-    try await withThrowingTaskGroup(of: Event.self) { group in
-      group.addTask {
-        try await server.run()
-        return .connectionsEnded
-      }
+    try await withThrowingTaskGroup(of: Void.self) { group in
+      group.addTask { try await server.run() }
       group.addTask {
         try await gracefulShutdown()
         try await Task.sleep(for: gracePeriod - cleanupTime)
-        return .drainTimedOut
+        logger.notice("Aborting responses that did not finish within the grace period")
+        providers.abort()
+        try await Task.sleep(for: cleanupTime / 3)
+        logger.warning("Closing connections that are still open")
       }
       defer { group.cancelAll() }
-      while let event = try await group.next() {
-        switch event {
-        case .connectionsEnded: return
-        case .drainTimedOut:
-          logger.notice("Aborting responses that did not finish within the grace period")
-          providers.abort()
-          group.addTask {
-            try await Task.sleep(for: cleanupTime / 3)
-            return .abortTimedOut
-          }
-        case .abortTimedOut:
-          logger.warning("Closing connections that are still open")
-          return
-        }
-      }
+      _ = try await group.next()
     }
   }
 }
