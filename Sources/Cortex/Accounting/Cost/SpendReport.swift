@@ -141,7 +141,7 @@ package struct SpendReport: Sendable {
   /// Returns one page of all users' spend as JSON.
   package func respond(to request: MonitorRequest) async -> MonitorResponse {
     do throws(APIError) {
-      return MonitorResponse(contentType: "application/json", body: try await list(request.query))
+      return .json(try await list(request.query))
     } catch {
       return Self.response(for: error)
     }
@@ -162,9 +162,7 @@ package struct SpendReport: Sendable {
   }
 
   private static func response(for error: APIError) -> MonitorResponse {
-    MonitorResponse(
-      status: HTTPResponseStatus(statusCode: error.status), contentType: "application/json",
-      body: error.error.encoded)
+    .json(error.error.encoded, status: HTTPResponseStatus(statusCode: error.status))
   }
 
   private func list(_ query: String?) async throws(APIError) -> [UInt8] {

@@ -1,3 +1,4 @@
+import Core
 import FoundationEssentials
 import LLMProtocols
 import ServiceKit
@@ -131,7 +132,7 @@ struct APIKeysReader {
 
   /// Returns the name of a header whose value may appear in logs and reports, and nil for any other.
   static func header(_ text: String) -> String? {
-    let isToken = text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "-") }
+    let isToken = text.utf8.allSatisfy { $0.isAlphanumeric(or: "-") }
     let isSecret = ["authorization", "x-api-key", "api-key"].contains(text.lowercased())
     return isToken && !isSecret ? name(text) : nil
   }

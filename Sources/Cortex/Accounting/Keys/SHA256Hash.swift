@@ -21,7 +21,7 @@ struct SHA256Hash: Sendable, Hashable {
     guard text.utf8.count == 64 else { return nil }
     var words = SIMD4<UInt64>.zero
     for (index, byte) in text.utf8.enumerated() {
-      guard let digit = Character(Unicode.Scalar(byte)).hexDigitValue else { return nil }
+      guard let digit = byte.hexDigitValue else { return nil }
       words[index / 16] = words[index / 16] << 4 | UInt64(digit)
     }
     self.words = words

@@ -8,9 +8,6 @@ extension Duration {
     return seconds * 1000 + fraction + (isWhole ? 0 : 1)
   }
 
-  /// Whole milliseconds, for clock readings.
-  var millisecondsRoundedDown: Int64 { -(Duration.zero - self).millisecondsRoundedUp }
-
   /// Whole milliseconds from 1 ms to 366 days, the range of rate limit windows and reservations.
   var clampedMilliseconds: Int64 { min(max(millisecondsRoundedUp, 1), 366 * 86_400_000) }
 }

@@ -158,7 +158,7 @@ final class TokenLimiter: Service {
     }
   }
 
-  private var now: Int64 { SystemTime().now.millisecondsRoundedDown }
+  private var now: Int64 { SystemTime().now.inMilliseconds }
 
   private func admitInStore(_ request: TokenReservation) async throws(BudgetError) -> Admission {
     let isComplete = settlements.isIdle

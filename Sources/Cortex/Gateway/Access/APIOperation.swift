@@ -1,3 +1,4 @@
+import Core
 import LLMProtocols
 import NIOHTTP1
 
@@ -66,7 +67,7 @@ struct APIOperation: Sendable {
     if let operation = byPath[path] { return operation }
     if path == "models" || path.hasPrefix("models/") { return reading }
     // Servers differ in how they read other characters, such as a semicolon.
-    guard path.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "/_-.:".contains($0)) }),
+    guard path.utf8.allSatisfy({ $0.isAlphanumeric(or: "/_-.:") }),
       let operation = byPrefix.first(where: { path == $0.key || path.hasPrefix($0.key + "/") })?
         .value
     else { return nil }

@@ -62,9 +62,9 @@ struct AccessLogMiddleware: Sendable {
         line.add("cost", charged.cost?.description)
         if charged.isEstimate { line.add("estimated", "true") }
       }
-      line.add("model", call.model.map { String($0.prefix(bytes: 128)) })
+      line.add("model", call.model?.truncated(toBytes: 128))
       line.add("provider", entry.provider)
-      line.add("provider_request", entry.providerRequestID.map { String($0.prefix(bytes: 128)) })
+      line.add("provider_request", entry.providerRequestID?.truncated(toBytes: 128))
       line.add("ignored_fields", entry.ignoredFields)
       line.add("failure", entry.failure)
       if entry.clientDisconnected { line.add("left", "true") }

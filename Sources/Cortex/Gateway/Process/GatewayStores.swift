@@ -20,14 +20,12 @@ struct GatewayStores: Sendable {
       clients = []
       return
     }
-    let perEventLoop = eventLoopGroup.makeIterator().map { eventLoop in
-      (
-        eventLoop: eventLoop as any EventLoop,
-        client: RedisClient(configuration: redis, eventLoopGroup: eventLoop, logger: logger)
-      )
-    }
-    clients = perEventLoop.map(\.client)
-    budgets = BudgetStores(clients: PerEventLoop(perEventLoop), reportClient: clients[0])
+    let perEventLoop = PerEventLoop<RedisClient>(
+      eventLoopGroup.makeIterator().map { eventLoop in
+        (eventLoop, RedisClient(configuration: redis, eventLoopGroup: eventLoop, logger: logger))
+      })
+    clients = perEventLoop.all
+    budgets = BudgetStores(clients: perEventLoop, reportClient: clients[0])
     agentCache = RedisBlobStore(client: clients[0])
   }
 }

@@ -16,20 +16,12 @@ package struct ProvidersFile: Sendable {
   ]
 
   let path: String
-  private let defaults: ProviderConfiguration
-  private let environment: [String: String]
+  /// The values for settings that an entry omits.
+  let defaults: ProviderConfiguration
+  /// The variables that `key_env` can name.
+  let environment: [String: String]
   /// The file, and the key and CA files that it names, as the last `load()` found them.
   private(set) var files = WatchedFiles()
-
-  /// - Parameters:
-  ///   - path: The file to read.
-  ///   - defaults: The values for settings that an entry omits.
-  ///   - environment: The variables that `key_env` can name.
-  init(path: String, defaults: ProviderConfiguration, environment: [String: String]) {
-    self.path = path
-    self.defaults = defaults
-    self.environment = environment
-  }
 
   mutating func load() throws(ConfigurationError) -> [ProviderConfiguration] {
     files = WatchedFiles()

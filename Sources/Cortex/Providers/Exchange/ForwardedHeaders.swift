@@ -1,3 +1,4 @@
+import Core
 package import NIOHTTP1
 
 /// Selects the headers that are forwarded between client and provider (RFC 9110, section 7.6.1).
@@ -44,9 +45,7 @@ package enum ForwardedHeaders {
 
   /// Whether the operator may set a header for all requests to a provider.
   static func mayBeFixed(name: String, value: String) -> Bool {
-    let isToken = name.allSatisfy {
-      $0.isASCII && ($0.isLetter || $0.isNumber || "-_".contains($0))
-    }
+    let isToken = name.utf8.allSatisfy { $0.isAlphanumeric(or: "-_") }
     return isToken && !name.isEmpty && value.utf8.allSatisfy { (0x20...0x7E).contains($0) }
       && !(hopByHop + ["authorization", "api-key", "x-api-key"]).contains(name.lowercased())
   }

@@ -24,13 +24,11 @@ import Testing
 
   @Test(
     arguments: [
-      (.zero, 0, 0), (.nanoseconds(1), 1, 0), (.milliseconds(5), 5, 5),
-      (.microseconds(5001), 6, 5), (.nanoseconds(-1), 0, -1), (.milliseconds(-5), -5, -5),
-      (.seconds(3) + .nanoseconds(1), 3001, 3000),
-    ] as [(Duration, Int64, Int64)])
-  func roundsMillisecondsUpAndDown(duration: Duration, up: Int64, down: Int64) {
+      (.zero, 0), (.nanoseconds(1), 1), (.milliseconds(5), 5), (.microseconds(5001), 6),
+      (.nanoseconds(-1), 0), (.milliseconds(-5), -5), (.seconds(3) + .nanoseconds(1), 3001),
+    ] as [(Duration, Int64)])
+  func roundsMillisecondsUp(duration: Duration, up: Int64) {
     #expect(duration.millisecondsRoundedUp == up)
-    #expect(duration.millisecondsRoundedDown == down)
   }
 
   @Test func hashesUserNamesByTheirBytes() {

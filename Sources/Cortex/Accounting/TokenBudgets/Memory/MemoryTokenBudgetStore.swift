@@ -86,7 +86,7 @@ final class MemoryTokenBudgetStore: TokenBudgetStore {
     let key = Key(reservation)
     return try state.withLock { state throws(BudgetError) in
       // Read the clock under the lock, so that a window never sees time go backward.
-      let now = time.now.millisecondsRoundedDown
+      let now = time.now.inMilliseconds
       state.evictIdleUsers(now: now)
       if state.windows[key] != nil {
         return body(&state.windows[key, default: TokenWindow(reservation.limit)], now)

@@ -11,10 +11,9 @@ struct ModelsPage {
   /// - Throws: Status 400 if the query refers to a model that is not in the list.
   init(_ all: [ModelList.Model], _ query: ModelsQuery) throws(APIError) {
     var seen: Set<String> = []
-    let sorted = all.filter { seen.insert($0.id).inserted }.enumerated().sorted { left, right in
-      let created = (left.element.created ?? 0, right.element.created ?? 0)
-      return created.0 == created.1 ? left.offset < right.offset : created.0 > created.1
-    }.map(\.element)
+    let unique = all.filter { seen.insert($0.id).inserted }
+    // The sort is stable, so models of the same age keep their order.
+    let sorted = unique.sorted { ($0.created ?? 0) > ($1.created ?? 0) }
     func position(_ id: String, _ name: String) throws(APIError) -> Int {
       guard let position = sorted.firstIndex(where: { $0.id == id }) else {
         throw .invalidRequest("\(name) is not a model in the list.", param: name)

@@ -4,14 +4,12 @@ import LLMProtocols
 /// A JSON request of which only `model` is interpreted.
 struct PassthroughRequest {
   let root: JSONNode
-  private let bytes: [UInt8]
   let model: String?
 
   /// - Throws: Status 413 if the body is too large, or 400 if it is invalid.
   init(parsing bytes: [UInt8], limits: RequestLimits) throws(APIError) {
     let body = try RequestBody(parsing: bytes, limits: limits)
     root = body.root
-    self.bytes = bytes
     model = try body.model()
     // The response shows whether it is a stream, so only the type is checked.
     _ = try body.bool("stream")
@@ -22,9 +20,9 @@ struct PassthroughRequest {
 
   /// Returns the client's bytes unchanged, unless the provider has another name for the model.
   func upstreamBody(model: String?) throws(APIError) -> [UInt8] {
-    guard let model, model != self.model else { return bytes }
+    guard let model, model != self.model else { return root.document.bytes }
     var edits = JSONObjectEdits(root)
     edits.set("model", to: model)
-    return try edits.editedBody()?.bytes ?? bytes
+    return try edits.editedBody()?.bytes ?? root.document.bytes
   }
 }

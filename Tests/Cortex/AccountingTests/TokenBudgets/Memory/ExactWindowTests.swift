@@ -19,7 +19,7 @@ import Testing
       let next = schedule.next()
       let known = runner.reservations
       let outcome = try await runner.run(next)
-      let now = fixture.time.now.millisecondsRoundedDown
+      let now = fixture.time.now.inMilliseconds
       let index = "seed \(seed), step \(step): \(next)"
 
       // The model's values before the step.

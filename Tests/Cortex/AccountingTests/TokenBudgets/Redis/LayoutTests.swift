@@ -1,3 +1,4 @@
+import Core
 import LLMProtocols
 import LocalServers
 import Redis
@@ -143,7 +144,7 @@ import Testing
     let keys = BudgetKeys(prefix: "earlier:", user: SHA256Hash(of: "ann"), limit: limit).all
     try await redis.command("HSET", keys[1], "held", "70", "generation", "5", "id", "70 0")
     try await redis.command(
-      "ZADD", keys[2], "\(fixture.time.now.millisecondsRoundedDown + 1)", "id")
+      "ZADD", keys[2], "\(fixture.time.now.inMilliseconds + 1)", "id")
     let reservation = try await fixture.hold("ann", limit, 5)
     #expect(try await redis.command("HGET", keys[1], reservation.id.text).string == "5 0")
     try await fixture.advance(by: .seconds(1))

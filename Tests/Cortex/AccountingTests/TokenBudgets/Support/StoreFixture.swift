@@ -40,7 +40,7 @@ struct StoreFixture: Sendable {
 
   func advance(by duration: Duration) async throws {
     time.advance(by: duration)
-    try await redis?.command("SET", clockKey, "\(time.now.millisecondsRoundedDown)")
+    try await redis?.command("SET", clockKey, "\(time.now.inMilliseconds)")
   }
 
   // MARK: Shorter calls
