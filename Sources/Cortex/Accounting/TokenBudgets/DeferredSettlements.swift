@@ -68,14 +68,11 @@ final class DeferredSettlements: Service {
   func run() async throws {
     await withGracefulShutdownHandler {
       await withTaskGroup(of: Void.self) { group in
-        var running = 0
+        var started = 0
         for await item in items {
-          if running >= concurrency {
-            await group.next()
-            running -= 1
-          }
+          if started >= concurrency { await group.next() }
           group.addTask { await self.settle(item) }
-          running += 1
+          started += 1
         }
       }
     } onGracefulShutdown: { [self] in

@@ -9,7 +9,7 @@ package enum UsageEstimator {
   package static func estimate(
     _ endpoint: Endpoint, path: String, promptTokens: Int, response: JSONNode?
   ) -> UsageMeter.Reading {
-    var usage = TokenUsage(input: promptTokens)
+    let usage: TokenUsage
     switch endpoint {
     case .images: usage = TokenUsage(input: promptTokens, output: images(in: response))
     case .audio where path.hasSuffix("/speech"):

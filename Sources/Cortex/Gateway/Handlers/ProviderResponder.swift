@@ -59,9 +59,14 @@ struct ProviderResponder: Sendable {
 
   /// Names the fields that did not reach the provider, in a response header and in the log.
   static func report(ignoredFields: [String], context: RequestContext) {
-    guard let names = headerValue(listing: ignoredFields) else { return }
-    context.responseHeaders.append(("cortex-ignored-fields", names))
-    context.log.ignoredFields = names
+    guard !ignoredFields.isEmpty else { return }
+    // The names come from the client, so they are encoded and limited.
+    let names = ignoredFields.prefix(32).map {
+      PercentEncoding.encode(String($0.unicodeScalars.prefix(64)))
+    }
+    let list = names.joined(separator: ", ")
+    context.responseHeaders.append(("cortex-ignored-fields", list))
+    context.log.ignoredFields = list
   }
 
   /// Passes a JSON body on, unless it is an error.
@@ -105,14 +110,6 @@ struct ProviderResponder: Sendable {
     return Response(
       status: status, headers: [("content-type", ServerSentEventEncoder.contentType)],
       body: .bytes(ByteBuffer(bytes: bytes)), usage: usage)
-  }
-
-  /// The names come from the client, so they are encoded and limited. Returns `nil` for none.
-  private static func headerValue(listing names: [String]) -> String? {
-    let names = names.prefix(32).map {
-      PercentEncoding.encode(String($0.unicodeScalars.prefix(64)))
-    }
-    return names.isEmpty ? nil : names.joined(separator: ", ")
   }
 
   private func estimate(_ response: JSONNode?, _ context: RequestContext) -> UsageMeter.Reading {

@@ -37,26 +37,20 @@ struct ErrorMiddleware: Sendable {
     return .error(failure, headers: headers(for: failure, context))
   }
 
+  /// - Throws: `HTTPServerError.closed` if the client has disconnected.
   private func failure(for error: any Error, _ context: RequestContext) throws -> APIError {
-    if let failure = apiError(for: error, context) { return failure }
-    context.log.clientDisconnected = true
-    throw HTTPServerError.closed
-  }
-
-  /// Returns `nil` if the client has disconnected.
-  private func apiError(for error: any Error, _ context: RequestContext) -> APIError? {
     switch error {
     case let error as APIError: return error
-    case is CancellationError, HTTPServerError.closed: return nil
+    case let error as HTTPUpstreamError where error.kind != .cancelled:
+      guard error.kind == .sourceFailed, let cause = error.cause else { return APIError(error) }
+      return try failure(for: cause, context)
+    case is HTTPUpstreamError, is CancellationError, HTTPServerError.closed:
+      context.log.clientDisconnected = true
+      throw HTTPServerError.closed
     case HTTPServerError.incompleteBody, HTTPServerError.malformed:
       return .invalidRequest("The request body is incomplete.", code: "incomplete_body")
     case HTTPServerError.timedOut: return .requestTimeout()
     case HTTPServerError.lengthMismatch: return .internal()
-    case let error as HTTPUpstreamError:
-      if case .sourceFailed = error.kind, let cause = error.cause {
-        return apiError(for: cause, context)
-      }
-      return error.kind == .cancelled ? nil : APIError(error)
     default:
       context.logger.error("A request failed", error: error, metadata: ["request": "\(context.id)"])
       return .internal()
