@@ -113,7 +113,7 @@ package struct ServerSearch: Sendable {
     func append(_ type: String, _ members: JSONValue = [:]) {
       var event = members
       event["type"] = .string(type)
-      ServerSentEventEncoder.append(name: type, data: event.encoded, to: &bytes)
+      ServerSentEventEncoder.append(ServerSentEvent(name: type, data: event.encoded), to: &bytes)
     }
     var start = message
     start["content"] = .array([])

@@ -26,11 +26,11 @@ package final class StreamClient {
 
   /// Sends a keep-alive whenever the stream has been idle for `interval`, until the response ends.
   package func startKeepAlive(every interval: Duration) {
-    var bytes = Self.encode(comment: "keep-alive")
+    var bytes = ServerSentEventEncoder.encode(comment: "keep-alive")
     // Only an event resets Codex's idle timer. OpenAI's SDKs would pass it on to their caller.
     if exchange.isFromCodex, endpoint == .responses {
-      ServerSentEventEncoder.append(
-        name: "keepalive", data: #"{"type":"keepalive"}"#.utf8, to: &bytes)
+      let event = ServerSentEvent(name: "keepalive", data: #"{"type":"keepalive"}"#)
+      ServerSentEventEncoder.append(event, to: &bytes)
     }
     exchange.keepAlive(with: ByteBuffer(bytes: bytes), every: TimeAmount(interval))
   }
@@ -40,27 +40,27 @@ package final class StreamClient {
   /// - Throws: `HTTPServerError` if the client has disconnected or stopped reading.
   package func send(_ events: [ServerSentEvent]) async throws {
     recordFirstEvent()
-    try await exchange.write(ByteBuffer(bytes: Self.encode(events)))
+    try await exchange.write(ByteBuffer(bytes: ServerSentEventEncoder.encode(events)))
   }
 
   /// Sends events if that needs no waiting. Otherwise it sends none and returns `false`.
   func trySend(_ events: [ServerSentEvent]) throws -> Bool {
     recordFirstEvent()
     guard exchange.isWritable else { return false }
-    try exchange.writeWithoutWaiting(Self.encode(events))
+    try exchange.writeWithoutWaiting(ServerSentEventEncoder.encode(events))
     return true
   }
 
   /// Sends a comment, which SDKs ignore. It suspends and throws as `send(_:)` does.
   package func send(comment: String) async throws {
-    try await exchange.write(ByteBuffer(bytes: Self.encode(comment: comment)))
+    try await exchange.write(ByteBuffer(bytes: ServerSentEventEncoder.encode(comment: comment)))
   }
 
   /// Encodes the last events for the caller to send. They can also be the first, for
   /// ``firstEventTime``.
   package func conclude(with end: StreamEnd) -> ByteBuffer {
     if end.failure == nil, !end.events.isEmpty { recordFirstEvent() }
-    return ByteBuffer(bytes: Self.encode(end.events))
+    return ByteBuffer(bytes: ServerSentEventEncoder.encode(end.events))
   }
 
   /// Returns the error event that ends a stream which has had only keep-alives.
@@ -68,24 +68,11 @@ package final class StreamClient {
     let event = ServerSentEvent(
       name: endpoint == .chat ? "" : "error",
       data: endpoint == .messages ? MessagesError(error).encoded() : error.error.encoded)
-    return ByteBuffer(bytes: Self.encode([event]))
+    return ByteBuffer(bytes: ServerSentEventEncoder.encode([event]))
   }
 
   private func recordFirstEvent() {
     if firstEventTime == nil { firstEventTime = SystemTime().now }
-  }
-
-  private static func encode(_ events: [ServerSentEvent]) -> [UInt8] {
-    var bytes: [UInt8] = []
-    bytes.reserveCapacity(events.reduce(0) { $0 + $1.data.count + $1.name.utf8.count + 32 })
-    for event in events { ServerSentEventEncoder.append(event, to: &bytes) }
-    return bytes
-  }
-
-  private static func encode(comment: String) -> [UInt8] {
-    var bytes: [UInt8] = []
-    ServerSentEventEncoder.appendComment(comment.utf8, to: &bytes)
-    return bytes
   }
 }
 

@@ -26,8 +26,8 @@ struct ServerSentEventBuilder: Sendable {
     } else if field.elementsEqual("id".utf8) {
       // The standard ignores an ID with a NUL, which a header could not carry.
       if !value.contains(0) { id = String(decoding: value, as: UTF8.self) }
-    } else if field.elementsEqual("retry".utf8) {
-      return Self.milliseconds(value)
+    } else if field.elementsEqual("retry".utf8), value.allSatisfy(\.isASCIIDigit) {
+      return Int(String(decoding: value, as: UTF8.self))
     }
     return nil
   }
@@ -39,15 +39,6 @@ struct ServerSentEventBuilder: Sendable {
     defer { name = "" }
     guard !data.isEmpty else { return nil }
     data.removeLast()
-    let event = ServerSentEvent(name: name, data: data, id: lastEventID)
-    data = []
-    return event
-  }
-
-  private static func milliseconds(_ value: UnsafeBufferPointer<UInt8>) -> Int? {
-    guard !value.isEmpty,
-      value.allSatisfy(\.isASCIIDigit)
-    else { return nil }
-    return Int(String(decoding: value, as: UTF8.self))
+    return ServerSentEvent(name: name, data: exchange(&data, with: []), id: lastEventID)
   }
 }

@@ -1,28 +1,33 @@
-/// Encodes a `text/event-stream` by appending to the caller's buffer.
+/// Encodes a `text/event-stream`.
 ///
 /// Line breaks are removed from names, and split data and comments into several lines.
 /// Untrusted text therefore cannot forge a field or an event.
 package enum ServerSentEventEncoder {
   package static let contentType = "text/event-stream"
 
+  /// Encodes events as ``append(_:to:)`` does.
+  package static func encode(_ events: [ServerSentEvent]) -> [UInt8] {
+    var output: [UInt8] = []
+    output.reserveCapacity(events.reduce(0) { $0 + $1.data.count + $1.name.utf8.count + 32 })
+    for event in events { append(event, to: &output) }
+    return output
+  }
+
+  /// Encodes a comment, which readers ignore. Send it only between events.
+  package static func encode(comment: String) -> [UInt8] {
+    var output: [UInt8] = []
+    appendLines(": ", Array(comment.utf8), to: &output)
+    return output
+  }
+
   /// Appends an event without its ID, because a client cannot resume the gateway's streams.
+  ///
+  /// An empty name is omitted. Each line of the data becomes a `data:` field, so readers see every
+  /// kind of line break as a line feed.
   package static func append(_ event: ServerSentEvent, to output: inout [UInt8]) {
-    append(name: event.name, data: event.data, to: &output)
-  }
-
-  /// Appends an event. An empty name is omitted. Each line of `data` becomes a `data:` field,
-  /// so readers see every kind of line break as a line feed.
-  package static func append(
-    name: String = "", data: some Collection<UInt8>, to output: inout [UInt8]
-  ) {
-    if !name.isEmpty { append(name: name, to: &output) }
-    appendLines("data: ", data, to: &output)
+    if !event.name.isEmpty { append(name: event.name, to: &output) }
+    appendLines("data: ", event.data, to: &output)
     output.append(UInt8(ascii: "\n"))
-  }
-
-  /// Appends a comment, which readers ignore. Call it only between events.
-  package static func appendComment(_ text: some Collection<UInt8>, to output: inout [UInt8]) {
-    appendLines(": ", text, to: &output)
   }
 
   private static func append(name: String, to output: inout [UInt8]) {
@@ -35,20 +40,8 @@ package enum ServerSentEventEncoder {
     output.append(UInt8(ascii: "\n"))
   }
 
-  private static func appendLines(
-    _ prefix: StaticString, _ text: some Collection<UInt8>, to output: inout [UInt8]
-  ) {
-    let isDone: Void? = text.withContiguousStorageIfAvailable {
-      appendLines(prefix, bytes: $0, to: &output)
-    }
-    if isDone == nil {
-      Array(text).withUnsafeBufferPointer { appendLines(prefix, bytes: $0, to: &output) }
-    }
-  }
-
-  private static func appendLines(
-    _ prefix: StaticString, bytes text: UnsafeBufferPointer<UInt8>, to output: inout [UInt8]
-  ) {
+  private static func appendLines(_ prefix: StaticString, _ text: [UInt8], to output: inout [UInt8])
+  {
     append(prefix, to: &output)
     let hasLineFeed = text.span.firstIndex(ofByte: UInt8(ascii: "\n")) != nil
     guard hasLineFeed || text.span.firstIndex(ofByte: UInt8(ascii: "\r")) != nil else {

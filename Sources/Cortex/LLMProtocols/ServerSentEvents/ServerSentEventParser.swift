@@ -109,8 +109,7 @@ package struct ServerSentEventParser: Sendable {
       isDroppingComment = false
       return
     }
-    var complete: [UInt8] = []
-    swap(&complete, &line)
+    let complete = exchange(&line, with: [])
     try complete.withUnsafeBufferPointer { bytes throws(ServerSentEventError) in
       try endLine(Bytes(bytes), receive)
     }

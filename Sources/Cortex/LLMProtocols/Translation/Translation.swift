@@ -26,9 +26,7 @@ package struct Translation: Sendable {
   package func translateToStream(_ root: JSONNode) throws(APIError) -> ([UInt8], UsageMeter.Reading)
   {
     var translator = makeStreamTranslator()
-    let events = translator.replay(try decode(root))
-    var body: [UInt8] = []
-    for event in events { ServerSentEventEncoder.append(event, to: &body) }
+    let body = ServerSentEventEncoder.encode(translator.replay(try decode(root)))
     return (body, translator.meter.reading(promptTokens: context.promptTokens))
   }
 

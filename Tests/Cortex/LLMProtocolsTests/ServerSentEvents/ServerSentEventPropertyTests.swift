@@ -34,7 +34,7 @@ import Testing
       for _ in 0..<Int.random(in: 0...6, using: &random) {
         switch Int.random(in: 0..<8, using: &random) {
         case 0:
-          ServerSentEventEncoder.appendComment("keep-alive".utf8, to: &output)
+          output += ServerSentEventEncoder.encode(comment: "keep-alive")
         case 1:
           output += "retry: 3000\n\n".utf8
           expected.append(.retry(milliseconds: 3000))
@@ -91,18 +91,19 @@ import Testing
       text { ServerSentEventEncoder.append(event, to: &$0) }
         == "event: error\ndata: {}\n\n")
     #expect(
-      text { ServerSentEventEncoder.append(data: "[DONE]".utf8, to: &$0) } == "data: [DONE]\n\n")
+      text { ServerSentEventEncoder.append(ServerSentEvent(data: "[DONE]"), to: &$0) }
+        == "data: [DONE]\n\n")
   }
 
   @Test func untrustedTextCannotForgeAField() {
     let forged = text {
       ServerSentEventEncoder.append(
-        name: "a\r\nid: 1\0", data: "b\r\nc\rd\n\ne".utf8, to: &$0)
+        ServerSentEvent(name: "a\r\nid: 1\0", data: "b\r\nc\rd\n\ne"), to: &$0)
     }
     #expect(
       forged
         == "event: aid: 1\ndata: b\ndata: c\ndata: d\ndata: \ndata: e\n\n")
-    let comment = text { ServerSentEventEncoder.appendComment("a\ndata: x".utf8, to: &$0) }
+    let comment = text { $0 = ServerSentEventEncoder.encode(comment: "a\ndata: x") }
     #expect(comment == ": a\n: data: x\n")
   }
 }

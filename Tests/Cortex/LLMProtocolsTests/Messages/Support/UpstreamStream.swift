@@ -45,9 +45,9 @@ struct UpstreamStream {
     var output: [UInt8] = []
     for (index, chunk) in chunks.enumerated() {
       if index.isMultiple(of: 5) {
-        ServerSentEventEncoder.appendComment("keep-alive".utf8, to: &output)
+        output += ServerSentEventEncoder.encode(comment: "keep-alive")
       }
-      ServerSentEventEncoder.append(data: chunk.utf8, to: &output)
+      ServerSentEventEncoder.append(ServerSentEvent(data: chunk), to: &output)
     }
     return output
   }
