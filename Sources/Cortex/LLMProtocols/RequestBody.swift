@@ -18,12 +18,7 @@ package struct RequestBody: Sendable {
 
   /// Returns a field of `parent`, or of the body if `parent` is nil.
   package func field(_ name: String, in parent: JSONNode? = nil) throws(APIError) -> JSONNode? {
-    do {
-      guard let value = try (parent ?? root).field(name), !value.isNull else { return nil }
-      return value
-    } catch {
-      throw .invalidJSON(error)
-    }
+    try RequestField(node: parent ?? root).field(name)?.node
   }
 
   /// Returns the requested model.

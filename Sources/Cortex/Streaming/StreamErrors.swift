@@ -3,26 +3,22 @@ package import LLMProtocols
 /// The ways in which a provider's stream can fail.
 extension ErrorObject {
   /// The provider sent something that is not a valid event.
-  package static let malformedStream = ErrorObject(
-    "The provider sent a malformed event.", type: "server_error",
-    code: "upstream_error")
+  package static let malformedStream =
+    APIError.badGateway("The provider sent a malformed event.").error
 
   /// The body ended before the final event.
-  package static let truncatedStream = ErrorObject(
-    "The provider's response was truncated.", type: "server_error", code: "upstream_error")
+  package static let truncatedStream =
+    APIError.badGateway("The provider's response was truncated.").error
 
   /// The provider sent an error event.
-  static let providerError = ErrorObject(
-    "The provider reported an error.", type: "server_error", code: "upstream_error")
+  static let providerError = APIError.badGateway("The provider reported an error.").error
 
   /// The provider sent an error event that blames the request.
   static let providerRejectedRequest = ErrorObject(
     "The provider refused the request.", type: "invalid_request_error")
 
   /// The idle timeout expired.
-  static let stalledStream = ErrorObject(
-    "The provider's response stalled.", type: "server_error",
-    code: "upstream_timeout")
+  static let stalledStream = APIError.gatewayTimeout("The provider's response stalled.").error
 }
 
 extension APIError {

@@ -46,10 +46,7 @@ struct PartQueue: Sendable {
   var hasToolCalls: Bool { !openedCalls.isEmpty }
 
   /// Returns and clears the pending events.
-  mutating func takeEvents() -> [ModelEvent] {
-    defer { events = [] }
-    return events
-  }
+  mutating func takeEvents() -> [ModelEvent] { exchange(&events, with: []) }
 
   /// Adds a fragment of text, refusal or reasoning.
   mutating func add(_ fragment: RawText, to kind: PartKind) throws(StreamDecodingError) {

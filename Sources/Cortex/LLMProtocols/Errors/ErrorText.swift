@@ -1,3 +1,5 @@
+import Core
+
 /// A provider's error message as lowercase words, so that it can be classified whatever its
 /// punctuation and word order.
 struct ErrorText {
@@ -7,15 +9,13 @@ struct ErrorText {
 
   init(_ message: String) {
     text = Self.withoutQuotedInput(message.lowercased())
-    words = text.utf8.split { !Self.isWordByte($0) }
+    words = text.utf8.split { !$0.isAlphanumeric(or: "_") }
       .map { String(decoding: $0, as: UTF8.self) }
   }
 
   /// Whether any of the phrases occurs. A phrase is lowercase words separated by spaces, and a word
   /// that ends in `*` is a prefix.
-  func has(_ phrases: String...) -> Bool { has(anyOf: phrases) }
-
-  func has(anyOf phrases: [String]) -> Bool {
+  func has(_ phrases: String...) -> Bool {
     phrases.contains { phrase in
       let wanted = phrase.split(separator: " ")
       return words.indices.dropLast(wanted.count - 1).contains { start in
@@ -56,13 +56,6 @@ struct ErrorText {
         let ends = piece.split(separator: "-").map { Int($0) }
         return ends.count <= 2 && !ends.contains(nil) ? ends.compactMap { $0 } : []
       }
-    }
-  }
-
-  private static func isWordByte(_ byte: UInt8) -> Bool {
-    switch Unicode.Scalar(byte) {
-    case "a"..."z", "0"..."9", "_": true
-    default: false
     }
   }
 

@@ -13,6 +13,9 @@ extension JSONValue {
     self = (try? JSONValue(parsing: writer.bytes, limits: .init(bytes: 64 << 20))) ?? .null
   }
 
+  /// The value as JSON, for a prompt.
+  var text: String { String(decoding: encoded, as: UTF8.self) }
+
   /// An object of the members that are not nil.
   static func compact(_ members: KeyValuePairs<String, JSONValue?>) -> JSONValue {
     var object = JSONObject()

@@ -9,13 +9,7 @@ package struct RawText: Sendable, Hashable {
 
   package init() {}
 
-  init(escaped bytes: [UInt8]) { self.bytes = bytes }
-
-  package init(_ text: String) {
-    var writer = JSONWriter(reserving: text.utf8.count + 2)
-    writer.string(text)
-    bytes = Array(writer.bytes.dropFirst().dropLast())
-  }
+  package init(_ text: String) { bytes = Array(JSONString(text).contents) }
 
   /// The contents of a string node. Other nodes are empty.
   init(_ string: JSONNode) { bytes = Array(string.rawContents) }

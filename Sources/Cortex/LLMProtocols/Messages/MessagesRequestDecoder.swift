@@ -166,9 +166,7 @@ struct MessagesRequestDecoder {
   private func mediaType(_ source: RequestField) throws(APIError) -> String {
     let field = try source.required("media_type")
     let type = try field.string()
-    let isPlain = type.allSatisfy {
-      $0.isASCII && ($0.isLetter || $0.isNumber || "/-+.".contains($0))
-    }
+    let isPlain = type.utf8.allSatisfy { $0.isAlphanumeric(or: "/-+.") }
     guard isPlain, !type.isEmpty else { throw field.typeMismatch("a media type") }
     return type
   }

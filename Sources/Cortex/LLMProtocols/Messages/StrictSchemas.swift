@@ -130,8 +130,3 @@ struct StrictSchemas {
       && children.allSatisfy { count($0, in: root, depth: depth + 1) }
   }
 }
-
-extension JSONValue {
-  /// The value as JSON, for a prompt.
-  var text: String { String(decoding: encoded, as: UTF8.self) }
-}

@@ -163,7 +163,7 @@ struct Refusal {
       return Diagnosis(quirks: [.minimumLimit(minimum, request.api)])
     }
     let suggestsNew = text.has(
-      anyOf: ["use", "by", "requires"].map { "\($0) max_completion_tokens" })
+      "use max_completion_tokens", "by max_completion_tokens", "requires max_completion_tokens")
     guard saysUnsupported || suggestsNew || text.has("instead") else { return .unrepairable }
     let sentNew = request["max_completion_tokens"] != nil
     let refusesOld = (suggestsNew || text.has("max_tokens")) && request["max_tokens"] != nil

@@ -48,21 +48,19 @@ struct ResponsesInputDecoder {
     case "function_call":
       try addCall(item, to: ToolName(item), arguments: item.required("arguments").text())
     case "custom_tool_call":
-      let input = try item.required("input").string()
-      try addCall(item, to: ToolName(item), arguments: Self.json(["input": .string(input)]))
+      let arguments: JSONValue = ["input": .string(try item.required("input").string())]
+      try addCall(item, to: ToolName(item), arguments: JSONString(arguments.text))
     case "function_call_output", "custom_tool_call_output":
       try addResult(item, content: content(item.required("output"), of: .user))
     case "tool_search_call":
       guard try Self.isClientSearch(item) else { return }
       let arguments = try item.required("arguments").value()
-      try addCall(
-        item, to: .toolSearch,
-        arguments: arguments.string.map { JSONString($0) } ?? Self.json(arguments))
+      try addCall(item, to: .toolSearch, arguments: JSONString(arguments.string ?? arguments.text))
     case "tool_search_output":
       let names = try tools.add(item.required("tools"))
       guard try Self.isClientSearch(item) else { return }
-      let result = Self.json(["loaded_tools": .array(names.map { .string($0) })])
-      try addResult(item, content: [.text(result)])
+      let result: JSONValue = ["loaded_tools": .array(names.map { .string($0) })]
+      try addResult(item, content: [.text(JSONString(result.text))])
     case "additional_tools": try tools.add(item.required("tools"))
     // The message that follows a search contains what the model learned from it.
     case "web_search_call": break
@@ -160,9 +158,5 @@ struct ResponsesInputDecoder {
   private static func isClientSearch(_ item: RequestField) throws(APIError) -> Bool {
     guard try item.field("call_id") != nil else { return false }
     return try item.field("execution")?.string() != "server"
-  }
-
-  private static func json(_ value: JSONValue) -> JSONString {
-    JSONString(String(decoding: value.encoded, as: UTF8.self))
   }
 }

@@ -47,7 +47,7 @@ package struct GenerationRequest: Sendable {
     isStreaming = try body.bool("stream") ?? false
     _ = try body.array("tools", atMost: limits.tools)
     if api == .messages {
-      let fields = RequestField(body: root)
+      let fields = RequestField(node: root)
       _ = try fields.required("model")
       try fields.required("messages").checkList(atMost: limits.messages)
       return
@@ -106,7 +106,7 @@ package struct GenerationRequest: Sendable {
     to provider: ModelAPI, model: String? = nil, identity: ResponseIdentity,
     limits: ModelLimits = ModelLimits(), quirks: ProviderQuirks = ProviderProfile.generic.quirks
   ) throws(APIError) -> (body: JSONDocument, translation: Translation) {
-    var request = try api.codec.decodeRequest(RequestField(body: root), limits: self.limits)
+    var request = try api.codec.decodeRequest(RequestField(node: root), limits: self.limits)
     guard request.messages.contains(where: { $0.role != .system || api != .messages }) else {
       let field = api == .responses ? "input" : "messages"
       throw .invalidRequest("\(field): at least one message is required", param: field)

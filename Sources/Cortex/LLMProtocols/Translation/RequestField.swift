@@ -5,18 +5,14 @@ import JSON
 struct RequestField {
   let node: JSONNode
 
-  /// The whole request, whose path is empty. It must be the root of its document.
-  init(body: JSONNode) { node = body }
-
-  private init(_ node: JSONNode) { self.node = node }
-
+  /// Empty for the whole request.
   var path: String { node.path.joined(separator: ".") }
 
   /// Returns a member, or nil if it is missing or null.
   func field(_ name: String) throws(APIError) -> RequestField? {
     do {
       guard let value = try node.field(name), !value.isNull else { return nil }
-      return RequestField(value)
+      return RequestField(node: value)
     } catch {
       throw .invalidJSON(error)
     }
@@ -93,7 +89,7 @@ struct RequestField {
 
   func elements(atMost limit: Int) throws(APIError) -> [RequestField] {
     try checkList(atMost: limit)
-    return node.elements.map { RequestField($0) }
+    return node.elements.map { RequestField(node: $0) }
   }
 
   /// Decodes a message's content, which is a string or a list of typed objects.

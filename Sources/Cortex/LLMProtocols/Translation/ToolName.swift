@@ -28,10 +28,7 @@ struct ToolName: Sendable, Hashable {
     let name = namespace.flatMap { $0 == "functions" ? nil : "\($0)__\(self.name)" } ?? name
     guard name.utf8.count > Self.maximumBytes else { return name }
     let suffix = "_" + name.shortHash(length: 16)
-    // Cut at a scalar boundary, because a grapheme cluster can be arbitrarily long.
-    var end = name.utf8.index(name.startIndex, offsetBy: Self.maximumBytes - suffix.utf8.count)
-    while end.samePosition(in: name.unicodeScalars) == nil { end = name.utf8.index(before: end) }
-    return name[..<end] + suffix
+    return name.prefix(bytes: Self.maximumBytes - suffix.utf8.count) + suffix
   }
 }
 

@@ -242,12 +242,11 @@ package final class RealtimeRelay: WebSocketRelay {
     case .server:
       guard !isClosing else { return }
       if providerPeer.hasClosed || clientPeer.hasClosed { return end() }
-      failure = "the provider ended the connection"
-      close(1011, "The provider ended the connection.")
+      fail(.server, "ended the connection")
     }
   }
 
-  /// Ends the session because a peer timed out.
+  /// Ends the session because a peer timed out or disconnected.
   private func fail(_ side: WebSocketSide, _ reason: String) {
     switch side {
     case .client:

@@ -39,7 +39,7 @@ import Testing
 
   private func decode(_ body: String) throws -> ModelRequest {
     try ResponsesCodec().decodeRequest(
-      RequestField(body: json(body)), limits: RequestLimits())
+      RequestField(node: json(body)), limits: RequestLimits())
   }
 
   private func input(for parts: [ModelMessage.Part]) throws -> [JSONValue] {
