@@ -1,4 +1,4 @@
-package import JSON
+import JSON
 
 /// Reads and writes the Realtime API server events that matter to the gateway
 /// (https://platform.openai.com/docs/api-reference/realtime-server-events).
@@ -9,11 +9,9 @@ package enum RealtimeEvent {
   ]
 
   /// Returns the usage that an event reports, if any. Most events carry audio and are not parsed.
-  package static func usage(
-    in event: [UInt8], limits: JSONDocument.Limits = .init(bytes: 16 << 20)
-  ) -> TokenUsage? {
+  package static func usage(in event: [UInt8]) -> TokenUsage? {
     guard usageEventTypes.contains(where: { event.contains(text: $0) }),
-      let root = try? JSONDocument(parsing: event, limits: limits).root,
+      let root = try? JSONDocument(parsing: event, limits: .init(bytes: 16 << 20)).root,
       let type = root.member("type")?.string, usageEventTypes.contains(type)
     else { return nil }
     let usage = root.member("response")?.member("usage") ?? root.member("usage")

@@ -83,14 +83,12 @@ package enum ChatStreamPayload: Sendable {
   case done
 
   /// Throws if the data is not `[DONE]`, an error or a JSON object.
-  package init(
-    parsing data: [UInt8], limits: JSONDocument.Limits = .init(bytes: 16 << 20)
-  ) throws(JSONError) {
+  package init(parsing data: [UInt8]) throws(JSONError) {
     if data.starts(with: "[DONE]".utf8) {
       self = .done
       return
     }
-    let root = try JSONDocument(parsing: data, limits: limits).root
+    let root = try JSONDocument(parsing: data, limits: .init(bytes: 16 << 20)).root
     if let error = ErrorObject(root) {
       self = .error(error)
       return

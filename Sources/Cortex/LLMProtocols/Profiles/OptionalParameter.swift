@@ -40,11 +40,6 @@ struct OptionalParameter {
     self.condition = condition
   }
 
-  init?(path: String) {
-    guard let parameter = Self.all.first(where: { $0.path == path }) else { return nil }
-    self = parameter
-  }
-
   /// The last member name of the path.
   var name: String { String(path.split(separator: ".").last ?? "") }
 

@@ -166,7 +166,8 @@ enum Quirk: Sendable, Hashable {
         id.utf8.count != 9 || !id.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber) }
       }
     case .unsupported(let path, let api):
-      if request.api == api { OptionalParameter(path: path)?.remove(from: &request) }
+      guard request.api == api else { return }
+      OptionalParameter.all.first { $0.path == path }?.remove(from: &request)
     case .temperatureOrTopP:
       if request.isTranslated, request["temperature"] != nil { request["top_p"] = nil }
     case .jsonModeNeedsSchema:

@@ -8,10 +8,8 @@ package struct ResponsesEvent: Sendable {
   package let type: String
 
   /// Throws if the input is neither a JSON object nor an error.
-  package init(
-    parsing data: [UInt8], limits: JSONDocument.Limits = .init(bytes: 64 << 20)
-  ) throws(JSONError) {
-    root = try JSONDocument(parsing: data, limits: limits).root
+  package init(parsing data: [UInt8]) throws(JSONError) {
+    root = try JSONDocument(parsing: data, limits: .init(bytes: 64 << 20)).root
     guard root.isObject || ErrorObject(root) != nil else {
       throw JSONError(.unexpectedByte(data.first ?? 0), at: root.offset)
     }

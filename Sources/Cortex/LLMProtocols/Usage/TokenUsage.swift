@@ -105,9 +105,8 @@ package struct TokenUsage: Sendable, Hashable {
   /// Finds the usage in a response body or event, at the top level or under `response`.
   ///
   /// Input without a `usage` key is not parsed, which skips most audio and embedding data.
-  package static func find(
-    in bytes: [UInt8], limits: JSONDocument.Limits = .init(bytes: 64 << 20, values: 1 << 22)
-  ) -> TokenUsage? {
+  package static func find(in bytes: [UInt8]) -> TokenUsage? {
+    let limits = JSONDocument.Limits(bytes: 64 << 20, values: 1 << 22)
     guard bytes.contains(text: "\"usage\""),
       let root = try? JSONDocument(parsing: bytes, limits: limits).root
     else { return nil }

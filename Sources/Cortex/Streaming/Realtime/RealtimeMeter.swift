@@ -26,7 +26,9 @@ package struct RealtimeMeter {
     if text.count == Self.maximumMessageBytes {
       if text.prefix(256).firstRange(of: "\"response.done\"".utf8) != nil { skippedEvents += 1 }
     } else if let tokens = RealtimeEvent.usage(in: text) {
-      count(tokens)
+      usage = (usage ?? TokenUsage()) + tokens
+      // A session has one response at a time.
+      unfinishedTokens = 0
     } else {
       unfinishedTokens += RealtimeEvent.generatedTokens(in: text)
     }
@@ -37,11 +39,5 @@ package struct RealtimeMeter {
     guard unfinishedTokens > 0 else { return usage.map { .init(usage: $0, isEstimate: false) } }
     let total = (usage ?? TokenUsage()) + TokenUsage(output: unfinishedTokens)
     return .init(usage: total, isEstimate: true)
-  }
-
-  private mutating func count(_ tokens: TokenUsage) {
-    usage = (usage ?? TokenUsage()) + tokens
-    // A session has one response at a time.
-    unfinishedTokens = 0
   }
 }
