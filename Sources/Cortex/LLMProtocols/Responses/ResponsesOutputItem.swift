@@ -59,27 +59,20 @@ struct ResponsesOutputItem: Sendable {
         "id": .string(id), "type": "reasoning", "summary": parts,
         "encrypted_content": signature.map { .string($0.carried) },
       ])
+    case .call(let callID, let tool) where tool.isToolSearch:
+      let arguments: JSONValue = (try? JSONValue(parsing: text.decoded)) ?? [:]
+      return [
+        "id": .string(id), "call_id": .string(callID), "status": .string(status),
+        "type": "tool_search_call", "execution": "client", "arguments": arguments,
+      ]
     case .call(let callID, let tool):
-      var call = JSONObject()
-      call["id"] = .string(id)
-      call["call_id"] = .string(callID)
-      call["status"] = .string(status)
-      if tool.isToolSearch {
-        call["type"] = "tool_search_call"
-        call["execution"] = "client"
-        call["arguments"] = (try? JSONValue(parsing: text.decoded)) ?? [:]
-        return .object(call)
-      }
-      call["name"] = .string(tool.name)
-      call["namespace"] = tool.namespace.map(JSONValue.string)
-      if tool.isCustom {
-        call["type"] = "custom_tool_call"
-        call["input"] = .string(customInput)
-      } else {
-        call["type"] = "function_call"
-        call["arguments"] = .string(text.decoded)
-      }
-      return .object(call)
+      let type = tool.isCustom ? "custom_tool_call" : "function_call"
+      let (field, input) = tool.isCustom ? ("input", customInput) : ("arguments", text.decoded)
+      return .compact([
+        "id": .string(id), "call_id": .string(callID), "status": .string(status),
+        "name": .string(tool.name), "namespace": tool.namespace.map(JSONValue.string),
+        "type": .string(type), field: .string(input),
+      ])
     }
   }
 }
