@@ -119,7 +119,7 @@ package final class AgentBrowser: Sendable {
     // A page that is just redirecting cannot be marked, but it can still be read.
     if let fragment { try? await marker.insert(at: fragment, in: page) }
     let content = try await page.accessibleText(options)
-    var text = content.text.withoutInvisibleCharacters
+    var text = content.text
     let section = fragment == nil ? nil : marker.remove(from: &text)
     if content.isTruncated { text += "\n[… there is more on the page …]" }
     return PageText(text: text, status: navigation?.status, section: section)

@@ -59,7 +59,7 @@ package final class BrowseTool: AgentTool {
     do {
       return try await act(action, arguments, progress)
     } catch let error as CDPError {
-      if [.crashed, .sessionEnded].contains(error.kind) { page.withLock { $0 = nil } }
+      page.withLock { if $0?.hasEnded == true { $0 = nil } }
       throw ToolError(error)
     }
   }
@@ -109,7 +109,7 @@ package final class BrowseTool: AgentTool {
   }
 
   private func openPage() async throws -> Page {
-    if let page = page.withLock({ $0 }) { return page }
+    if let page = page.withLock({ $0 }), !page.hasEnded { return page }
     let new = try await browser.browser().openPage()
     page.withLock { $0 = new }
     return new

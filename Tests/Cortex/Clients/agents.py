@@ -63,9 +63,13 @@ class Browsers(Process):
         if self.process.poll() is not None:
             return
         self.freeze()
+        self.kill_browsers()
+        super().kill()
+
+    def kill_browsers(self):
+        """The server must be frozen, so that its threads stay."""
         children = [int(child) for task in pathlib.Path(f"/proc/{self.process.pid}/task").iterdir()
                     for child in (task / "children").read_text().split()]
-        super().kill()
         for child in children:
             with contextlib.suppress(ProcessLookupError):
                 os.killpg(child, signal.SIGKILL)

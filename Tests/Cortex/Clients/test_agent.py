@@ -311,6 +311,23 @@ class LostBrowsers(AgentCase):
         self.assertNotIn(str(self.browsers.port), lost, "the browser's address is not revealed")
         self.assertIn("still here", page)
 
+    def test_opening_a_page_again_starts_a_new_browser(self):
+        def killing(request):
+            self.browsers.freeze()
+            self.browsers.kill_browsers()
+            self.browsers.resume()
+            return shapes.chat(None, tools=[("browse", '{"action": "read"}')])(request)
+
+        self.site.pages["/"] = "text/html", "<p>still here</p>"
+        self.call(("browse", {"action": "open", "url": self.site.url}))
+        self.provider.enqueue(killing)
+        self.call(("browse", {"action": "open", "url": self.site.url}))
+        self.provider.enqueue(shapes.chat("Done."))
+        self.assertEqual(self.agent().choices[0].message.content, "Done.")
+        _, lost, page = self.results(3)
+        self.assertIn("Browser error", lost)
+        self.assertIn("still here", page)
+
 
 class RemoteTools(AgentCase):
     """Tools of a server built with the official MCP SDK."""

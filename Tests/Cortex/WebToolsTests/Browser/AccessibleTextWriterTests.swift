@@ -28,13 +28,18 @@ import Testing
   }
 
   @Test func cyclicTreesTerminate() {
-    for role in ["generic", "row", "heading", "link", "LabelText", "code", "none"] {
+    for role in ["generic", "row", "heading", "link", "LabelText", "code", "none", "combobox"] {
       let nodes = [
         "0": Node(role: role, children: ["0", "0", "1"]),
         "1": Node(role: "StaticText", name: "x"),
       ]
       #expect(write(nodes).text.utf8.count <= 200_000)
     }
+  }
+
+  @Test(arguments: ["StaticText", "button", "link", "img", "textbox"])
+  func invisibleCharactersAreRemoved(role: String) {
+    #expect(write(["0": Node(role: role, name: "A c\u{E0049}a\u{202E}t")]).text.contains("A cat"))
   }
 
   @Test func outputNeverExceedsTheLimit() {

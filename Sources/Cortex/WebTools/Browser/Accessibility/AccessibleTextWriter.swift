@@ -42,7 +42,7 @@ struct AccessibleTextWriter {
   mutating func write(_ tree: AccessibilityTree) -> AccessibleText {
     write(tree, depth: 0)
     lines.endLine()
-    var text = lines.text
+    var text = lines.text.withoutInvisibleCharacters
     while text.last == "\n" { text.removeLast() }
     return AccessibleText(text: text, isTruncated: lines.isTruncated)
   }
@@ -227,7 +227,7 @@ struct AccessibleTextWriter {
     guard ["combobox", "listbox", "PopUpButton"].contains(node.role) else { return [] }
     var choices: [String] = []
     var rest = node.children[...]
-    while let id = rest.popFirst(), choices.count <= Self.maximumOptions {
+    while let id = rest.popFirst(), choices.count <= Self.maximumOptions, visits.begin() {
       guard let child = tree.nodes[id] else { continue }
       guard child.role == "option" else {
         rest.append(contentsOf: child.children)

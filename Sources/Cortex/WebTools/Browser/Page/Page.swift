@@ -50,6 +50,9 @@ final class Page: Sendable {
   /// The current URL. If loading failed, this is the requested URL.
   var url: String { monitor.activity.document.url }
 
+  /// Whether the page has crashed, was closed, or has lost its browser.
+  var hasEnded: Bool { monitor.activity.end != nil }
+
   /// The number of JavaScript dialogs that the page has opened.
   var dialogCount: Int { monitor.activity.dialogCount }
 
