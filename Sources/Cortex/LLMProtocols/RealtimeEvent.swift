@@ -8,14 +8,16 @@ package enum RealtimeEvent {
     "response.done", "conversation.item.input_audio_transcription.completed",
   ]
 
-  /// Returns the usage that an event reports, if any. Most events carry audio and are not parsed.
-  package static func usage(in event: [UInt8]) -> TokenUsage? {
+  /// Returns the usage that an event reports, if any, and whether it is that of a response. The
+  /// other kind, a transcription's, can arrive at any time. Most events carry audio and are not
+  /// parsed.
+  package static func usage(in event: [UInt8]) -> (tokens: TokenUsage, endsResponse: Bool)? {
     guard usageEventTypes.contains(where: { event.contains(text: $0) }),
       let root = try? JSONDocument(parsing: event, limits: .init(bytes: 16 << 20)).root,
       let type = root.member("type")?.string, usageEventTypes.contains(type)
     else { return nil }
     let usage = root.member("response")?.member("usage") ?? root.member("usage")
-    return usage.flatMap(TokenUsage.init)
+    return usage.flatMap(TokenUsage.init).map { ($0, type == "response.done") }
   }
 
   /// Estimates the output tokens in a response delta, and returns 0 for other events. It inspects

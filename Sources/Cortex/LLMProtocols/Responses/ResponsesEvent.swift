@@ -41,7 +41,7 @@ package struct ResponsesEvent: Sendable {
   /// only the provider can count it.
   package var delta: JSONNode? {
     guard type.hasSuffix(".delta"), !type.hasSuffix("audio.delta") else { return nil }
-    return root.member("delta").flatMap { $0.string == nil ? nil : $0 }
+    return root.member("delta").flatMap { $0.isString ? $0 : nil }
   }
 
   /// The error, if the response failed.

@@ -25,10 +25,10 @@ package struct RealtimeMeter {
     guard let text = messages.add(piece), !isBinary else { return }
     if text.count == Self.maximumMessageBytes {
       if text.prefix(256).firstRange(of: "\"response.done\"".utf8) != nil { skippedEvents += 1 }
-    } else if let tokens = RealtimeEvent.usage(in: text) {
+    } else if let (tokens, endsResponse) = RealtimeEvent.usage(in: text) {
       usage = (usage ?? TokenUsage()) + tokens
       // A session has one response at a time.
-      unfinishedTokens = 0
+      if endsResponse { unfinishedTokens = 0 }
     } else {
       unfinishedTokens += RealtimeEvent.generatedTokens(in: text)
     }

@@ -143,7 +143,7 @@ import Testing
   @Test func aRealtimeSessionIsCountedByItsResponses() {
     let done =
       #"{"event_id":"e","type":"response.done","response":{"usage":{"input_tokens":3,"output_tokens":4,"total_tokens":7}}}"#
-    #expect(RealtimeEvent.usage(in: bytes(done)) == TokenUsage(input: 3, output: 4))
+    #expect(RealtimeEvent.usage(in: bytes(done))?.tokens == TokenUsage(input: 3, output: 4))
     // "usage" occurs in the model's text, not as a field.
     let delta =
       #"{"type":"response.text.delta","delta":"response.done","usage":{"total_tokens":1}}"#

@@ -59,6 +59,19 @@ import WebSocket
     #expect(meter.reading?.usage.total == 29)
   }
 
+  @Test(arguments: 0...3)
+  func aTranscriptionDoesNotEndTheEstimate(position: Int) throws {
+    let delta = #"{"type":"response.output_text.delta","delta":"a"}"#
+    let transcription =
+      #"{"type":"conversation.item.input_audio_transcription.completed","#
+      + #""usage":{"input_tokens":5,"output_tokens":2,"total_tokens":7}}"#
+    var events = [delta, delta, delta]
+    events.insert(transcription, at: position)
+    var messages = ByteBuffer()
+    for event in events { messages.writeFrame(.text, event) }
+    #expect(try meter(messages, pieces: 1000).reading?.usage.total == 7 + 3)
+  }
+
   @Test func skipsOversizedMessages() throws {
     let long = String(repeating: "x", count: RealtimeMeter.maximumMessageBytes)
     var messages = ByteBuffer()
