@@ -7,7 +7,7 @@ package struct EtcdConfiguration: Sendable {
   /// TCP.
   package var tls: EtcdTLS?
   /// How long to wait for one member before the request is also sent to the next. A late response
-  /// still counts.
+  /// still counts. A login gets at least three seconds.
   package var attemptTimeout = Duration.milliseconds(500)
   /// The pause after every member has failed, such as during an election.
   package var retryInterval = Duration.milliseconds(50)

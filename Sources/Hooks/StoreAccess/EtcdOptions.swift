@@ -17,7 +17,8 @@ struct EtcdOptions: ParsableArguments, Sendable {
 
   @Option(
     "etcd-timeout", .duration(in: .milliseconds(1)...(.seconds(30))),
-    help: "How long to wait for one etcd member before also asking the next.")
+    help:
+      "How long to wait for one etcd member before also asking the next; for a login, at least 3s.")
   var timeout = defaultTimeout
 
   @Option(

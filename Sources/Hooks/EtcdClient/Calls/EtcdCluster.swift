@@ -10,9 +10,12 @@ import Synchronization
 final class EtcdCluster: Sendable {
   /// How long a watch is retried while no member responds.
   private static let watchRetryTimeout = Duration.seconds(30)
-  /// When a request is repeated at the earliest if there is no other member to try.
-  private static let singleMemberTimeout = Duration.seconds(3)
-  private static let authenticationTimeout = Duration.seconds(5)
+  /// When a request is repeated at the earliest if repeating it only adds to its member's load: if
+  /// there is no other member, or it is a login. Hashing a password is slow and cannot be cancelled,
+  /// so repeated logins can keep a busy cluster too slow for any of them to succeed.
+  private static let costlyRequestTimeout = Duration.seconds(3)
+  /// Long enough to get past two silent members, which a cluster of five tolerates.
+  private static let authenticationTimeout = costlyRequestTimeout * 3
 
   private let configuration: EtcdConfiguration
   /// One set of connections for each event loop, so that calls need no thread hop.
@@ -103,8 +106,7 @@ final class EtcdCluster: Sendable {
   /// An overdue attempt keeps running beside the next ones (a hedged request). Its member may be
   /// slow because the whole cluster is, and then no attempt that starts over would ever succeed.
   func call<Request: Message, Response: Message>(
-    _ method: MethodDescriptor, _ request: Request, timeout: Duration,
-    isAuthenticated: Bool = true
+    _ method: MethodDescriptor, _ request: Request, timeout: Duration
   ) async throws(EtcdError) -> CallResult<Response> {
     let endpoints = endpoints
     var log = AttemptLog(members: endpoints.map(\.name))
@@ -113,8 +115,7 @@ final class EtcdCluster: Sendable {
       do throws(EtcdError) {
         result = .success(
           try await firstResponse(
-            to: method, request, isAuthenticated: isAuthenticated, from: endpoints,
-            deadline: time.now + timeout, &group, &log))
+            to: method, request, from: endpoints, deadline: time.now + timeout, &group, &log))
       } catch {
         result = .failure(error)
       }
@@ -133,19 +134,19 @@ final class EtcdCluster: Sendable {
 
   /// Adds an attempt to `group` whenever the last one has failed or is overdue.
   private func firstResponse<Request: Message, Response: Message>(
-    to method: MethodDescriptor, _ request: Request, isAuthenticated: Bool,
-    from endpoints: [EtcdEndpoint], deadline: Duration,
-    _ group: inout TaskGroup<Event<Response>>, _ log: inout AttemptLog
+    to method: MethodDescriptor, _ request: Request, from endpoints: [EtcdEndpoint],
+    deadline: Duration, _ group: inout TaskGroup<Event<Response>>, _ log: inout AttemptLog
   ) async throws(EtcdError) -> Response {
+    let isLogin = request is Etcdserverpb_AuthenticateRequest
     var number = 0
     while true {
       for member in order(of: endpoints) {
         guard time.now < deadline else { throw EtcdError(.unavailable, "") }
-        let token = isAuthenticated ? try await authToken(within: deadline - time.now) : nil
+        let token = isLogin ? nil : try await authToken(within: deadline - time.now)
         let attempt = Attempt(number: number, member: member, token: token, start: time.now)
         number += 1
         let endpoint = endpoints[member]
-        let least = endpoints.count == 1 ? Self.singleMemberTimeout : .zero
+        let least = endpoints.count == 1 || isLogin ? Self.costlyRequestTimeout : .zero
         let due = attempt.start + max(configuration.attemptTimeout, least)
         group.addTask(executorPreference: endpoint.connection.executor) {
           .finished(attempt, await endpoint.connection.unaryCall(method, request, token: token))
@@ -304,8 +305,7 @@ final class EtcdCluster: Sendable {
     do throws(EtcdError) {
       let response: Etcdserverpb_AuthenticateResponse = try await call(
         Etcdserverpb_Auth.Method.Authenticate.descriptor, request,
-        timeout: Self.authenticationTimeout,
-        isAuthenticated: false
+        timeout: Self.authenticationTimeout
       ).response
       return .success(response.token)
     } catch {
