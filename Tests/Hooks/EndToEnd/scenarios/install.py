@@ -8,6 +8,8 @@ from case import container_status, require, scenario
 from installation import HOOKS, LOCK, STALE_SECONDS
 from workloads import EXPIRATION, LOCK_SIDECAR, application, deployment, lock, permit
 
+from .availability import expect_webhook_alerts, wait_for_webhook_alerts_to_resolve
+
 # The shortest expiration that is recommended with Leases, if a lock has no witness.
 LEASE_EXPIRATION = 60
 
@@ -166,6 +168,7 @@ def uninstall_and_install(case):
     cluster, hooks = case.cluster, case.cluster.hooks
     case.cleanup.callback(hooks.install)
     start_deployment(case, "before")
+    wait_for_webhook_alerts_to_resolve(case)
     expect_error(case, ["uninstall"], f"Deployment {case.namespace}/workload", f"Pod {case.namespace}/workload-")
     case.require_undisturbed(case.history("before").pods[0], key="before")
     hooks.make("uninstall", "FORCE=1")
@@ -177,6 +180,8 @@ def uninstall_and_install(case):
     # Only the webhook itself can reject this value.
     expect_error(case, ["install", "SET=exactlyOne.env.LOG_LEVEL=loud semaphore.enabled=false"], "loud", "debug")
     case.expect_refusal(words=[LOCK])
+    # No webhook has been ready since the uninstallation. The alerts take three minutes.
+    expect_webhook_alerts(case, timeout=240)
     hooks.make("uninstall")
 
     for node in cluster.nodes:
