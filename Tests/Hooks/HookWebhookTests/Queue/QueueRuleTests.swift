@@ -225,6 +225,18 @@ struct QueueRuleTests {
     try await expect(["first", "second", "first"], within: 10, in: cluster)
   }
 
+  @Test func aJobInBackOffIsToldThatItsPodHasEnded() async throws {
+    let cluster = try ModelCluster(limit: 1)
+    let first = ModelJob("first") { $0.seconds = 10 }
+    cluster.submit(first, ModelJob("second"))
+    try await cluster.run(seconds: 5)
+    first.failed = 2
+    try await cluster.evict(cluster.holders[0])
+    try await expect(["first", "second"], within: 36, in: cluster)
+    let event = try #require(cluster.events.last { $0.pod.name == "first" })
+    #expect(event.note.contains("Its last Pod has ended"))
+  }
+
   // MARK: Entries that cannot start
 
   @Test func aPausedJobIsPassedAtOnceAndIsTold() async throws {
