@@ -18,6 +18,7 @@ struct ClusterState: Sendable {
   /// Kept until a view has shown them.
   private var deletedPods: [NamespacedKey: [ManagedPod]] = [:]
   private var podsChangedAt: [NamespacedKey: Duration] = [:]
+  private var readyNodes: Set<String> = []
   private var unreadyNodes: Set<String> = []
   private var unreachableNodes: Set<String> = []
   private var limits = KeyLimits()
@@ -41,6 +42,7 @@ struct ClusterState: Sendable {
     view.deletedPods = deletedPods.removeValue(forKey: key) ?? []
     view.podsChangedAt = podsChangedAt[key]
     view.podsWithoutSidecar = podsWithoutSidecar[key]
+    view.readyNodes = readyNodes
     view.unreadyNodes = unreadyNodes
     view.deadNodes = unreachableNodes.count * 2 <= nodeCount ?? 0 ? unreachableNodes : []
     view.queue = queue[key]
@@ -174,7 +176,7 @@ struct ClusterState: Sendable {
     case .updated(let node, let old):
       if node.isReady == old?.isReady, node.isUnreachable == old?.isUnreachable { return }
       forgetNode(node.name)
-      if !node.isReady { unreadyNodes.insert(node.name) }
+      if node.isReady { readyNodes.insert(node.name) } else { unreadyNodes.insert(node.name) }
       if node.isUnreachable { unreachableNodes.insert(node.name) }
     case .deleted(let node): forgetNode(node.name)
     case .listed: return markAllKeys()
@@ -189,6 +191,7 @@ struct ClusterState: Sendable {
   }
 
   private mutating func forgetNode(_ name: String) {
+    readyNodes.remove(name)
     unreadyNodes.remove(name)
     unreachableNodes.remove(name)
   }

@@ -76,6 +76,8 @@ struct KeyView: Sendable {
   var deployments: [GuardedDeployment] = []
   /// Whether `guard off` has given the key to an unguarded Pod.
   var isGuardOff = false
+  /// The nodes that exist, and are not in ``unreadyNodes``.
+  var readyNodes: Set<String> = []
   /// The nodes whose kubelets do not report, or cannot run containers.
   var unreadyNodes: Set<String> = []
   /// The unreachable nodes. None if they are the majority, because the control plane is then more

@@ -53,6 +53,8 @@ struct ManagedPod: Sendable, Hashable {
   let hasHolderLabel: Bool
   let isBeingDeleted: Bool
   let isUnschedulable: Bool
+  /// Whether the default scheduler has yet to bind it or to refuse it.
+  let awaitsScheduler: Bool
   /// Whether it is not failing, and will run until it is deleted.
   let isPermanent: Bool
   /// How long its kubelet may take to stop it after its deletion.
@@ -97,6 +99,7 @@ struct ManagedPod: Sendable, Hashable {
     hasHolderLabel = try pod.label(identity.holderLabel) == "true"
     isBeingDeleted = pod.isBeingDeleted
     isUnschedulable = pod.node == nil && pod.isUnschedulable
+    awaitsScheduler = try pod.awaitsScheduler()
     gracePeriod = .seconds(
       min(try pod.gracePeriodSeconds(), SidecarSettings.gracePeriodRange.upperBound))
     controller = try pod.controller()

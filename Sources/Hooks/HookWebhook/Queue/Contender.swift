@@ -44,8 +44,6 @@ struct Contender {
   var isInOtherQueue: Bool {
     entry.kind == .job && !entry.isWaiting && entry.obstacle == .laterQueue
   }
-  /// False if its Pod names a node that does not exist, or is down.
-  var hasKubelet: Bool { pods.first?.hasStatus == true }
   var isWithdrawn: Bool { pods.contains { $0.condition == .withdrawn } }
 
   /// Whether it is a Job that can be suspended without harm, once its Pods are barred.
@@ -112,6 +110,16 @@ struct Contender {
     size = min(demand, entry.size <= room ? entry.size : 1)
   }
 
+  /// Whether the next step is up to a scheduler or a kubelet that exists. Their silence says nothing
+  /// about the entry: after an outage of the API server, their watches can take two minutes to resume.
+  func awaitsKubernetes(_ view: KeyView) -> Bool {
+    guard let pod = pods.first else { return false }
+    guard let node = pod.node else { return stage == .noNode && pod.awaitsScheduler }
+    guard stage == .noSidecar, !view.isStranded(pod) else { return false }
+    // The Nodes may not have been listed yet.
+    return view.readyNodes.contains(node) || pod.hasStatus
+  }
+
   /// Says why it has not come further.
   var complaint: String {
     switch stage {
@@ -120,9 +128,11 @@ struct Contender {
     case .noPod:
       entry.job?.hasEndedPods == true
         ? "Its last Pod has ended, and the next does not exist yet." : "It has no Pod."
+    case .noNode where pods.first?.awaitsScheduler == true: "The scheduler has not reacted."
     case .gated, .noNode: "Its Pod has no node, or has another scheduling gate."
     case .noSidecar:
-      hasKubelet ? "Its Pod has not started on its node." : "Its Pod's node does not respond."
+      pods.first?.hasStatus == true
+        ? "Its Pod has not started on its node." : "Its Pod's node does not respond."
     case .noGrant, .running: "Its Pod's sidecar has not acquired."
     case .failing: "Its application cannot run."
     }

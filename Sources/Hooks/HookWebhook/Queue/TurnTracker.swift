@@ -21,7 +21,7 @@ struct TurnTracker {
 
   /// How long an entry may stay in one stage. A node's resources become free a little after a permit.
   private static let stageTimeout = Duration.seconds(10)
-  /// The same while the Job controller lags, or a kubelet starts the Pod without complaint.
+  /// The same while it waits for the Job controller, the scheduler or a kubelet, and has no warning.
   private static let slowTimeout = Duration.seconds(120)
   /// How long a Job keeps its turn while none of its Pods runs. The Job controller waits for 10 seconds
   /// after a Pod's failure, and for 20 after the second.
@@ -74,11 +74,11 @@ struct TurnTracker {
       guard isLate, !next.isStuck, stage != .gated, stage != .running, now >= next.nextLookup
       else { continue }
       lookups += 1
-      if lookups > Self.lookupsPerDecision, stage == .noSidecar { continue }
+      if lookups > Self.lookupsPerDecision, contender.awaitsKubernetes(view) { continue }
       let warning = lookups <= Self.lookupsPerDecision ? try contender.warning(view) : nil
       next.nextLookup = now + Self.stageTimeout / 5
       // Only its Events tell a Pod that lacks a volume from one whose image is on its way.
-      let isStarting = stage == .noSidecar && contender.hasKubelet && warning == nil
+      let isStarting = contender.awaitsKubernetes(view) && warning == nil
       if isStarting, now < next.since + Self.slowTimeout { continue }
       next.isStuck = true
       let note = "Others go first. \(contender.complaint)" + (warning.map { " \($0)" } ?? "")

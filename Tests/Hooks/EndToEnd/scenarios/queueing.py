@@ -7,6 +7,8 @@ from case import has_condition, require, scenario
 from installation import SEMAPHORE
 from workloads import FOLDER, KEY, LABELS, SEMAPHORE_DOMAIN, application, beat_script, container, job, lock, pod, shell
 
+from .evictions import fault
+
 GPU = "example.com/gpu"
 # The longest time for which a Job that cannot start may delay those behind it.
 BROKEN_SECONDS = 15
@@ -241,6 +243,21 @@ def jobs_without_their_node_or_secret_delay_the_next_briefly(case):
     broken = [job_with(case, "node", application(), lock(), nodeName="missing"),
               job_with(case, "secret", application(env=secret), lock())]
     return expect_brief_delay(case, broken, lock())[1]
+
+
+@scenario(limit=240, alone=True)
+def jobs_keep_their_order_while_a_kubelet_lags(case):
+    """The node stays ready, as it does while its kubelet's watch backs off after an outage of the API server."""
+    on_node = {"kubernetes.io/hostname": case.holder_node}
+    names = ["first", "second", "third"]
+    with fault(case, "stop the kubelet", case.cluster.stop_kubelet, case.cluster.start_kubelet):
+        case.apply(*(job_with(case, name, application("--lifetime 1"), lock(), nodeSelector=on_node) for name in names))
+        case.sleep(25)
+    wait_for_completion(case, timeout=120)
+    require(jobs_that_ran(case) == names, f"the order was {jobs_that_ran(case)}")
+    blamed = [each["involvedObject"]["name"] for each in case.list("events") if each["reason"] == "CannotStart"]
+    require(not blamed, f"{blamed} lost their turns")
+    return "all 3 Complete in order, after 25 s without their kubelet"
 
 
 @scenario(limit=300)

@@ -67,6 +67,14 @@ import Testing
     #expect(view(nodeCount: nodeCount).unreadyNodes.count == 2)
   }
 
+  @Test mutating func aNodeIsReadyUntilItFailsOrIsDeleted() {
+    state.setLeader(since: .zero)
+    for name in ["healthy", "failed", "deleted"] { setNode(name, isUnreachable: false) }
+    setNode("failed", isUnreachable: true)
+    state.apply(.deleted(KubernetesNode(name: "deleted", isUnreachable: false)), isWatched: true)
+    #expect(view().readyNodes == ["healthy"])
+  }
+
   @Test func whatIsKeptOfAPodDoesNotGrowWithIt() throws {
     let long = JSONValue.string(String(repeating: "x", count: 20_000))
     let identity = WatchedPods.identity

@@ -3,7 +3,7 @@ import Testing
 
 @Suite("Queue: random histories")
 struct QueueHistoryTests {
-  /// By default, 22 histories are tried. With `SOAK` set, as in `make soak`, there are 2,000.
+  /// By default, 23 histories are tried. With `SOAK` set, as in `make soak`, there are 2,050.
   private static let isThorough = ProcessEnvironment.current["SOAK"] != nil
 
   private func expectNoViolation(_ mishaps: Set<QueueHistory.Mishap>, seeds: Range<UInt64>)

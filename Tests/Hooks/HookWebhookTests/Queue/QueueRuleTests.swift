@@ -276,6 +276,49 @@ struct QueueRuleTests {
     try await expect(["slow", "last"], within: 85, in: cluster)
   }
 
+  @Test(arguments: [0.0, 25, 110], [0.0, 25, 110])
+  func jobsKeepTheirOrderWhileKubernetesCatchesUp(scheduler: Double, kubelet: Double) async throws {
+    let cluster = try ModelCluster(limit: 1)
+    cluster.schedulerResumesAt = scheduler
+    cluster.kubeletResumesAt = kubelet
+    jobs("a", "b", "c", "d", in: cluster)
+    try await expect(["a", "b", "c", "d"], within: 140, in: cluster)
+    #expect(cluster.jobs.map(\.resumptions) == [1, 1, 1, 1])
+  }
+
+  @Test(arguments: [(Double.infinity, 0.0), (0, .infinity)])
+  func aJobThatKubernetesNeverSeesGivesWayAfterTwoMinutes(scheduler: Double, kubelet: Double)
+    async throws
+  {
+    let cluster = try ModelCluster(limit: 1)
+    cluster.schedulerResumesAt = scheduler
+    cluster.kubeletResumesAt = kubelet
+    jobs("first", "second", in: cluster)
+    try await cluster.run(seconds: 125)
+    #expect(cluster.jobs.map(\.resumptions) == [1, 1])
+    #expect(cluster.reasons(of: "first").contains("CannotStart"))
+  }
+
+  @Test(arguments: [false, true])
+  func aJobGivesWayOnceItsNodeIsNotReady(hasStatus: Bool) async throws {
+    let cluster = try ModelCluster(limit: 1)
+    cluster.kubeletResumesAt = hasStatus ? 0 : .infinity
+    cluster.submit(ModelJob("first") { $0.startSeconds = .infinity }, ModelJob("second"))
+    try await cluster.run(seconds: 50)
+    #expect(cluster.jobs.map(\.resumptions) == [1, 0])
+    cluster.isNodeReady = false
+    try await cluster.run(seconds: 3)
+    #expect(cluster.jobs.map(\.resumptions) == [1, 1])
+  }
+
+  @Test(arguments: [ModelJob.Defect.noScheduler, .noKubelet])
+  func aJobWithoutItsSchedulerOrNodeDelaysTheNextBriefly(defect: ModelJob.Defect) async throws {
+    let cluster = try ModelCluster(limit: 1)
+    jobs("broken", defect: defect, in: cluster)
+    jobs("good", in: cluster)
+    try await expect(["good"], within: 15, in: cluster)
+  }
+
   @Test(arguments: [5.0, 10.5])
   func aJobThatTheOtherHookSuspendsAgainGetsNoSecondTurn(seconds: Double) async throws {
     let cluster = try ModelCluster(limit: nil)

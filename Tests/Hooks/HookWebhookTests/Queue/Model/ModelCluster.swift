@@ -21,10 +21,15 @@ final class ModelCluster {
   var random: SeededRandom
   /// How long the Job controller takes to see a change of `suspend`.
   var controllerLag = 0.0
+  /// Until when the scheduler sees no new Pods, as after an outage of the API server.
+  var schedulerResumesAt = 0.0
+  /// The same for the kubelet. Its node stays ready.
+  var kubeletResumesAt = 0.0
   /// How likely the webhook's cache misses a change for one more moment.
   var staleness = 0.0
   /// Whether the store orders its waiters as etcd does.
   var ignoresArrivals = false
+  var isNodeReady = true
   var hasLateNode = false
   var queue = QueueSnapshot()
   var events: [PodEvent] = []
@@ -57,6 +62,10 @@ final class ModelCluster {
     queue.setPriorityClass("urgent", to: try PriorityClass(urgent))
   }
 
+  /// Whether the Job controller, the scheduler or the kubelet is behind.
+  var isLagging: Bool {
+    now < max(schedulerResumesAt, kubeletResumesAt) || jobs.contains { !$0.unseen.isEmpty }
+  }
   var holders: [ModelPod] { pods.filter { $0.token != nil } }
   func pods(of job: ModelJob) -> [ModelPod] {
     pods.filter { $0.job === job && $0.phase < .succeeded }
@@ -184,7 +193,7 @@ final class ModelCluster {
       if patch["spec"] != nil { set(pod, to: .unscheduled) }
       if let condition = labels?[identity.conditionLabel], condition.string != pod.condition {
         pod.condition = condition.string
-        let lag = pod.phase >= .creating ? Double.random(in: 0...8, using: &random) : 0
+        let lag = pod.phase >= .bound ? Double.random(in: 0...8, using: &random) : 0
         pod.conditionShownAt = pod.condition == nil ? .infinity : now + lag
       }
       touch(pod)
@@ -193,7 +202,7 @@ final class ModelCluster {
 
   func warning(about name: String) -> String? {
     let defect = jobs.first { $0.name == name }?.defect ?? pods.first { $0.name == name }?.defect
-    return defect == .noKubelet ? nil : defect.map { "\($0)" }
+    return defect == .noKubelet || defect == .noScheduler ? nil : defect.map { "\($0)" }
   }
 
   // MARK: The webhook
@@ -210,6 +219,7 @@ final class ModelCluster {
       view.pods += changed.filter { name in !pods.contains { $0.name == name } }.compactMap {
         cachedPods[$0]
       }
+      if isNodeReady { view.readyNodes = ["node"] } else { view.unreadyNodes = ["node"] }
       view.queue = queue[Self.key]
       var next = leader
       try await next.reconcile(view, in: self)
@@ -307,9 +317,13 @@ final class ModelCluster {
     case .gated, .succeeded: break
     case .unscheduled:
       if pod.defect == .unschedulable || pod.defect == .needsNode && !hasLateNode { return }
-      set(pod, to: .creating)
+      if pod.defect == .noScheduler || now < schedulerResumesAt { return }
+      set(pod, to: .bound)
+      fallthrough
+    case .bound:
+      if pod.defect != .noKubelet, now >= kubeletResumesAt { set(pod, to: .creating) }
     case .creating:
-      if pod.defect == .noVolume || pod.defect == .noKubelet { return }
+      if pod.defect == .noVolume { return }
       if now >= pod.since + (pod.job?.startSeconds ?? 1) { set(pod, to: .waiting) }
     case .waiting:
       // A sidecar that has seen its bar waits until that is lifted.

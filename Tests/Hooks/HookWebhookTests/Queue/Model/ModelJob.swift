@@ -7,6 +7,9 @@ final class ModelJob {
   enum Defect: CaseIterable {
     case noServiceAccount
     case unschedulable
+    /// It names a scheduler that does not exist.
+    case noScheduler
+    /// It names a node that does not exist.
     case noKubelet
     case noVolume
     case wrongImage

@@ -7,6 +7,8 @@ final class ModelPod {
   enum Phase: Comparable {
     case gated
     case unscheduled
+    /// Bound to a node, whose kubelet has not seen it yet.
+    case bound
     /// On its node, where the sidecar has not started yet.
     case creating
     case waiting
@@ -74,16 +76,17 @@ final class ModelPod {
       "containers": [["name": "app", "command": [.string(identity.supervisorPath)]]],
     ]
     spec["schedulingGates"] = phase == .gated ? [["name": .string(identity.queueLabel)]] : nil
-    spec["nodeName"] = phase >= .creating ? "node" : nil
+    spec["schedulerName"] = defect == .noScheduler ? "missing" : "default-scheduler"
+    if phase >= .bound { spec["nodeName"] = defect == .noKubelet ? "missing" : "node" }
     return ["metadata": metadata, "spec": spec, "status": status(sidecar: identity.containerName)]
   }
 
   private func status(sidecar name: String) -> JSONValue {
-    if phase == .creating, defect != .noKubelet {
+    if phase == .creating {
       return ["initContainerStatuses": [WatchedPods.Report.unstarted.status(name)]]
     }
     guard phase >= .waiting else {
-      let isStuck = phase == .unscheduled && defect != nil
+      let isStuck = phase == .unscheduled && defect != nil && defect != .noScheduler
       return ["conditions": isStuck ? [["type": "PodScheduled", "reason": "Unschedulable"]] : []]
     }
     let application: WatchedPods.Report = phase >= .exited ? .terminated(0) : .running

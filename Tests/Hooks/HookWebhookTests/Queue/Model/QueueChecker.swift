@@ -82,7 +82,7 @@ struct QueueChecker {
       $1.defect == nil && $1.isSuspended && $1.otherLabels.isEmpty
     }
     guard let first = waiting.min(by: { Self.rank($0.1, at: $0.0) < Self.rank($1.1, at: $1.0) })?.1,
-      cluster.jobs.allSatisfy(\.unseen.isEmpty),
+      !cluster.isLagging,
       cluster.pods.allSatisfy({ $0.job != nil || $0.phase == .succeeded })
     else { return }
     // A holder whose image cannot be pulled counts as idle, and a Job that keeps its turn does not.

@@ -4,7 +4,7 @@ import TestSupport
 struct QueueHistory {
   enum Mishap: CaseIterable {
     case pausedJobs, brokenJobs, lateNode, refusedUpdates, evictions, severalPods
-    case changedLimits, leaderChanges, lag, otherPods
+    case changedLimits, leaderChanges, lag, otherPods, stalledWatches
   }
 
   let seed: UInt64
@@ -61,7 +61,7 @@ struct QueueHistory {
     job.hasOldSidecar = chance(.lag, oneIn: 10)
     let rarity = mishaps.count > 1 ? 4 : 1
     let broken: [ModelJob.Defect] = [
-      .noServiceAccount, .unschedulable, .noKubelet, .noVolume, .wrongImage,
+      .noServiceAccount, .unschedulable, .noScheduler, .noKubelet, .noVolume, .wrongImage,
     ]
     if chance(.pausedJobs, oneIn: 3 * rarity) { job.defect = .paused }
     if chance(.refusedUpdates, oneIn: 2 * rarity) { job.defect = .immutable }
@@ -91,6 +91,9 @@ struct QueueHistory {
     case .otherPods:
       cluster.deploy(
         "pod\(cluster.now)-\(cluster.pods.count)", seconds: .random(in: 1...20, using: &random))
+    case .stalledWatches where !cluster.isLagging:
+      cluster.schedulerResumesAt = cluster.now + .random(in: 0...100, using: &random)
+      cluster.kubeletResumesAt = cluster.now + .random(in: 0...100, using: &random)
     default: break
     }
   }
