@@ -201,7 +201,10 @@ final class ModelCluster {
   }
 
   func warning(about name: String) -> String? {
-    let defect = jobs.first { $0.name == name }?.defect ?? pods.first { $0.name == name }?.defect
+    let pod = pods.first { $0.name == name }
+    let defect = jobs.first { $0.name == name }?.defect ?? pod?.defect
+    // The rules do not ask for the scheduler's warnings about a Pod that has a node.
+    if let pod, defect == .needsNode, pod.phase >= .bound { return nil }
     return defect == .noKubelet || defect == .noScheduler ? nil : defect.map { "\($0)" }
   }
 
