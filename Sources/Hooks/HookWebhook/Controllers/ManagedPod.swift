@@ -55,6 +55,8 @@ struct ManagedPod: Sendable, Hashable {
   let isUnschedulable: Bool
   /// Whether the default scheduler has yet to bind it or to refuse it.
   let awaitsScheduler: Bool
+  /// Whether it ends when its application succeeds, as a Job's Pod does.
+  let canComplete: Bool
   /// Whether it is not failing, and will run until it is deleted.
   let isPermanent: Bool
   /// How long its kubelet may take to stop it after its deletion.
@@ -142,6 +144,7 @@ struct ManagedPod: Sendable, Hashable {
     isWithdrawable =
       settings?.isWithdrawable == true
       && (isSidecarRunning || !pod.containers.contains { $0.state == .running })
+    canComplete = !pod.restartsAlways
     isPermanent = pod.restartsAlways && !pod.isBeingDeleted && !pod.hasStopped && !isFailing
     condition = try pod.label(identity.conditionLabel).flatMap(PodCondition.init)
     eviction = try Self.eviction(of: pod, identity)

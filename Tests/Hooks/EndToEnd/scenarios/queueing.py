@@ -85,9 +85,10 @@ def resumed_jobs(case, *other_namespaces):
     """Returns their names in the order in which they were resumed.
 
     The Job controller's workers write their Events in any order, but each Event has the version of its resumed Job.
+    It sends no `Resumed` for a Job whose suspension it has not stored yet, so this reads the creation of each Job's only Pod.
     """
     events = [event for namespace in (case.namespace, *other_namespaces) for event in case.cluster.list("events", namespace)]
-    jobs = [event["involvedObject"] for event in events if event["reason"] == "Resumed"]
+    jobs = [event["involvedObject"] for event in events if event["reason"] == "SuccessfulCreate"]
     return [each["name"] for each in sorted(jobs, key=lambda each: int(each["resourceVersion"]))]
 
 
@@ -258,6 +259,32 @@ def jobs_keep_their_order_while_a_kubelet_lags(case):
     blamed = [each["involvedObject"]["name"] for each in case.list("events") if each["reason"] == "CannotStart"]
     require(not blamed, f"{blamed} lost their turns")
     return "all 3 Complete in order, after 25 s without their kubelet"
+
+
+@scenario(limit=240, alone=True)
+def jobs_complete_on_a_healthy_node_that_counts_as_unreachable(case):
+    """The node controller sets this taint if its watches resume late after an outage of the API server."""
+    names = ["first", "second", "third", "fourth"]
+    for name in names:
+        lasting = lasting_job(case, name, lock(name))
+        lasting["spec"]["template"]["spec"]["nodeSelector"] = {"kubernetes.io/hostname": case.holder_node}
+        case.apply(lasting)
+    case.wait("the Jobs to run", lambda: len(jobs_that_ran(case)) == len(names))
+    case.sleep(15)  # A new leader evicts nothing.
+
+    def taint(node):
+        # This can conflict with the node controller, which removes the taint every five seconds.
+        case.cluster.kubectl("taint", "node", node, "node.kubernetes.io/unreachable:NoExecute", "--overwrite", check=False)
+
+    def have_ended():
+        taint(case.holder_node)
+        return all(has_condition(each, "Complete") or has_condition(each, "Failed") for each in case.list("jobs"))
+
+    with fault(case, "taint the node", taint, lambda _: None):
+        finish(case)
+        case.wait("the Jobs to end", have_ended, interval=0.2)
+    wait_for_completion(case, timeout=10)
+    return "all 4 Complete"
 
 
 @scenario(limit=300)

@@ -6,9 +6,13 @@ import PodContract
 /// Kubernetes waits five minutes, because the Pods may still be running. An expired lock shows that the
 /// supervisor has stopped the application. A Pod that still renews its lock, or its place in the wait
 /// queue, has lost only its kubelet, and stays.
+///
+/// A Pod also gives up its lock when it completes, and an eviction would then fail its Job or repeat its
+/// work. A healthy node can count as unreachable for minutes after an outage of the API server. So the
+/// kubelet of such a Pod first gets time to report a success.
 struct EvictionRule: KeyRule {
-  /// How long a new leader evicts nothing. After an outage of the control plane all locks in Leases
-  /// have expired, and sidecars and kubelets need time to report back.
+  /// How long sidecars and kubelets get to report back. A new leader evicts nothing for this time,
+  /// because all locks in Leases have expired after an outage of the control plane.
   static let settlingTime = Duration.seconds(15)
   private static let interval = Duration.seconds(2)
   private static let retryInterval = Duration.seconds(5)
@@ -16,6 +20,8 @@ struct EvictionRule: KeyRule {
   private static let wakeDelay = Duration.seconds(1)
 
   private var dueAt = Duration.zero
+  /// Since when the store has not known each candidate, by UID.
+  private var absentSince: [String: Duration] = [:]
   /// When each Pod was last evicted or orphaned, by UID.
   private var triedAt: [String: Duration] = [:]
   /// The controller of the last such Pod.
@@ -29,6 +35,7 @@ struct EvictionRule: KeyRule {
       wakes[owner] = nil
     }
     let candidates = view.pods.filter { isEvictable($0, view) || isOrphanable($0, view) }
+    if candidates.isEmpty { absentSince = [:] }
     guard !candidates.isEmpty, decision.hasReached(dueAt, now: view.now) else { return decision }
     dueAt = view.now + Self.interval
     decision.decideAgain(at: dueAt)
@@ -36,11 +43,12 @@ struct EvictionRule: KeyRule {
     guard decision.actions.isEmpty, let record = try view.record(allowsCached: false) else {
       return decision
     }
-    let isSettled = view.leaderSince.map { view.now - $0 >= Self.settlingTime } ?? false
+    let absent = candidates.filter { record.role(of: $0) == .absent }
+    let known = exchange(&absentSince, with: [:])
+    for uid in absent.map(\.reference.uid) { absentSince[uid] = known[uid] ?? view.now }
     triedAt = triedAt.filter { view.now - $1 < Self.retryInterval }
-    let due = candidates.first {
-      triedAt[$0.reference.uid] == nil && record.role(of: $0) == .absent
-        && (isSettled || !isEvictable($0, view))
+    let due = absent.first {
+      triedAt[$0.reference.uid] == nil && (isSettled($0, view) || !isEvictable($0, view))
     }
     guard let pod = due else { return decision }
     // Each Pod gets a read of its own.
@@ -59,11 +67,17 @@ struct EvictionRule: KeyRule {
     if case .orphan = action, let lastOwner { wakes[lastOwner] = now + Self.wakeDelay }
   }
 
+  private func isSettled(_ pod: ManagedPod, _ view: KeyView) -> Bool {
+    let since = pod.canComplete ? absentSince[pod.reference.uid] : view.leaderSince
+    return since.map { view.now - $0 >= Self.settlingTime } ?? false
+  }
+
   /// A permit does not stop its application when it expires. An eviction that fails halfway would erase
   /// the condition of a deferred Pod.
   private func isEvictable(_ pod: ManagedPod, _ view: KeyView) -> Bool {
     view.resource == .lock && view.isOnDeadNode(pod) && pod.eviction != .never
       && pod.stage != .stopped && pod.condition != .deferred
+      && !(pod.canComplete && pod.application == .succeeded)
   }
 
   /// A Deployment with the strategy `Recreate` waits for its old Pods, and one on a dead node never

@@ -50,6 +50,40 @@ import Testing
     #expect(runner.queries.count == 2)
   }
 
+  private func pod(restartPolicy: String, application: WatchedPods.Report) throws -> ManagedPod {
+    try pod(controller: restartPolicy == "Always" ? "ReplicaSet" : "Job") {
+      let command: JSONValue = [.string(WatchedPods.identity.supervisorPath)]
+      $0["spec"]?["restartPolicy"] = .string(restartPolicy)
+      $0["spec"]?["containers"] = [["name": "app", "command": command]]
+      $0["status"]?["containerStatuses"] = [application.status("app")]
+    }
+  }
+
+  @Test(arguments: ["Never", "OnFailure"], 0..<15)
+  func aPodThatReleasesItsLockAndReportsSuccessIsSpared(policy: String, lag: Int) throws {
+    var runner = runner(try pod(restartPolicy: policy, application: .running))
+    runner.record = KeyRecord(held: ["a"])
+    #expect(runner.run(until: 59) == [])
+    runner.record = KeyRecord(held: [])
+    #expect(runner.run(until: 60 + Double(lag)) == [])
+    runner.view.pods = [try pod(restartPolicy: policy, application: .terminated(0))]
+    #expect(runner.run(until: 300) == [])
+  }
+
+  @Test func aJobsPodIsEvictedOnceItsKubeletHasHadTimeSinceItLastHeldTheLock() throws {
+    var runner = runner(try pod(restartPolicy: "Never", application: .running))
+    #expect(runner.run(until: 9) == [])
+    runner.record = KeyRecord(held: ["a"])
+    #expect(runner.run(until: 59) == [])
+    runner.record = KeyRecord(held: [])
+    #expect(runner.run(until: 77) == ["76: evict a"])
+  }
+
+  @Test func aSuccessDoesNotSpareAPodThatAlwaysRestarts() throws {
+    var runner = runner(try pod(restartPolicy: "Always", application: .terminated(0)))
+    #expect(runner.decide(at: 20) == ["force out a"])
+  }
+
   @Test func neitherADeferredPodNorOneWithAPermitIsEvicted() throws {
     var deferred = runner(try .running(holds: false, condition: .deferred))
     #expect(deferred.run(until: 60) == [])
