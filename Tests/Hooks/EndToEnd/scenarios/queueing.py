@@ -261,6 +261,19 @@ def jobs_keep_their_order_while_a_kubelet_lags(case):
     return "all 3 Complete in order, after 25 s without their kubelet"
 
 
+@scenario(limit=360, alone=True)
+def job_that_has_not_started_survives_a_kubelet_outage(case):
+    nodes = {"first": case.holder_node, "second": case.standby_node}
+    with fault(case, "stop the kubelet", case.cluster.stop_kubelet, case.cluster.start_kubelet):
+        case.apply(*(job_with(case, name, application("--lifetime 1"), lock(), nodeSelector={"kubernetes.io/hostname": node})
+                     for name, node in nodes.items()))
+        case.wait("the second Job to go first", lambda: jobs_that_ran(case) == ["second"], timeout=90)
+        case.sleep(40)  # The webhook would have evicted the first Job's Pod by then.
+    wait_for_completion(case, timeout=120)
+    require(jobs_that_ran(case) == ["second", "first"], f"the order was {jobs_that_ran(case)}")
+    return "the next Job went first, and both are Complete without a retry"
+
+
 @scenario(limit=240, alone=True)
 def jobs_complete_on_a_healthy_node_that_counts_as_unreachable(case):
     """The node controller sets this taint if its watches resume late after an outage of the API server."""

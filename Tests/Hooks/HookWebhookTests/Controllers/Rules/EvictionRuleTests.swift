@@ -79,8 +79,15 @@ import Testing
     #expect(runner.run(until: 77) == ["76: evict a"])
   }
 
-  @Test func aSuccessDoesNotSpareAPodThatAlwaysRestarts() throws {
-    var runner = runner(try pod(restartPolicy: "Always", application: .terminated(0)))
+  @Test(arguments: ["Never", "OnFailure"])
+  func aJobsPodThatHasNotStartedIsSpared(policy: String) throws {
+    var runner = runner(try pod(restartPolicy: policy, application: .unstarted))
+    #expect(runner.run(until: 300) == [])
+  }
+
+  @Test(arguments: [WatchedPods.Report.unstarted, .terminated(0)])
+  func aPodThatAlwaysRestartsIsEvictedInAnyState(application: WatchedPods.Report) throws {
+    var runner = runner(try pod(restartPolicy: "Always", application: application))
     #expect(runner.decide(at: 20) == ["force out a"])
   }
 
