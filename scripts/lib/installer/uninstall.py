@@ -101,7 +101,7 @@ def _restore_strategies(hooks: list):
                     patch = {"metadata": {"annotations": {name: None}},
                              "spec": {"strategy": json.loads(saved)} if is_replaced else {}}
                     kubectl("patch", "--type=merge", f"--patch={json.dumps(patch)}", objects=[deployment])
-                    print(f"{describe(deployment)} has its original strategy again.")
+                    print(f"{describe(deployment)} has its owner's strategy again.")
                 except (Failure, ValueError) as error:
                     print(f"{describe(deployment)} keeps the webhook's strategy; set it to {saved} yourself: {error}")
 

@@ -18,7 +18,7 @@ import Synchronization
 ///    waits, ``EvictionRule`` deletes the Pod. It forces that for a ReplicaSet's Pod without attached
 ///    volumes, and with the annotation `force-delete`. It evicts nothing while most nodes are unreachable
 ///    or in a leader's first 15 seconds. It leaves bare and deferred Pods, those that tolerate the node for
-///    over five minutes, a Job's that has not started or has succeeded, and a StatefulSet's unless it may
+///    over five minutes, a Job's that has no status or has succeeded, and a StatefulSet's unless it may
 ///    force them.
 /// 5. Kubernetes deletes the other Pods when their tolerations end. If one is still in the store five
 ///    seconds after its grace period or its forced deletion, ``NoticeRule`` tells it to stop, and ends its

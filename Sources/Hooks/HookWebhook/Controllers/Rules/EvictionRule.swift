@@ -8,8 +8,8 @@ import PodContract
 /// queue, has lost only its kubelet, and stays.
 ///
 /// An eviction counts as a failure of a Job, and a healthy node can count as unreachable after an outage
-/// of the API server. So a Pod that can complete is evicted only if its application has been interrupted:
-/// not before that has started, and not until its kubelet has had time to report a success.
+/// of the API server. So a Pod that can complete is evicted only if its application may have been
+/// interrupted: its kubelet has seen it, and has had time to report a success.
 struct EvictionRule: KeyRule {
   /// How long sidecars and kubelets get to report back. A new leader evicts nothing for this time,
   /// because all locks in Leases have expired after an outage of the control plane.
@@ -77,7 +77,7 @@ struct EvictionRule: KeyRule {
   private func isEvictable(_ pod: ManagedPod, _ view: KeyView) -> Bool {
     view.resource == .lock && view.isOnDeadNode(pod) && pod.eviction != .never
       && pod.stage != .stopped && pod.condition != .deferred
-      && !(pod.canComplete && [.absent, .succeeded].contains(pod.application))
+      && (!pod.canComplete || pod.hasStatus && pod.application != .succeeded)
   }
 
   /// A Deployment with the strategy `Recreate` waits for its old Pods, and one on a dead node never

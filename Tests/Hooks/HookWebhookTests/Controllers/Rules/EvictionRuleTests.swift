@@ -80,9 +80,16 @@ import Testing
   }
 
   @Test(arguments: ["Never", "OnFailure"])
-  func aJobsPodThatHasNotStartedIsSpared(policy: String) throws {
-    var runner = runner(try pod(restartPolicy: policy, application: .unstarted))
-    #expect(runner.run(until: 300) == [])
+  func aJobsPodIsSparedUntilItsKubeletHasSeenIt(policy: String) throws {
+    var runner = runner(
+      try pod(controller: "Job") {
+        $0["spec"]?["restartPolicy"] = .string(policy)
+        $0["status"] = ["phase": "Pending"]
+      })
+    #expect(runner.run(until: 100) == [])
+    // Its application may have started since this status.
+    runner.view.pods = [try pod(restartPolicy: policy, application: .unstarted)]
+    #expect(runner.run(until: 117) == ["116: evict a"])
   }
 
   @Test(arguments: [WatchedPods.Report.unstarted, .terminated(0)])
