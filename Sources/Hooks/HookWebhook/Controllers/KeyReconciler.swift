@@ -83,6 +83,7 @@ final class KeyReconciler: Sendable {
   func reconcile(_ key: NamespacedKey) async -> Duration? {
     var pass = Pass(view: cache.takeView(of: key))
     pass.view.issuer = queries.issuer
+    pass.view.domain = queries.identity.domain
     var memory = memories.withLock { $0.removeValue(forKey: key) } ?? Memory()
     if memory.leader.since != pass.view.leaderSince {
       memory.leader = LeaderRules(since: pass.view.leaderSince)

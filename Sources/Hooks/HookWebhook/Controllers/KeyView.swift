@@ -62,6 +62,8 @@ struct KeyView: Sendable {
   var unixMilliseconds = 0
   /// Nil unless this replica is the leader. Other replicas only look after ``suspects``.
   var leaderSince: Duration?
+  /// The hook's domain, in which the names of its webhook entries end.
+  var domain = ""
 
   var pods: [ManagedPod] = []
   /// The last states of the Pods that have left the watch since the previous view. A Pod also leaves

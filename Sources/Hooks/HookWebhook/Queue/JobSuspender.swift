@@ -19,7 +19,7 @@ struct JobSuspender {
   ///
   /// - Parameter hasJustRun: Whether one of its Pods has held the key. Its status may not show that yet.
   func actions(
-    for contender: Contender, isOvertaken: Bool, hasJustRun: Bool, _ view: KeyView
+    for contender: Contender, mustWait: Bool, hasJustRun: Bool, _ view: KeyView
   ) throws(KeyView.Query) -> [KeyAction] {
     let (entry, pods) = (contender.entry, contender.pods)
     guard let job = entry.job, !job.isStarted else {
@@ -27,7 +27,7 @@ struct JobSuspender {
       return pods.filter { $0.condition == .withdrawn }.map { .setCondition($0.reference, nil) }
     }
     if contender.hasRun { return job.isSuspended ? [] : [.setState(entry, .started)] }
-    guard isOvertaken || contender.isWithdrawn, contender.canBeSuspended, !hasJustRun,
+    guard mustWait || contender.isWithdrawn, contender.canBeSuspended, !hasJustRun,
       !pods.contains(where: view.isStranded)
     else { return [] }
     let unlabeled = pods.filter { $0.condition != .withdrawn }

@@ -61,9 +61,10 @@ struct QueueRule: KeyRule {
     let survivor = hopeful.first { $0.stage == .noNode && $0.entry.job != nil } ?? hopeful.first
     for contender in contenders where !tracker.isRefused(contender.entry) {
       let hasRoom = plan.shares[contender.uid].map { $0 > 0 } ?? (contender.uid == survivor?.uid)
-      let isOvertaken = contender.demand > 0 && !hasRoom
+      // One that awaits the hook keeps its place. It is suspended only to restart its deadline.
+      let mustWait = contender.demand > 0 && !hasRoom || tracker.awaitsHook(contender)
       decision.actions += try suspender.actions(
-        for: contender, isOvertaken: isOvertaken, hasJustRun: tracker.hasJustRun(contender), view)
+        for: contender, mustWait: mustWait, hasJustRun: tracker.hasJustRun(contender), view)
     }
     decision.actions += suspender.renewNotices(view)
     for entry in queue.entries.values where entry.isWaiting && !tracker.isRefused(entry) {

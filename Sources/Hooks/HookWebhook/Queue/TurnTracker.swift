@@ -12,6 +12,8 @@ struct TurnTracker {
     var ranAt: Duration?
     /// Whether it has stayed in its stage for too long.
     var isStuck = false
+    /// Whether it gets no Pod because the API server cannot reach this hook.
+    var awaitsHook = false
     var nextLookup = Duration.zero
 
     func hasJustRun(now: Duration) -> Bool {
@@ -23,6 +25,9 @@ struct TurnTracker {
   private static let stageTimeout = Duration.seconds(10)
   /// The same while it waits for the Job controller, the scheduler or a kubelet, and has no warning.
   private static let slowTimeout = Duration.seconds(120)
+  /// How long the order is kept while the API server cannot reach this hook. There is a limit, because
+  /// Kubernetes drops frequent Events, and so a Job's last warning can be out of date.
+  private static let outageTimeout = Duration.seconds(300)
   /// How long a Job keeps its turn while none of its Pods runs. The Job controller waits for 10 seconds
   /// after a Pod's failure, and for 20 after the second.
   private static let gapTimeout = Duration.seconds(30)
@@ -32,6 +37,8 @@ struct TurnTracker {
   /// By UID.
   private(set) var delays: [String: QueueDelay] = [:]
   private var progress: [String: Progress] = [:]
+  /// When the API server first failed to reach this hook, unless a Job has got a Pod since.
+  private var outageSince: Duration?
   /// The time of the last ``track(_:_:)``.
   private var now = Duration.zero
 
@@ -47,6 +54,7 @@ struct TurnTracker {
         known[uid] ?? Progress(stage: stage, since: now, ranAt: contender.hasRun ? now : nil)
       if stage == .running || next.stage == .running { next.ranAt = now }
       defer { progress[uid] = next }
+      if next.stage <= .noPod, stage > .noPod { outageSince = nil }
       if contender.isInOtherQueue, next.stage > .otherQueue {
         // The other hook has suspended it again, so this attempt has failed.
         let note = "Others go first. The other hook has suspended it again."
@@ -80,6 +88,8 @@ struct TurnTracker {
       // Only its Events tell a Pod that lacks a volume from one whose image is on its way.
       let isStarting = contender.awaitsKubernetes(view) && warning == nil
       if isStarting, now < next.since + Self.slowTimeout { continue }
+      next.awaitsHook = stage == .noPod && !contender.hasRun && isOutage(warning, view)
+      if next.awaitsHook { continue }
       next.isStuck = true
       let note = "Others go first. \(contender.complaint)" + (warning.map { " \($0)" } ?? "")
       delays[uid] = QueueDelay(at: stage, note: note, after: delays[uid], view)
@@ -100,6 +110,9 @@ struct TurnTracker {
   }
 
   func isStuck(_ contender: Contender) -> Bool { progress[contender.uid]?.isStuck == true }
+
+  /// Whether it keeps its turn without a Pod, because no other Job could get one either.
+  func awaitsHook(_ contender: Contender) -> Bool { progress[contender.uid]?.awaitsHook == true }
 
   /// Whether it is still where it got stuck.
   func isTrying(_ contender: Contender) -> Bool {
@@ -123,6 +136,15 @@ struct TurnTracker {
     let uid = (view.queue?.job(of: entry) ?? entry).reference.uid
     let note = "The queue may not update it: \(reason.truncated(toBytes: 512))"
     delays[uid] = QueueDelay(at: nil, note: note, after: delays[uid], view)
+  }
+
+  /// Whether a Job's warning shows that this hook is unreachable, and has not been for too long.
+  private mutating func isOutage(_ warning: String?, _ view: KeyView) -> Bool {
+    let failedCall = #"failed calling webhook "fail-closed.\#(view.domain)""#
+    guard warning?.contains(failedCall) ?? (outageSince != nil) else { return false }
+    let since = outageSince ?? now
+    outageSince = since
+    return now < since + Self.outageTimeout
   }
 
   private func refusal(of entry: QueueEntry) -> QueueDelay? {

@@ -4,7 +4,7 @@ import json
 import time
 
 from case import has_condition, require, scenario
-from installation import SEMAPHORE
+from installation import LOCK, SEMAPHORE
 from workloads import FOLDER, KEY, LABELS, SEMAPHORE_DOMAIN, application, beat_script, container, job, lock, pod, shell
 
 from .evictions import fault
@@ -259,6 +259,28 @@ def jobs_keep_their_order_while_a_kubelet_lags(case):
     blamed = [each["involvedObject"]["name"] for each in case.list("events") if each["reason"] == "CannotStart"]
     require(not blamed, f"{blamed} lost their turns")
     return "all 3 Complete in order, after 25 s without their kubelet"
+
+
+@scenario(limit=300, alone=True)
+def jobs_keep_their_order_while_the_hook_is_unreachable(case):
+    """Its Service has no endpoints, as when the nodes count as unready after an outage of the API server."""
+    def select(value):
+        case.cluster.kubectl("patch", "service", LOCK, f"--namespace={LOCK}",
+                             f"--patch={json.dumps({'spec': {'selector': {'example.com/missing': value}}})}")
+
+    case.apply(lasting_job(case, "lasting", lock()))
+    case.wait_for_heartbeat()
+    names = ["first", "second", "third", "fourth", "fifth"]
+    case.apply(*(named_job(case, name, 1, lock(), {"activeDeadlineSeconds": 30}) for name in names))
+    case.cleanup.callback(select, None)
+    select("true")
+    finish(case)
+    wait_for_warnings(case, "FailedCreate", {"first": "failed calling webhook"})
+    case.sleep(35)
+    select(None)
+    wait_for_completion(case, timeout=120)
+    require(jobs_that_ran(case) == ["lasting", *names], f"the order was {jobs_that_ran(case)}")
+    return "all 5 Complete in order, after an outage that was longer than their deadlines"
 
 
 @scenario(limit=360, alone=True)

@@ -3,7 +3,7 @@ import Testing
 
 @Suite("Queue: random histories")
 struct QueueHistoryTests {
-  /// By default, 23 histories are tried. With `SOAK` set, as in `make soak`, there are 2,050.
+  /// By default, 24 histories are tried. With `SOAK` set, as in `make soak`, there are 2,100.
   private static let isThorough = ProcessEnvironment.current["SOAK"] != nil
 
   private func expectNoViolation(_ mishaps: Set<QueueHistory.Mishap>, seeds: Range<UInt64>)

@@ -299,6 +299,28 @@ struct QueueRuleTests {
     #expect(cluster.reasons(of: "first").contains("CannotStart"))
   }
 
+  @Test(arguments: [1, 2], [15.0, 25, 140, 290])
+  func jobsKeepTheirOrderWhileTheHookIsUnreachable(limit: Int, seconds: Double) async throws {
+    let cluster = try ModelCluster(limit: limit)
+    cluster.webhookResumesAt = seconds
+    jobs("a", "b", "c", "d", in: cluster)
+    try await cluster.run(seconds: seconds - 1)
+    #expect(cluster.jobs.dropFirst(limit).allSatisfy { $0.resumptions == 0 })
+    // Each resumption restarts the deadline.
+    #expect(cluster.jobs[0].resumptions > Int(seconds / 15))
+    try await expect(["a", "b", "c", "d"], within: 30, in: cluster)
+  }
+
+  @Test(arguments: [(false, 15.0), (true, 330)])
+  func aJobWhoseLastWarningIsAFailedCallGivesWay(isThisHook: Bool, seconds: Double) async throws {
+    let cluster = try ModelCluster(limit: 1)
+    let hook = isThisHook ? cluster.identity : .exactlyOne(variant: nil)
+    jobs("broken", defect: .noServiceAccount, in: cluster)
+    cluster.jobs[0].lastWarning = ModelCluster.failedCall(to: hook)
+    jobs("good", in: cluster)
+    #expect(try await cluster.run(within: seconds) { cluster.starts == ["good"] })
+  }
+
   @Test(arguments: [false, true])
   func aJobGivesWayOnceItsNodeIsNotReady(hasStatus: Bool) async throws {
     let cluster = try ModelCluster(limit: 1)

@@ -25,6 +25,8 @@ final class ModelCluster {
   var schedulerResumesAt = 0.0
   /// The same for the kubelet. Its node stays ready.
   var kubeletResumesAt = 0.0
+  /// Until when the API server cannot reach the webhook, and so refuses new Pods.
+  var webhookResumesAt = 0.0
   /// How likely the webhook's cache misses a change for one more moment.
   var staleness = 0.0
   /// Whether the store orders its waiters as etcd does.
@@ -62,9 +64,10 @@ final class ModelCluster {
     queue.setPriorityClass("urgent", to: try PriorityClass(urgent))
   }
 
-  /// Whether the Job controller, the scheduler or the kubelet is behind.
+  /// Whether the Job controller, the scheduler or the kubelet is behind, or the webhook is unreachable.
   var isLagging: Bool {
-    now < max(schedulerResumesAt, kubeletResumesAt) || jobs.contains { !$0.unseen.isEmpty }
+    now < max(schedulerResumesAt, kubeletResumesAt, webhookResumesAt)
+      || jobs.contains { !$0.unseen.isEmpty }
   }
   var holders: [ModelPod] { pods.filter { $0.token != nil } }
   func pods(of job: ModelJob) -> [ModelPod] {
@@ -200,9 +203,18 @@ final class ModelCluster {
     }
   }
 
+  static func failedCall(to hook: HookIdentity) -> String {
+    """
+    Error creating: Internal error occurred: failed calling webhook "fail-closed.\(hook.domain)": \
+    failed to call webhook: no endpoints available for service
+    """
+  }
+
   func warning(about name: String) -> String? {
     let pod = pods.first { $0.name == name }
-    let defect = jobs.first { $0.name == name }?.defect ?? pod?.defect
+    let job = jobs.first { $0.name == name }
+    if let warning = job?.lastWarning { return warning }
+    let defect = job?.defect ?? pod?.defect
     // The rules do not ask for the scheduler's warnings about a Pod that has a node.
     if let pod, defect == .needsNode, pod.phase >= .bound { return nil }
     return defect == .noKubelet || defect == .noScheduler ? nil : defect.map { "\($0)" }
@@ -218,6 +230,7 @@ final class ModelCluster {
       var view = KeyView(
         key: Self.key, resource: store.resource, now: time.now,
         leaderSince: time.now - .seconds(now - electedAt))
+      view.domain = identity.domain
       view.pods = pods.compactMap { cachedPods[$0.name] }
       view.pods += changed.filter { name in !pods.contains { $0.name == name } }.compactMap {
         cachedPods[$0]
@@ -286,7 +299,11 @@ final class ModelCluster {
       for _ in stride(
         from: active.count, to: min(job.parallelism, job.completions - succeeded), by: 1)
       {
-        create(ModelPod("\(job.name)-\(version)", of: job))
+        if now < webhookResumesAt {
+          job.lastWarning = Self.failedCall(to: identity)
+        } else {
+          create(ModelPod("\(job.name)-\(version)", of: job))
+        }
       }
     }
     // A status that rests on an old version is refused.

@@ -4,7 +4,7 @@ import TestSupport
 struct QueueHistory {
   enum Mishap: CaseIterable {
     case pausedJobs, brokenJobs, lateNode, refusedUpdates, evictions, severalPods
-    case changedLimits, leaderChanges, lag, otherPods, stalledWatches
+    case changedLimits, leaderChanges, lag, otherPods, stalledWatches, unreachableHook
   }
 
   let seed: UInt64
@@ -94,6 +94,8 @@ struct QueueHistory {
     case .stalledWatches where !cluster.isLagging:
       cluster.schedulerResumesAt = cluster.now + .random(in: 0...100, using: &random)
       cluster.kubeletResumesAt = cluster.now + .random(in: 0...100, using: &random)
+    case .unreachableHook where cluster.webhookResumesAt == 0:
+      cluster.webhookResumesAt = cluster.now + .random(in: 0...200, using: &random)
     default: break
     }
   }
