@@ -18,9 +18,11 @@ package struct QueuedJob: Sendable, Equatable {
   package let hasStartTime: Bool
   /// Whether its label is ``QueueState/started``.
   package let isStarted: Bool
-  package let hasEndedPods: Bool
+  package let hasFailedPods: Bool
   /// False if its Pods name their node or are standbys.
   package let hasGatedPods: Bool
+
+  package var hasEndedPods: Bool { finishedCount > 0 || hasFailedPods }
 
   /// The Pods of an Indexed Job may need each other, so they start together if they can.
   var size: Int { min(parallelism, isIndexed ? max(completions ?? 1, 1) : 1) }
@@ -37,7 +39,7 @@ package struct QueuedJob: Sendable, Equatable {
     finishedCount = (try count("status", "succeeded") ?? 0) + Self.count(ofIndexes: failedIndexes)
     activeCount = try count("status", "active") ?? 0
     isIndexed = try job.field("spec", "completionMode")?.string == "Indexed"
-    hasEndedPods = try finishedCount + (count("status", "failed") ?? 0) > 0
+    hasFailedPods = try count("status", "failed") ?? 0 > 0
     let state = try job.field("metadata", "labels", identity.queueLabel)?.string
     isStarted = state == QueueState.started.rawValue
     hasStartTime = try job.field("status", "startTime")?.string != nil

@@ -25,7 +25,7 @@ struct TurnTracker {
   private static let stageTimeout = Duration.seconds(10)
   /// The same while it waits for the Job controller, the scheduler or a kubelet, and has no warning.
   private static let slowTimeout = Duration.seconds(120)
-  /// How long the order is kept while the API server cannot reach this hook. There is a limit, because
+  /// How long a Job keeps its turn while the API server cannot reach this hook. There is a limit, because
   /// Kubernetes drops frequent Events, and so a Job's last warning can be out of date.
   private static let outageTimeout = Duration.seconds(300)
   /// How long a Job keeps its turn while none of its Pods runs. The Job controller waits for 10 seconds
@@ -37,8 +37,8 @@ struct TurnTracker {
   /// By UID.
   private(set) var delays: [String: QueueDelay] = [:]
   private var progress: [String: Progress] = [:]
-  /// When the API server first failed to reach this hook, unless a Job has got a Pod since.
-  private var outageSince: Duration?
+  /// When each Job first awaited this hook, by UID. This outlasts its suspensions.
+  private var outageSince: [String: Duration] = [:]
   /// The time of the last ``track(_:_:)``.
   private var now = Duration.zero
 
@@ -46,6 +46,7 @@ struct TurnTracker {
   mutating func track(_ contenders: [Contender], _ view: KeyView) throws(KeyView.Query) {
     now = view.now
     delays = delays.filter { view.queue?.entries[$0.key] != nil }
+    outageSince = outageSince.filter { view.queue?.entries[$0.key] != nil }
     let known = exchange(&progress, with: [:])
     var lookups = 0
     for contender in contenders where contender.demand > 0 {
@@ -54,7 +55,7 @@ struct TurnTracker {
         known[uid] ?? Progress(stage: stage, since: now, ranAt: contender.hasRun ? now : nil)
       if stage == .running || next.stage == .running { next.ranAt = now }
       defer { progress[uid] = next }
-      if next.stage <= .noPod, stage > .noPod { outageSince = nil }
+      if stage == .running { outageSince[uid] = nil }
       if contender.isInOtherQueue, next.stage > .otherQueue {
         // The other hook has suspended it again, so this attempt has failed.
         let note = "Others go first. The other hook has suspended it again."
@@ -82,13 +83,14 @@ struct TurnTracker {
       guard isLate, !next.isStuck, stage != .gated, stage != .running, now >= next.nextLookup
       else { continue }
       lookups += 1
-      if lookups > Self.lookupsPerDecision, contender.awaitsKubernetes(view) { continue }
+      let mayWait = contender.awaitsKubernetes(view) || !outageSince.isEmpty
+      if lookups > Self.lookupsPerDecision, mayWait { continue }
       let warning = lookups <= Self.lookupsPerDecision ? try contender.warning(view) : nil
       next.nextLookup = now + Self.stageTimeout / 5
       // Only its Events tell a Pod that lacks a volume from one whose image is on its way.
       let isStarting = contender.awaitsKubernetes(view) && warning == nil
       if isStarting, now < next.since + Self.slowTimeout { continue }
-      next.awaitsHook = stage == .noPod && !contender.hasRun && isOutage(warning, view)
+      next.awaitsHook = contender.lacksHook(warning, view) && excuse(uid)
       if next.awaitsHook { continue }
       next.isStuck = true
       let note = "Others go first. \(contender.complaint)" + (warning.map { " \($0)" } ?? "")
@@ -138,13 +140,13 @@ struct TurnTracker {
     delays[uid] = QueueDelay(at: nil, note: note, after: delays[uid], view)
   }
 
-  /// Whether a Job's warning shows that this hook is unreachable, and has not been for too long.
-  private mutating func isOutage(_ warning: String?, _ view: KeyView) -> Bool {
-    let failedCall = #"failed calling webhook "fail-closed.\#(view.domain)""#
-    guard warning?.contains(failedCall) ?? (outageSince != nil) else { return false }
-    let since = outageSince ?? now
-    outageSince = since
-    return now < since + Self.outageTimeout
+  /// Lets a Job that gets no Pod keep its place, and returns false if it has had its time.
+  private mutating func excuse(_ uid: String) -> Bool {
+    let since = outageSince[uid] ?? now
+    outageSince[uid] = since
+    guard now < since + Self.outageTimeout else { return false }
+    delays[uid] = nil
+    return true
   }
 
   private func refusal(of entry: QueueEntry) -> QueueDelay? {

@@ -4,7 +4,7 @@ import json
 import time
 
 from case import has_condition, require, scenario
-from installation import LOCK, SEMAPHORE
+from installation import SEMAPHORE
 from workloads import FOLDER, KEY, LABELS, SEMAPHORE_DOMAIN, application, beat_script, container, job, lock, pod, shell
 
 from .evictions import fault
@@ -265,15 +265,19 @@ def jobs_keep_their_order_while_a_kubelet_lags(case):
 def jobs_keep_their_order_while_the_hook_is_unreachable(case):
     """Its Service has no endpoints, as when the nodes count as unready after an outage of the API server."""
     def select(value):
-        case.cluster.kubectl("patch", "service", LOCK, f"--namespace={LOCK}",
+        case.cluster.kubectl("patch", "service", SEMAPHORE, f"--namespace={SEMAPHORE}",
                              f"--patch={json.dumps({'spec': {'selector': {'example.com/missing': value}}})}")
 
-    case.apply(lasting_job(case, "lasting", lock()))
+    case.apply(lasting_job(case, "lasting", readme_annotations(1)))
     case.wait_for_heartbeat()
     names = ["first", "second", "third", "fourth", "fifth"]
-    case.apply(*(named_job(case, name, 1, lock(), {"activeDeadlineSeconds": 30}) for name in names))
+    case.apply(*(named_job(case, name, 1, readme_annotations(1), {"activeDeadlineSeconds": 30}) for name in names))
     case.cleanup.callback(select, None)
     select("true")
+    # The API server would keep its connections.
+    with case.cluster.hooks.on_first_node():
+        case.cluster.kubectl("delete", "pods", f"--namespace={SEMAPHORE}", "--selector=app.kubernetes.io/component=webhook")
+        case.cluster.kubectl("rollout", "status", f"deployment/{SEMAPHORE}", f"--namespace={SEMAPHORE}")
     finish(case)
     wait_for_warnings(case, "FailedCreate", {"first": "failed calling webhook"})
     case.sleep(35)

@@ -311,6 +311,27 @@ struct QueueRuleTests {
     try await expect(["a", "b", "c", "d"], within: 30, in: cluster)
   }
 
+  @Test func aJobThatHasBegunKeepsItsTurnWhileTheHookIsUnreachable() async throws {
+    let cluster = try ModelCluster(limit: 1)
+    cluster.submit(ModelJob("first") { $0.completions = 2 }, ModelJob("second"))
+    try await cluster.run(within: 10) { !cluster.starts.isEmpty }
+    cluster.webhookResumesAt = 100
+    try await expect(["first", "first", "second"], within: 120, in: cluster)
+  }
+
+  @Test func aRetryKeepsItsTurnWhileTheHookIsUnreachable() async throws {
+    let cluster = try ModelCluster(limit: 1)
+    jobs("repaired", defect: .noServiceAccount, in: cluster)
+    cluster.submit(ModelJob("long") { $0.seconds = 30 })
+    try await cluster.run(seconds: 20)
+    cluster.jobs[0].defect = nil
+    cluster.webhookResumesAt = 100
+    cluster.controllerLag = 1
+    jobs("last", in: cluster)
+    try await expect(["long", "repaired", "last"], within: 110, in: cluster)
+    #expect(cluster.jobs[2].resumptions == 1)
+  }
+
   @Test(arguments: [(false, 15.0), (true, 330)])
   func aJobWhoseLastWarningIsAFailedCallGivesWay(isThisHook: Bool, seconds: Double) async throws {
     let cluster = try ModelCluster(limit: 1)
