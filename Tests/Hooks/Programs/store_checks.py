@@ -34,7 +34,8 @@ class Case(unittest.TestCase):
     def expect_working(self, hooks):
         for hook in hooks:
             hook.wait_until_ready()
-            self.assertTrue(hook.admit("pod", hook.name))
+            response = hook.review("pod", hook.name)
+            self.assertTrue(response["allowed"], response)
 
     def expect_no_findings(self, hooks):
         for hook in hooks:
