@@ -21,7 +21,7 @@ tables:
     rows:
       WaitingForLock: "The Pod or Job is waiting for the lock. The Event names the holder."
       HolderNeverEnds: "The Job or gated Pod waits behind holders with `restartPolicy: Always`. The Event names them."
-      CannotStart: "The Job or gated Pod had its turn, but could not start. The Event has the last warning of Kubernetes."
+      CannotStart: "The Job or gated Pod had its turn, but could not start. The Event has the last warning of Kubernetes, or says that the API server cannot call the webhook."
       CannotUpdate: "The API server refused the webhook's update of the Job or gated Pod. The Event has its message."
       Paused: "The Job has `parallelism: 0`, so the queue skips it."
       ExceedsLimit: "The Indexed Job runs more Pods at once than its key allows."

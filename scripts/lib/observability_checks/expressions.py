@@ -12,7 +12,11 @@ _WORDS = {"and", "or", "unless", "bool", "offset", "inf", "nan", "group_left", "
 # to a conflicting `namespace` label.
 TARGET_LABELS = {"namespace", "pod", "instance", "job", "merger_url", "exported_namespace"}
 # Those of Prometheus and the API server, with their labels.
-FOREIGN_METRICS = {"ALERTS": {"alertname"}, "apiserver_admission_webhook_rejection_count": {"name"}}
+FOREIGN_METRICS = {
+    "ALERTS": {"alertname"},
+    "apiserver_admission_webhook_fail_open_count": {"name"},
+    "apiserver_admission_webhook_rejection_count": {"name"},
+}
 
 
 def selectors(expression: str) -> list:

@@ -18,11 +18,9 @@ package struct QueuedJob: Sendable, Equatable {
   package let hasStartTime: Bool
   /// Whether its label is ``QueueState/started``.
   package let isStarted: Bool
-  package let hasFailedPods: Bool
+  package let hasEndedPods: Bool
   /// False if its Pods name their node or are standbys.
   package let hasGatedPods: Bool
-
-  package var hasEndedPods: Bool { finishedCount > 0 || hasFailedPods }
 
   /// The Pods of an Indexed Job may need each other, so they start together if they can.
   var size: Int { min(parallelism, isIndexed ? max(completions ?? 1, 1) : 1) }
@@ -39,7 +37,7 @@ package struct QueuedJob: Sendable, Equatable {
     finishedCount = (try count("status", "succeeded") ?? 0) + Self.count(ofIndexes: failedIndexes)
     activeCount = try count("status", "active") ?? 0
     isIndexed = try job.field("spec", "completionMode")?.string == "Indexed"
-    hasFailedPods = try count("status", "failed") ?? 0 > 0
+    hasEndedPods = try finishedCount + (count("status", "failed") ?? 0) > 0
     let state = try job.field("metadata", "labels", identity.queueLabel)?.string
     isStarted = state == QueueState.started.rawValue
     hasStartTime = try job.field("status", "startTime")?.string != nil

@@ -83,7 +83,6 @@ final class KeyReconciler: Sendable {
   func reconcile(_ key: NamespacedKey) async -> Duration? {
     var pass = Pass(view: cache.takeView(of: key))
     pass.view.issuer = queries.issuer
-    pass.view.domain = queries.identity.domain
     var memory = memories.withLock { $0.removeValue(forKey: key) } ?? Memory()
     if memory.leader.since != pass.view.leaderSince {
       memory.leader = LeaderRules(since: pass.view.leaderSince)
@@ -122,6 +121,7 @@ final class KeyReconciler: Sendable {
     await apply(&rules.condition, &pass)
     await apply(&rules.events, &pass)
     pass.view.queueDelays = rules.queue.tracker.delays
+    pass.view.isWebhookUnreachable = rules.queue.reachability.isOutage
     await apply(&rules.queueReport, &pass)
     pass.view.isServedUnguarded = rules.deferral.isServedUnguarded
     await apply(&rules.runningPods, &pass)

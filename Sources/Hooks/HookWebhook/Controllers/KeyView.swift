@@ -19,6 +19,7 @@ struct KeyView: Sendable {
     case controller(ControllerReference)
     case rollout(ControllerReference)
     case warning(PodReference, filter: String)
+    case reachability(job: PodReference, version: String)
   }
 
   /// The Pods of a workload that have no sidecar.
@@ -51,6 +52,7 @@ struct KeyView: Sendable {
     var controllers: [ControllerReference: ControllerState?] = [:]
     var rollouts: [ControllerReference: Rollout?] = [:]
     var warnings: [PodReference: String?] = [:]
+    var reachability: [PodReference: ReachabilityCheck.Result] = [:]
     /// Whether a request to the API server has timed out. No further one is sent for this view, so that
     /// an outage does not hold up what needs only the store.
     var isAPIServerDown = false
@@ -62,8 +64,6 @@ struct KeyView: Sendable {
   var unixMilliseconds = 0
   /// Nil unless this replica is the leader. Other replicas only look after ``suspects``.
   var leaderSince: Duration?
-  /// The hook's domain, in which the names of its webhook entries end.
-  var domain = ""
 
   var pods: [ManagedPod] = []
   /// The last states of the Pods that have left the watch since the previous view. A Pod also leaves
@@ -99,6 +99,8 @@ struct KeyView: Sendable {
   var isServedUnguarded = false
   /// The entries that ``QueueRule`` has passed over, by UID.
   var queueDelays: [String: QueueDelay] = [:]
+  /// Whether ``QueueRule`` has found that the API server cannot call this hook.
+  var isWebhookUnreachable = false
 
   var answers = Answers()
 
@@ -146,6 +148,12 @@ struct KeyView: Sendable {
   /// The message of the last Warning Event about an object that matches a field selector, if any.
   func warning(about object: PodReference, filter: String) throws(Query) -> String? {
     try require(answers.warnings[object], .warning(object, filter: filter))
+  }
+
+  /// Whether the API server calls this hook for a change of a waiting Job.
+  func reachability(with job: QueueEntry) throws(Query) -> ReachabilityCheck.Result {
+    if let result = answers.reachability[job.reference] { return result }
+    throw .reachability(job: job.reference, version: job.version)
   }
 
   /// How many holders never end by themselves, like the Pods of a Deployment.

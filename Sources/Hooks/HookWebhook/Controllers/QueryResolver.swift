@@ -65,6 +65,15 @@ struct QueryResolver: Sendable {
         try await client.lastWarning(about: object, filter: filter)
       }
       view.answers.warnings.updateValue(message ?? nil, forKey: object)
+    case .reachability(let job, let version):
+      // A timeout may concern only this Job, so it must not stop the view's other requests.
+      let result = view.answers.isAPIServerDown ? nil : try? await reachability(job, version)
+      if result == .unreachable {
+        logger.warning(
+          "the API server did not call the webhook, so no Job is resumed",
+          metadata: ["key": "\(view.key)", "job": "\(job.name)"])
+      }
+      view.answers.reachability[job] = result ?? .inconclusive
     }
   }
 
@@ -93,6 +102,24 @@ struct QueryResolver: Sendable {
       pods.isServing = pod.containers.contains { !$0.isInit && $0.state == .running }
     }
     return pods
+  }
+
+  private func reachability(
+    _ job: PodReference, _ version: String
+  ) async throws -> ReachabilityCheck.Result {
+    let unchanged: JSONValue = ["metadata": ["resourceVersion": .string(version)]]
+    var resumed = unchanged
+    resumed["spec"] = ["suspend": false]
+    do throws(KubernetesError) {
+      let result = try await client.dryRunMerge(resumed, into: .job, job)
+      if (try? result.field("spec", "suspend"))?.bool == true { return .reachable }
+    } catch {
+      // The hook's admission policy refuses that change unless the webhook has undone it.
+      guard error.message.contains("'\(identity.serviceName)-wake'") else { throw error }
+    }
+    // This fails if the cause is the Job's size, or another webhook's change.
+    _ = try await client.dryRunMerge(unchanged, into: .job, job)
+    return .unreachable
   }
 
   private func attempt<Answer>(

@@ -120,13 +120,6 @@ struct Contender {
     return view.readyNodes.contains(node) || pod.hasStatus
   }
 
-  /// Whether it has no Pod because the API server cannot reach this hook. After a Pod's failure, the
-  /// Job controller's delay is the likelier cause, and the warning may be old.
-  func lacksHook(_ warning: String?, _ view: KeyView) -> Bool {
-    stage == .noPod && entry.job?.hasFailedPods == false
-      && warning?.contains(#"failed calling webhook "fail-closed.\#(view.domain)""#) == true
-  }
-
   /// Says why it has not come further.
   var complaint: String {
     switch stage {

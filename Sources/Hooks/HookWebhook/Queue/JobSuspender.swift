@@ -19,7 +19,7 @@ struct JobSuspender {
   ///
   /// - Parameter hasJustRun: Whether one of its Pods has held the key. Its status may not show that yet.
   func actions(
-    for contender: Contender, mustWait: Bool, hasJustRun: Bool, _ view: KeyView
+    for contender: Contender, isOvertaken: Bool, hasJustRun: Bool, _ view: KeyView
   ) throws(KeyView.Query) -> [KeyAction] {
     let (entry, pods) = (contender.entry, contender.pods)
     guard let job = entry.job, !job.isStarted else {
@@ -27,7 +27,7 @@ struct JobSuspender {
       return pods.filter { $0.condition == .withdrawn }.map { .setCondition($0.reference, nil) }
     }
     if contender.hasRun { return job.isSuspended ? [] : [.setState(entry, .started)] }
-    guard mustWait || contender.isWithdrawn, contender.canBeSuspended, !hasJustRun,
+    guard isOvertaken || contender.isWithdrawn, contender.canBeSuspended, !hasJustRun,
       !pods.contains(where: view.isStranded)
     else { return [] }
     let unlabeled = pods.filter { $0.condition != .withdrawn }
@@ -35,7 +35,9 @@ struct JobSuspender {
       return unlabeled.map { .setCondition($0.reference, .withdrawn) }
     }
     for uid in pods.filter({ $0.node != nil }).map(\.reference.uid) {
-      guard let postedAt = postedAt[uid], view.now - postedAt < Notice.lifetime / 2,
+      // After a dry run, `view.now` can be seconds old.
+      guard view.answers.reachability.isEmpty, let postedAt = postedAt[uid],
+        view.now - postedAt < Notice.lifetime / 2,
         let record = try view.record(allowsCached: false), record.grant(boundTo: uid) == nil
       else { return [] }
     }

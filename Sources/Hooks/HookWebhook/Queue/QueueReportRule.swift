@@ -1,3 +1,4 @@
+import Coordination
 import HookStatus
 import Kubernetes
 import PodContract
@@ -49,7 +50,11 @@ struct QueueReportRule: KeyRule {
       {
         continue
       }
-      let holders = PodEventReporter.describe(record.holders, of: view.key, to: entry.reference)
+      // A Pod whose application cannot run still holds the key for a while.
+      let others = record.holders.filter {
+        $0.podUID != uid && entries[$0.podUID ?? ""]?.ownerUID != uid
+      }
+      let holders = PodEventReporter.describe(others, of: view.key, to: entry.reference)
       events.append(
         PodEvent(
           entry.reference, kind: entry.kind, reason: reason, action: "Wait",
@@ -77,6 +82,9 @@ struct QueueReportRule: KeyRule {
       return (delay.stage == nil ? "CannotUpdate" : "CannotStart", delay.note)
     }
     if entry.size == 0 { return ("Paused", "Others go first while its parallelism is 0.") }
+    if view.isWebhookUnreachable, entry.kind == .job {
+      return ("CannotStart", "It keeps its place until the API server can call the hook's webhook.")
+    }
     if entry.requestedSize > entry.length {
       let note =
         "Its \(entry.requestedSize) Pods can never run together: the limit is \(entry.length)."

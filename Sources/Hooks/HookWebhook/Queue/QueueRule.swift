@@ -7,12 +7,14 @@ import PodContract
 ///
 /// ``TurnTracker`` says which admitted entries have their turn. ``QueuePlan`` gives permits to those, and
 /// then to the first waiting entry of each namespace. ``JobSuspender`` suspends the Jobs that get none.
+/// No Job is resumed or passed over for lack of a Pod while ``ReachabilityCheck`` fails.
 /// docs/concepts/queue.md states the rules for users.
 struct QueueRule: KeyRule {
   /// How often places are renewed, and the store is read.
   private static let interval = Duration.milliseconds(500)
 
   private(set) var tracker = TurnTracker()
+  private(set) var reachability = ReachabilityCheck()
   private var suspender = JobSuspender()
   /// The version in which an entry was admitted, by UID, while the cache still shows that.
   private var admitted: [String: String] = [:]
@@ -35,10 +37,12 @@ struct QueueRule: KeyRule {
     }
     let permanentCount = view.permanentCount(in: record)
     let (contenders, waiting) = sort(queue, permanentCount: permanentCount, record, view)
-    try tracker.track(contenders, view)
+    let wakes = try checkReachability(for: contenders, waiting, view)
+    try tracker.track(contenders, isWebhookUnreachable: reachability.isOutage, view)
     let turns = tracker.turns(among: contenders)
     let stuck = contenders.filter(tracker.isStuck)
     let ready = waiting.filter { entry in
+      if reachability.isOutage, entry.kind == .job { return false }
       guard let delay = tracker.delays[entry.reference.uid] else { return true }
       // While nothing can start, one entry keeps trying.
       return view.now >= delay.retryAt || delay.stage != nil && stuck.isEmpty
@@ -46,9 +50,13 @@ struct QueueRule: KeyRule {
     var plan = QueuePlan(turns, record)
     let fronts = fronts(among: ready, of: queue, permanentCount: permanentCount, record)
     enqueue(fronts, behind: turns, in: &plan, permanentCount: permanentCount, record, view)
-    decision.actions = updatePlaces(plan, contenders, record)
+    decision.actions = updatePlaces(plan, contenders, record) + wakes
     for entry in plan.admissions
     where admitted[entry.reference.uid] == nil && !tracker.isRefused(entry) {
+      if entry.kind == .job {
+        if !reachability.hasFailed { try reachability.run(with: [entry], view) }
+        if reachability.hasFailed { continue }
+      }
       if entry.kind == .pod, record.length != entry.length {
         decision.actions.append(.setLength(entry.length))
       }
@@ -61,10 +69,9 @@ struct QueueRule: KeyRule {
     let survivor = hopeful.first { $0.stage == .noNode && $0.entry.job != nil } ?? hopeful.first
     for contender in contenders where !tracker.isRefused(contender.entry) {
       let hasRoom = plan.shares[contender.uid].map { $0 > 0 } ?? (contender.uid == survivor?.uid)
-      // One that awaits the hook keeps its place. It is suspended only to restart its deadline.
-      let mustWait = contender.demand > 0 && !hasRoom || tracker.awaitsHook(contender)
+      let isOvertaken = contender.demand > 0 && !hasRoom
       decision.actions += try suspender.actions(
-        for: contender, mustWait: mustWait, hasJustRun: tracker.hasJustRun(contender), view)
+        for: contender, isOvertaken: isOvertaken, hasJustRun: tracker.hasJustRun(contender), view)
     }
     decision.actions += suspender.renewNotices(view)
     for entry in queue.entries.values where entry.isWaiting && !tracker.isRefused(entry) {
@@ -120,9 +127,8 @@ struct QueueRule: KeyRule {
     var contenders: [Contender] = []
     var waiting: [QueueEntry] = []
     for (uid, entry) in queue.entries where queue.job(of: entry) == nil {
-      let job = ControllerReference(
-        kind: "Job", namespace: entry.reference.namespace, name: entry.reference.name)
-      let own = entry.kind == .job ? podsOfJobs[job] ?? [] : pods[uid].map { [$0] } ?? []
+      let own =
+        entry.kind == .job ? podsOfJobs[entry.controller] ?? [] : pods[uid].map { [$0] } ?? []
       // The Job controller could still delete the Pods of an earlier attempt after they have started.
       let isBeingSuspended =
         entry.job.map { !$0.isAcknowledged || $0.hasStartTime } == true
@@ -137,6 +143,19 @@ struct QueueRule: KeyRule {
       }
     }
     return (contenders.sorted { queue.isAhead($0.entry, of: $1.entry) }, waiting)
+  }
+
+  /// Checks while a Job lacks a Pod, and after a failure. Returns the actions for the end of that.
+  private mutating func checkReachability(
+    for contenders: [Contender], _ waiting: [QueueEntry], _ view: KeyView
+  ) throws(KeyView.Query) -> [KeyAction] {
+    let podless = contenders.filter { $0.stage == .noPod && $0.demand > 0 }
+    let hadFailed = reachability.hasFailed
+    if hadFailed || !podless.allSatisfy(tracker.isStuck) {
+      try reachability.run(with: waiting, view)
+    }
+    // The Job controller would wait for up to a minute before its next attempt.
+    return hadFailed && !reachability.hasFailed ? podless.map { .wake($0.entry.controller) } : []
   }
 
   /// Returns the entry of each namespace that goes next.
@@ -207,5 +226,12 @@ struct QueueRule: KeyRule {
     for (waiter, holder) in wanted { places[waiter.id] = holder }
     return wanted.map { .join($0, as: $1) }
       + places.keys.filter { !kept.contains($0) }.sorted().map { .leave(Waiter(id: $0)) }
+  }
+}
+
+extension QueueEntry {
+  /// How a Job's Pods refer to it.
+  fileprivate var controller: ControllerReference {
+    ControllerReference(kind: "Job", namespace: reference.namespace, name: reference.name)
   }
 }

@@ -12,8 +12,6 @@ struct TurnTracker {
     var ranAt: Duration?
     /// Whether it has stayed in its stage for too long.
     var isStuck = false
-    /// Whether it gets no Pod because the API server cannot reach this hook.
-    var awaitsHook = false
     var nextLookup = Duration.zero
 
     func hasJustRun(now: Duration) -> Bool {
@@ -25,9 +23,6 @@ struct TurnTracker {
   private static let stageTimeout = Duration.seconds(10)
   /// The same while it waits for the Job controller, the scheduler or a kubelet, and has no warning.
   private static let slowTimeout = Duration.seconds(120)
-  /// How long a Job keeps its turn while the API server cannot reach this hook. There is a limit, because
-  /// Kubernetes drops frequent Events, and so a Job's last warning can be out of date.
-  private static let outageTimeout = Duration.seconds(300)
   /// How long a Job keeps its turn while none of its Pods runs. The Job controller waits for 10 seconds
   /// after a Pod's failure, and for 20 after the second.
   private static let gapTimeout = Duration.seconds(30)
@@ -37,16 +32,19 @@ struct TurnTracker {
   /// By UID.
   private(set) var delays: [String: QueueDelay] = [:]
   private var progress: [String: Progress] = [:]
-  /// When each Job first awaited this hook, by UID. This outlasts its suspensions.
-  private var outageSince: [String: Duration] = [:]
   /// The time of the last ``track(_:_:)``.
   private var now = Duration.zero
+  private var isWebhookUnreachable = false
 
   /// Notes each contender's progress, and passes over those that have made none for too long.
-  mutating func track(_ contenders: [Contender], _ view: KeyView) throws(KeyView.Query) {
+  ///
+  /// - Parameter isWebhookUnreachable: If true, a Job that lacks a Pod is not to blame.
+  mutating func track(
+    _ contenders: [Contender], isWebhookUnreachable: Bool, _ view: KeyView
+  ) throws(KeyView.Query) {
     now = view.now
+    self.isWebhookUnreachable = isWebhookUnreachable
     delays = delays.filter { view.queue?.entries[$0.key] != nil }
-    outageSince = outageSince.filter { view.queue?.entries[$0.key] != nil }
     let known = exchange(&progress, with: [:])
     var lookups = 0
     for contender in contenders where contender.demand > 0 {
@@ -55,7 +53,6 @@ struct TurnTracker {
         known[uid] ?? Progress(stage: stage, since: now, ranAt: contender.hasRun ? now : nil)
       if stage == .running || next.stage == .running { next.ranAt = now }
       defer { progress[uid] = next }
-      if stage == .running { outageSince[uid] = nil }
       if contender.isInOtherQueue, next.stage > .otherQueue {
         // The other hook has suspended it again, so this attempt has failed.
         let note = "Others go first. The other hook has suspended it again."
@@ -78,20 +75,18 @@ struct TurnTracker {
           endDelays(like: delay)
         }
       }
+      if isWebhookUnreachable, stage == .noPod { next.since = now }
       let timeout = stage == .unacknowledged ? Self.slowTimeout : Self.stageTimeout
       let isLate = stage == .failing || now >= next.since + timeout && !next.hasJustRun(now: now)
       guard isLate, !next.isStuck, stage != .gated, stage != .running, now >= next.nextLookup
       else { continue }
       lookups += 1
-      let mayWait = contender.awaitsKubernetes(view) || !outageSince.isEmpty
-      if lookups > Self.lookupsPerDecision, mayWait { continue }
+      if lookups > Self.lookupsPerDecision, contender.awaitsKubernetes(view) { continue }
       let warning = lookups <= Self.lookupsPerDecision ? try contender.warning(view) : nil
       next.nextLookup = now + Self.stageTimeout / 5
       // Only its Events tell a Pod that lacks a volume from one whose image is on its way.
       let isStarting = contender.awaitsKubernetes(view) && warning == nil
       if isStarting, now < next.since + Self.slowTimeout { continue }
-      next.awaitsHook = contender.lacksHook(warning, view) && excuse(uid)
-      if next.awaitsHook { continue }
       next.isStuck = true
       let note = "Others go first. \(contender.complaint)" + (warning.map { " \($0)" } ?? "")
       delays[uid] = QueueDelay(at: stage, note: note, after: delays[uid], view)
@@ -104,6 +99,7 @@ struct TurnTracker {
     let turns = contenders.filter {
       progress[$0.uid]?.isStuck == false && !($0.stage == .gated && isRefused($0.entry))
         && (!$0.isWithdrawn || $0.hasRun || $0.entry.isWaiting)
+        && !(isWebhookUnreachable && $0.stage == .noPod && !hasJustRun($0))
     }
     func rank(_ turn: Contender) -> Int {
       hasJustRun(turn) ? turn.size - turn.heldCount : .max
@@ -112,9 +108,6 @@ struct TurnTracker {
   }
 
   func isStuck(_ contender: Contender) -> Bool { progress[contender.uid]?.isStuck == true }
-
-  /// Whether it keeps its turn without a Pod, because no other Job could get one either.
-  func awaitsHook(_ contender: Contender) -> Bool { progress[contender.uid]?.awaitsHook == true }
 
   /// Whether it is still where it got stuck.
   func isTrying(_ contender: Contender) -> Bool {
@@ -138,15 +131,6 @@ struct TurnTracker {
     let uid = (view.queue?.job(of: entry) ?? entry).reference.uid
     let note = "The queue may not update it: \(reason.truncated(toBytes: 512))"
     delays[uid] = QueueDelay(at: nil, note: note, after: delays[uid], view)
-  }
-
-  /// Lets a Job that gets no Pod keep its place, and returns false if it has had its time.
-  private mutating func excuse(_ uid: String) -> Bool {
-    let since = outageSince[uid] ?? now
-    outageSince[uid] = since
-    guard now < since + Self.outageTimeout else { return false }
-    delays[uid] = nil
-    return true
   }
 
   private func refusal(of entry: QueueEntry) -> QueueDelay? {

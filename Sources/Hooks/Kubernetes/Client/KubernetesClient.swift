@@ -137,6 +137,20 @@ package final class KubernetesClient: Sendable {
         body: patch.encoded, contentType: "application/merge-patch+json", timeout: .seconds(12)))
   }
 
+  /// Returns an object as a JSON merge patch and admission would leave it. Nothing is stored
+  /// (https://kubernetes.io/docs/reference/using-api/api-concepts/#dry-run).
+  ///
+  /// - Throws: `KubernetesError` if the patch is refused or takes more than 7 seconds, or the object is
+  ///   gone or exceeds 1 MiB.
+  package func dryRunMerge(
+    _ patch: JSONValue, into kind: BuiltInKind, _ object: PodReference
+  ) async throws(KubernetesError) -> JSONNode {
+    let request = Request(
+      method: .PATCH, target: kind.path(of: object.name, in: object.namespace) + "?dryRun=All",
+      body: patch.encoded, contentType: "application/merge-patch+json", timeout: .seconds(7))
+    return try await JSONNode(response: perform(request))
+  }
+
   /// Sets the condition `DisruptionTarget` of the Pod with this UID, which tells its controller that
   /// it is not to blame for its end (https://kubernetes.io/docs/concepts/workloads/pods/disruptions/).
   /// Does nothing if the Pod is gone, and fails if its name was reused.

@@ -279,8 +279,10 @@ def jobs_keep_their_order_while_the_hook_is_unreachable(case):
         case.cluster.kubectl("delete", "pods", f"--namespace={SEMAPHORE}", "--selector=app.kubernetes.io/component=webhook")
         case.cluster.kubectl("rollout", "status", f"deployment/{SEMAPHORE}", f"--namespace={SEMAPHORE}")
     finish(case)
-    wait_for_warnings(case, "FailedCreate", {"first": "failed calling webhook"})
+    wait_for_warnings(case, "CannotStart", dict.fromkeys(names, "until the api server can call"))
     case.sleep(35)
+    metric = f'apiserver_admission_webhook_fail_open_count{{name="workloads.{SEMAPHORE}.'
+    require(metric in case.cluster.kubectl("get", "--raw=/metrics").stdout, "the alert cannot see the failed dry runs")
     select(None)
     wait_for_completion(case, timeout=120)
     require(jobs_that_ran(case) == ["lasting", *names], f"the order was {jobs_that_ran(case)}")

@@ -257,6 +257,7 @@ struct QueueRuleTests {
     #expect(cluster.jobs.filter { !$0.isSuspended }.map(\.name) == ["good"])
     try await expect(["good", "next"], within: 34, in: cluster)
     #expect(cluster.events.last { $0.pod.name == "1" }?.note.hasSuffix("\(defect)") == true)
+    #expect(!cluster.events.contains { $0.note.contains("held by Pod \($0.pod.name)-") })
     #expect(cluster.reasons(of: "next") == ["WaitingForLock"])
   }
 
@@ -299,24 +300,69 @@ struct QueueRuleTests {
     #expect(cluster.reasons(of: "first").contains("CannotStart"))
   }
 
-  @Test(arguments: [1, 2], [15.0, 25, 140, 290])
+  @Test(arguments: [1, 2], [3.0, 25, 140, 900])
   func jobsKeepTheirOrderWhileTheHookIsUnreachable(limit: Int, seconds: Double) async throws {
     let cluster = try ModelCluster(limit: limit)
     cluster.webhookResumesAt = seconds
     jobs("a", "b", "c", "d", in: cluster)
     try await cluster.run(seconds: seconds - 1)
-    #expect(cluster.jobs.dropFirst(limit).allSatisfy { $0.resumptions == 0 })
-    // Each resumption restarts the deadline.
-    #expect(cluster.jobs[0].resumptions > Int(seconds / 15))
-    try await expect(["a", "b", "c", "d"], within: 30, in: cluster)
+    #expect(cluster.jobs.allSatisfy { $0.resumptions == 0 })
+    #expect(cluster.reasons(of: "d").last == "CannotStart")
+    try await expect(["a", "b", "c", "d"], within: 40, in: cluster)
   }
 
-  @Test func aJobThatHasBegunKeepsItsTurnWhileTheHookIsUnreachable() async throws {
+  @Test(arguments: [1, 3])
+  func jobsThatAreResumedJustBeforeAnOutageAreSuspendedAgain(limit: Int) async throws {
+    let cluster = try ModelCluster(limit: limit)
+    cluster.controllerLag = 1
+    jobs("a", "b", "c", "d", in: cluster)
+    try await cluster.run(within: 5) { cluster.jobs[0].resumptions == 1 }
+    cluster.webhookResumesAt = 100
+    #expect(try await cluster.run(within: 6) { cluster.jobs.allSatisfy(\.isSuspended) })
+    try await expect(["a", "b", "c", "d"], within: 140, in: cluster)
+  }
+
+  @Test func aJobThatCannotBeUpdatedDoesNotHideAnOutage() async throws {
+    let cluster = try ModelCluster(limit: 1)
+    cluster.webhookResumesAt = 100
+    jobs("refused", defect: .immutable, in: cluster)
+    jobs("a", "b", "c", in: cluster)
+    try await expect(["a", "b", "c"], within: 140, in: cluster)
+  }
+
+  @Test func anOutageIsForgottenIfNoJobCanConfirmIt() async throws {
+    let cluster = try ModelCluster(limit: 1)
+    cluster.webhookResumesAt = 30
+    jobs("a", in: cluster)
+    try await cluster.run(seconds: 29)
+    cluster.jobs[0].defect = .immutable
+    #expect(try await cluster.run(within: 25) { cluster.reasons(of: "a").last == "CannotUpdate" })
+  }
+
+  @Test func theFailedChecksOfOneJobHoldUpNoOther() async throws {
+    let cluster = try ModelCluster(limit: 1)
+    cluster.missedJob = "a"
+    jobs("a", "b", "c", in: cluster)
+    try await expect(["a", "b", "c"], within: 30, in: cluster)
+  }
+
+  @Test func aPodThatExistsGoesFirstWhileTheHookIsUnreachable() async throws {
     let cluster = try ModelCluster(limit: 1)
     cluster.submit(ModelJob("first") { $0.completions = 2 }, ModelJob("second"))
     try await cluster.run(within: 10) { !cluster.starts.isEmpty }
+    cluster.deploy("pod", seconds: 5)
     cluster.webhookResumesAt = 100
-    try await expect(["first", "first", "second"], within: 120, in: cluster)
+    try await expect(["first", "pod", "first", "second"], within: 130, in: cluster)
+  }
+
+  @Test(arguments: [false, true])
+  func aJobThatHasBegunKeepsItsTurnWhileTheHookIsUnreachable(isEvicted: Bool) async throws {
+    let cluster = try ModelCluster(limit: 1)
+    cluster.submit(ModelJob("first") { $0.completions = isEvicted ? 1 : 2 }, ModelJob("second"))
+    try await cluster.run(within: 10) { !cluster.starts.isEmpty }
+    if isEvicted { try await cluster.evict(cluster.pods[0]) }
+    cluster.webhookResumesAt = 100
+    try await expect(["first", "first", "second"], within: 130, in: cluster)
   }
 
   @Test func aRetryKeepsItsTurnWhileTheHookIsUnreachable() async throws {
@@ -328,18 +374,18 @@ struct QueueRuleTests {
     cluster.webhookResumesAt = 100
     cluster.controllerLag = 1
     jobs("last", in: cluster)
-    try await expect(["long", "repaired", "last"], within: 110, in: cluster)
+    try await expect(["long", "repaired", "last"], within: 120, in: cluster)
     #expect(cluster.jobs[2].resumptions == 1)
   }
 
-  @Test(arguments: [(false, 15.0), (true, 330)])
-  func aJobWhoseLastWarningIsAFailedCallGivesWay(isThisHook: Bool, seconds: Double) async throws {
+  @Test(arguments: [5.0, 200])
+  func aBrokenJobGivesWayAsUsualAfterAnOutage(seconds: Double) async throws {
     let cluster = try ModelCluster(limit: 1)
-    let hook = isThisHook ? cluster.identity : .exactlyOne(variant: nil)
+    cluster.webhookResumesAt = seconds
     jobs("broken", defect: .noServiceAccount, in: cluster)
-    cluster.jobs[0].lastWarning = ModelCluster.failedCall(to: hook)
     jobs("good", in: cluster)
-    #expect(try await cluster.run(within: seconds) { cluster.starts == ["good"] })
+    // The next check is at most 10 seconds away.
+    #expect(try await cluster.run(within: seconds + 10 + 15) { cluster.starts == ["good"] })
   }
 
   @Test(arguments: [false, true])

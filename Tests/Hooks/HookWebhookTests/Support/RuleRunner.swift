@@ -79,6 +79,7 @@ struct RuleRunner<Rule: KeyRule> {
     case .controller(let owner): view.answers.controllers.updateValue(controller, forKey: owner)
     case .rollout(let deployment): view.answers.rollouts.updateValue(rollout, forKey: deployment)
     case .warning(let object, _): view.answers.warnings.updateValue(warning, forKey: object)
+    case .reachability(let job, _): view.answers.reachability[job] = .reachable
     }
   }
 }

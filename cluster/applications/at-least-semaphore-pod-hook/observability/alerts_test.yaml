@@ -269,6 +269,24 @@ tests:
           - labels: '{alertname="AtLeastSemaphoreWebhookUnreachable",alertstate="firing",namespace="hippocampus",severity="critical"}'
             value: 1
 
+  - name: one update of a workload misses the webhooks, and later all dry runs of the queue do
+    interval: 1m
+    input_series:
+      - series: hippocampus_build_info{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",component="at-least-semaphore-pod-hook",version="v1"}
+        values: 1x20
+      - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+        values: 1x20
+      - series: apiserver_admission_webhook_fail_open_count{name="workloads.at-least-semaphore-pod-hook.kaidotio.github.io"}
+        values: 0x4 1x5 7+6x9
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertname="AtLeastSemaphoreWebhookUnreachable"}[10m])
+        eval_time: 10m
+      - expr: ALERTS{alertname="AtLeastSemaphoreWebhookUnreachable"}
+        eval_time: 14m
+        exp_samples:
+          - labels: 'ALERTS{alertname="AtLeastSemaphoreWebhookUnreachable",alertstate="firing",namespace="hippocampus",severity="critical"}'
+            value: 1
+
   - name: Pods are refused while no webhook runs, and none is created after its return
     interval: 15s
     input_series:

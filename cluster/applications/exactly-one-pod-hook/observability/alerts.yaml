@@ -22,11 +22,14 @@ groups:
           runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#no-webhook-is-ready
 
       - alert: ExactlyOneWebhookUnreachable
-        # The API server has refused Pods for lack of a response, and the ready webhooks have seen none.
+        # The API server has refused Pods for lack of a response, or the queue's dry runs keep failing, and the
+        # ready webhooks have seen no Pod.
         expr: |
           count by (namespace) (process_ready == 1 and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
           and on (namespace) (process_ready offset 1m == 1 and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"} offset 1m)
-          and on () increase(apiserver_admission_webhook_rejection_count{name="fail-closed.exactly-one-pod-hook.kaidotio.github.io"}[3m]) > 0
+          and on () (
+            increase(apiserver_admission_webhook_rejection_count{name="fail-closed.exactly-one-pod-hook.kaidotio.github.io"}[3m]) > 0
+            or increase(apiserver_admission_webhook_fail_open_count{name="workloads.exactly-one-pod-hook.kaidotio.github.io"}[3m]) > 5)
           unless sum by (namespace) (increase(admissions_total[3m]) and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}) > 0
         # A refusal counts for 3 minutes, so one retry of a controller that has backed off can fire the alert.
         # One from before the webhooks were ready cannot: `offset` and `for` add up to those 3 minutes.
@@ -36,7 +39,8 @@ groups:
         annotations:
           summary: The API server cannot call the webhooks in {{ $labels.namespace }}, although they are ready
           description: >-
-            Holders keep running, but no guarded Pod can be created. Events have the API server's error. Run:
+            Holders keep running, but no guarded Pod can be created. Queued Jobs stay suspended. For other
+            workloads, Events have the API server's error. Run:
             kubectl get events --all-namespaces --field-selector reason=FailedCreate
           runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#the-api-server-reports-failed-calling-webhook
 

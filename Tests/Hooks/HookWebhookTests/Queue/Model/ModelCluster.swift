@@ -27,6 +27,8 @@ final class ModelCluster {
   var kubeletResumesAt = 0.0
   /// Until when the API server cannot reach the webhook, and so refuses new Pods.
   var webhookResumesAt = 0.0
+  /// The name of a Job whose updates never reach the webhook.
+  var missedJob: String?
   /// How likely the webhook's cache misses a change for one more moment.
   var staleness = 0.0
   /// Whether the store orders its waiters as etcd does.
@@ -64,9 +66,10 @@ final class ModelCluster {
     queue.setPriorityClass("urgent", to: try PriorityClass(urgent))
   }
 
-  /// Whether the Job controller, the scheduler or the kubelet is behind, or the webhook is unreachable.
+  /// Whether the Job controller, the scheduler or the kubelet is behind, or the last check may have failed.
   var isLagging: Bool {
-    now < max(schedulerResumesAt, kubeletResumesAt, webhookResumesAt)
+    now
+      < max(schedulerResumesAt, kubeletResumesAt, webhookResumesAt > 0 ? webhookResumesAt + 10 : 0)
       || jobs.contains { !$0.unseen.isEmpty }
   }
   var holders: [ModelPod] { pods.filter { $0.token != nil } }
@@ -188,6 +191,7 @@ final class ModelCluster {
           checker.checkResumption(of: job, self)
         }
         job.isSuspended = isSuspended
+        job.retryAt = 0
         job.resumptions += isSuspended ? 0 : 1
         job.unseen.append((now + controllerLag, isSuspended))
       }
@@ -203,18 +207,16 @@ final class ModelCluster {
     }
   }
 
-  static func failedCall(to hook: HookIdentity) -> String {
-    """
-    Error creating: Internal error occurred: failed calling webhook "fail-closed.\(hook.domain)": \
-    failed to call webhook: no endpoints available for service
-    """
+  func reachability(with name: String, version: String) -> ReachabilityCheck.Result {
+    guard let job = jobs.first(where: { $0.name == name }), String(job.version) == version,
+      job.defect != .immutable
+    else { return .inconclusive }
+    return now < webhookResumesAt || job.name == missedJob ? .unreachable : .reachable
   }
 
   func warning(about name: String) -> String? {
     let pod = pods.first { $0.name == name }
-    let job = jobs.first { $0.name == name }
-    if let warning = job?.lastWarning { return warning }
-    let defect = job?.defect ?? pod?.defect
+    let defect = jobs.first { $0.name == name }?.defect ?? pod?.defect
     // The rules do not ask for the scheduler's warnings about a Pod that has a node.
     if let pod, defect == .needsNode, pod.phase >= .bound { return nil }
     return defect == .noKubelet || defect == .noScheduler ? nil : defect.map { "\($0)" }
@@ -230,7 +232,6 @@ final class ModelCluster {
       var view = KeyView(
         key: Self.key, resource: store.resource, now: time.now,
         leaderSince: time.now - .seconds(now - electedAt))
-      view.domain = identity.domain
       view.pods = pods.compactMap { cachedPods[$0.name] }
       view.pods += changed.filter { name in !pods.contains { $0.name == name } }.compactMap {
         cachedPods[$0]
@@ -295,12 +296,14 @@ final class ModelCluster {
         if pod.isRunning || pod.phase == .exited { checker.fail("\(pod.name) is interrupted") }
         try await delete(pod)
       }
-    } else if now >= job.backoffUntil, job.defect != .noServiceAccount, job.defect != .paused {
+    } else if now >= max(job.backoffUntil, job.retryAt), job.defect != .noServiceAccount,
+      job.defect != .paused
+    {
       for _ in stride(
         from: active.count, to: min(job.parallelism, job.completions - succeeded), by: 1)
       {
         if now < webhookResumesAt {
-          job.lastWarning = Self.failedCall(to: identity)
+          job.retryAt = now + 60
         } else {
           create(ModelPod("\(job.name)-\(version)", of: job))
         }

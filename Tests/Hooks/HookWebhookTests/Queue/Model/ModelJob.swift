@@ -51,8 +51,8 @@ final class ModelJob {
   var unseen: [(at: Double, isSuspended: Bool)] = []
   var isSeenAsSuspended = true
   var backoffUntil = 0.0
-  /// The message of its last Event `FailedCreate`, unless its defect has caused that.
-  var lastWarning: String?
+  /// When the Job controller tries again after a refused Pod, unless the Job changes.
+  var retryAt = 0.0
   var submittedAt = 0.0
   var resumptions = 0
   /// How many of its Pods have done their work.

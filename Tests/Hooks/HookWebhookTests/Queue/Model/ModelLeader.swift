@@ -19,6 +19,7 @@ struct ModelLeader {
     view.unixMilliseconds = cluster.time.unixMilliseconds
     let first = try await Self.apply(&queue, &view, cluster)
     view.queueDelays = queue.tracker.delays
+    view.isWebhookUnreachable = queue.reachability.isOutage
     dueAt = [first, try await Self.apply(&report, &view, cluster)].compactMap(\.self).min()
   }
 
@@ -33,6 +34,8 @@ struct ModelLeader {
         rule = attempt
       } catch .warning(let object, _) {
         view.answers.warnings.updateValue(cluster.warning(about: object.name), forKey: object)
+      } catch .reachability(let job, let version) {
+        view.answers.reachability[job] = cluster.reachability(with: job.name, version: version)
       } catch .record(let allowsCached) {
         view.answers.records[allowsCached] = try await cluster.store.read(
           view.key, allowsCached: allowsCached, time: cluster.time)
@@ -74,6 +77,7 @@ struct ModelLeader {
     case .post(let notice):
       cluster.pods.first { $0.name == notice.podUID }?.barredUntil =
         cluster.now + Notice.lifetime.inSeconds
+    case .wake(let controller): cluster.jobs.first { $0.name == controller.name }?.retryAt = 0
     case .publish(let event): cluster.events.append(event)
     case .export(let name, let values): cluster.gauges[name.rawValue] = values.values.first
     default: preconditionFailure("the model cannot perform \(action)")

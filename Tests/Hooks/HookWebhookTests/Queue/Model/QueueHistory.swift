@@ -94,8 +94,8 @@ struct QueueHistory {
     case .stalledWatches where !cluster.isLagging:
       cluster.schedulerResumesAt = cluster.now + .random(in: 0...100, using: &random)
       cluster.kubeletResumesAt = cluster.now + .random(in: 0...100, using: &random)
-    case .unreachableHook where cluster.webhookResumesAt == 0:
-      cluster.webhookResumesAt = cluster.now + .random(in: 0...200, using: &random)
+    case .unreachableHook where cluster.now >= cluster.webhookResumesAt:
+      cluster.webhookResumesAt = cluster.now + .random(in: 0...400, using: &random)
     default: break
     }
   }
