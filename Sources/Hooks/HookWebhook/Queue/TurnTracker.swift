@@ -38,13 +38,15 @@ struct TurnTracker {
 
   /// Notes each contender's progress, and passes over those that have made none for too long.
   ///
-  /// - Parameter isWebhookUnreachable: If true, a Job that lacks a Pod is not to blame.
+  /// - Parameter isWebhookUnreachable: If true, no Job is to blame for lacking a Pod, now or before: the
+  ///   outage may have begun while no Job waited that could show it.
   mutating func track(
     _ contenders: [Contender], isWebhookUnreachable: Bool, _ view: KeyView
   ) throws(KeyView.Query) {
     now = view.now
     self.isWebhookUnreachable = isWebhookUnreachable
     delays = delays.filter { view.queue?.entries[$0.key] != nil }
+    if isWebhookUnreachable { delays = delays.filter { $0.value.stage != .noPod } }
     let known = exchange(&progress, with: [:])
     var lookups = 0
     for contender in contenders where contender.demand > 0 {
@@ -75,7 +77,7 @@ struct TurnTracker {
           endDelays(like: delay)
         }
       }
-      if isWebhookUnreachable, stage == .noPod { next.since = now }
+      if isWebhookUnreachable, stage == .noPod { (next.since, next.isStuck) = (now, false) }
       let timeout = stage == .unacknowledged ? Self.slowTimeout : Self.stageTimeout
       let isLate = stage == .failing || now >= next.since + timeout && !next.hasJustRun(now: now)
       guard isLate, !next.isStuck, stage != .gated, stage != .running, now >= next.nextLookup

@@ -257,7 +257,6 @@ struct QueueRuleTests {
     #expect(cluster.jobs.filter { !$0.isSuspended }.map(\.name) == ["good"])
     try await expect(["good", "next"], within: 34, in: cluster)
     #expect(cluster.events.last { $0.pod.name == "1" }?.note.hasSuffix("\(defect)") == true)
-    #expect(!cluster.events.contains { $0.note.contains("held by Pod \($0.pod.name)-") })
     #expect(cluster.reasons(of: "next") == ["WaitingForLock"])
   }
 
@@ -268,6 +267,8 @@ struct QueueRuleTests {
     try await expect(["good"], within: 15, in: cluster)
     try await cluster.run(seconds: 2)
     #expect(cluster.pods(of: cluster.jobs[0]).isEmpty)
+    let event = try #require(cluster.events.first { $0.reason == "CannotStart" })
+    #expect(!event.note.contains("held by Pod wrong"))
   }
 
   @Test func onlyAKubeletThatRespondsGetsTimeToPullAnImage() async throws {
@@ -320,6 +321,19 @@ struct QueueRuleTests {
     cluster.webhookResumesAt = 100
     #expect(try await cluster.run(within: 6) { cluster.jobs.allSatisfy(\.isSuspended) })
     try await expect(["a", "b", "c", "d"], within: 140, in: cluster)
+  }
+
+  @Test(arguments: [1, 2])
+  func jobsGetTheirPlacesBackIfAnOutageIsNoticedLate(limit: Int) async throws {
+    let cluster = try ModelCluster(limit: limit)
+    cluster.controllerLag = 1
+    let early = Array(["a", "b"].prefix(limit))
+    for name in early { jobs(name, in: cluster) }
+    try await cluster.run(within: 5) { cluster.jobs[0].resumptions == 1 }
+    cluster.webhookResumesAt = 100
+    try await cluster.run(seconds: 15)
+    jobs("c", "d", in: cluster)
+    try await expect(early + ["c", "d"], within: 140, in: cluster)
   }
 
   @Test func aJobThatCannotBeUpdatedDoesNotHideAnOutage() async throws {

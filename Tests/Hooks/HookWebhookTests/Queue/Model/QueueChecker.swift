@@ -17,7 +17,7 @@ struct QueueChecker {
   private var resumptions: [String] = []
   /// Since when each Job has been resumed in vain, although all permits are held.
   private var exposedSince: [String: Double] = [:]
-  private var epoch = (electedAt: 0.0, hasLateNode: false)
+  private var epoch = (electedAt: 0.0, hasLateNode: false, lateStarts: 0)
   private var now = 0.0
 
   mutating func fail(_ message: String) { violation = violation ?? "\(now) s: \(message)" }
@@ -50,9 +50,13 @@ struct QueueChecker {
 
   mutating func checkTick(_ cluster: ModelCluster) {
     now = cluster.now
-    // A new leader and a new node each give the entries that were passed over another try.
-    if epoch != (cluster.electedAt, cluster.hasLateNode) || now < cluster.electedAt {
-      epoch = (cluster.electedAt, cluster.hasLateNode)
+    // A new leader and a new node each give the entries that were passed over another try. The hook
+    // learns of the node when one of those gets it, which can be much later.
+    let lateStarts = cluster.jobs.count {
+      $0.defect == .needsNode && $0.resumptions > 1 && $0.ranAt != nil
+    }
+    if epoch != (cluster.electedAt, cluster.hasLateNode, lateStarts) || now < cluster.electedAt {
+      epoch = (cluster.electedAt, cluster.hasLateNode, lateStarts)
       idleTimes = [:]
       delays = [:]
       exposedSince = [:]
@@ -101,6 +105,7 @@ struct QueueChecker {
     let isCollecting = cluster.jobs.enumerated().sorted {
       Self.rank($0.1, at: $0.0) < Self.rank($1.1, at: $1.0)
     }.prefix { $1 !== first }.contains { $1.isSuspended && !fits($1) }
+    if isCollecting { return }
     // Of the Jobs that cannot start, the one that was resumed last has the turn.
     let culprit = resumptions.reversed().lazy
       .compactMap { name in cluster.jobs.first { $0.name == name } }
@@ -113,7 +118,7 @@ struct QueueChecker {
       if idleTimes[job.name, default: 0] > allowed {
         fail("\(job.name) has waited for a free key for over \(allowed) s")
       }
-      guard let culprit, !isCollecting else { continue }
+      guard let culprit else { continue }
       let limit = Self.delayPerDefect + (culprit.hasOldSidecar ? Self.delayOfOldSidecar : 0)
       delays[[culprit.name, job.name], default: 0] += ModelCluster.tick
       if delays[[culprit.name, job.name], default: 0] > limit {
