@@ -24,8 +24,6 @@ package struct SemaphoreReport: StatusReport {
   package var waiters: [Holder] = []
 
   var waitingCount: Int { max(counts.waiting, waiters.count) }
-  /// An entry that cannot fit beside the holders has no place in the store.
-  package var mayHaveQueue: Bool { !waiters.isEmpty || !permits.isEmpty }
 
   package var state: State {
     State(

@@ -12,8 +12,6 @@ package protocol StatusReport: Sendable {
   var state: State { get }
   /// The waiting Pods and Jobs, in queue order. A long queue in the store is truncated.
   var waiters: [Holder] { get set }
-  /// Whether suspended Jobs or gated Pods may wait for the key.
-  var mayHaveQueue: Bool { get }
 
   /// The message for an empty table.
   static var emptyMessage: String { get }
@@ -24,9 +22,6 @@ package protocol StatusReport: Sendable {
 }
 
 extension StatusReport {
-  /// The first entry of a key waits in the store.
-  package var mayHaveQueue: Bool { !waiters.isEmpty }
-
   /// A JSON array with one object per report.
   static func json(_ reports: [Self], now: Int) -> String {
     var writer = JSONWriter()

@@ -28,7 +28,7 @@ package struct QueueReader: Sendable {
   package func complete<Report: StatusReport>(
     _ result: StatusResult<Report>
   ) async -> StatusResult<Report> {
-    guard let client, result.reports.contains(where: \.mayHaveQueue) else { return result }
+    guard let client, !result.reports.isEmpty else { return result }
     let time = SystemTime()
     do {
       return result.adding(

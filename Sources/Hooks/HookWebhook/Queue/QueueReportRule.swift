@@ -8,7 +8,7 @@ struct QueueReportRule: KeyRule {
   private static let interval = Duration.seconds(1)
   /// About what the recorder can send in that time.
   private static let eventsPerDecision = 50
-  /// An earlier leader has reported the entries that are this much older than the present one.
+  /// An earlier leader has reported the ordinary waits that are this much older than the present one.
   private static let reportedAge = Duration.seconds(60)
 
   /// The last Event of each entry, by UID.
@@ -42,7 +42,7 @@ struct QueueReportRule: KeyRule {
       let uid = entry.reference.uid
       let (reason, note) = Self.reason(for: entry, permanentCount: permanentCount, view)
       let isInherited = age(of: entry, view) > view.now - leaderSince + Self.reportedAge
-      if reported[uid] == nil, isInherited, view.queueDelays[uid] == nil {
+      if reported[uid] == nil, isInherited, note == nil {
         reported[uid] = (reason, leaderSince)
       }
       if let last = reported[uid], view.now - last.at < PodEventReporter.repeatInterval,

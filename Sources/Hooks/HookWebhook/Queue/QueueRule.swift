@@ -65,6 +65,7 @@ struct QueueRule: KeyRule {
     // Its Pod stays pending, so that an autoscaler sees it.
     let hopeful = stuck.filter {
       tracker.isTrying($0) && $0.heldCount == 0 && record.usedCount + $0.size <= $0.entry.length
+        && !(reachability.isOutage && $0.stage == .noGrant)
     }
     let survivor = hopeful.first { $0.stage == .noNode && $0.entry.job != nil } ?? hopeful.first
     for contender in contenders where !tracker.isRefused(contender.entry) {

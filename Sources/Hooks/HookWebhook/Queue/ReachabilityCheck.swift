@@ -15,7 +15,7 @@ struct ReachabilityCheck {
   }
 
   private static let interval = Duration.seconds(2)
-  /// A failed call can take 5 seconds, for which the key's other rules wait.
+  /// The pauses after failed checks. Each can take 10 seconds, for which the key's other rules wait.
   private static let backoff = Backoff(.seconds(1) ... .seconds(10))
   /// For how long inconclusive checks leave the last result in place.
   private static let resultLifetime = Duration.seconds(10)
@@ -23,7 +23,8 @@ struct ReachabilityCheck {
   /// How many conclusive checks have failed in a row.
   private var failures = 0
   private var attempts = 0
-  private var dueAt = Duration.zero
+  /// Nil after a failure, until the next view shows when the check has ended.
+  private var dueAt: Duration? = .zero
 
   /// Whether the last check has failed.
   var hasFailed: Bool { failures > 0 }
@@ -33,7 +34,9 @@ struct ReachabilityCheck {
   /// Checks with one of the waiting Jobs, unless the last result is recent. They take turns, so that
   /// none can hold up the others.
   mutating func run(with waiting: [QueueEntry], _ view: KeyView) throws(KeyView.Query) {
-    guard view.now >= dueAt else { return }
+    let due = dueAt ?? view.now + Self.backoff.baseDelay(forRetry: failures - 1)
+    dueAt = due
+    guard view.now >= due else { return }
     var jobs = waiting.filter { $0.kind == .job }.sorted { $0.queuedAt < $1.queuedAt }
     // The other hook's webhook would undo the dry run too.
     if jobs.contains(where: { $0.obstacle == nil }) { jobs.removeAll { $0.obstacle != nil } }
@@ -43,10 +46,10 @@ struct ReachabilityCheck {
       failures = 0
       dueAt = view.now + Self.interval
     case .unreachable:
-      dueAt = view.now + Self.backoff.baseDelay(forRetry: failures)
       failures += 1
+      dueAt = nil
     case .inconclusive:
-      if view.now >= dueAt + Self.resultLifetime { failures = 0 }
+      if view.now >= due + Self.resultLifetime { failures = 0 }
     }
   }
 }

@@ -46,7 +46,10 @@ struct TurnTracker {
     now = view.now
     self.isWebhookUnreachable = isWebhookUnreachable
     delays = delays.filter { view.queue?.entries[$0.key] != nil }
-    if isWebhookUnreachable { delays = delays.filter { $0.value.stage != .noPod } }
+    if isWebhookUnreachable {
+      // With Leases, a sidecar acquires through the webhook's Service too.
+      delays = delays.filter { $0.value.stage != .noPod && $0.value.stage != .noGrant }
+    }
     let known = exchange(&progress, with: [:])
     var lookups = 0
     for contender in contenders where contender.demand > 0 {

@@ -15,6 +15,8 @@ package final class KubernetesClient: Sendable {
   static let idleTimeout = Duration.seconds(30)
   /// The default timeout for a request that is not a watch.
   private static let requestTimeout = Duration.seconds(30)
+  /// This outlasts two admission webhooks that hang for 5 seconds each, or one that hangs for 10.
+  private static let mergeTimeout = Duration.seconds(12)
   /// The longest that one page of a list may take. The API server has the same limit.
   private static let pageTimeout = Duration.seconds(60)
   private static let pageSize = 100
@@ -134,20 +136,21 @@ package final class KubernetesClient: Sendable {
     try await change(
       Request(
         method: .PATCH, target: patch["status"] == nil ? path : path + "/status",
-        body: patch.encoded, contentType: "application/merge-patch+json", timeout: .seconds(12)))
+        body: patch.encoded, contentType: "application/merge-patch+json", timeout: Self.mergeTimeout
+      ))
   }
 
   /// Returns an object as a JSON merge patch and admission would leave it. Nothing is stored
   /// (https://kubernetes.io/docs/reference/using-api/api-concepts/#dry-run).
   ///
-  /// - Throws: `KubernetesError` if the patch is refused or takes more than 7 seconds, or the object is
+  /// - Throws: `KubernetesError` if the patch is refused or takes more than 12 seconds, or the object is
   ///   gone or exceeds 1 MiB.
   package func dryRunMerge(
     _ patch: JSONValue, into kind: BuiltInKind, _ object: PodReference
   ) async throws(KubernetesError) -> JSONNode {
     let request = Request(
       method: .PATCH, target: kind.path(of: object.name, in: object.namespace) + "?dryRun=All",
-      body: patch.encoded, contentType: "application/merge-patch+json", timeout: .seconds(7))
+      body: patch.encoded, contentType: "application/merge-patch+json", timeout: Self.mergeTimeout)
     return try await JSONNode(response: perform(request))
   }
 

@@ -4,8 +4,9 @@ import json
 import time
 
 from case import has_condition, require, scenario
-from installation import SEMAPHORE
-from workloads import FOLDER, KEY, LABELS, SEMAPHORE_DOMAIN, application, beat_script, container, job, lock, pod, shell
+from installation import HOOKS, SEMAPHORE
+from workloads import (FOLDER, KEY, LABELS, PORT, SEMAPHORE_DOMAIN, application, beat_script, container, job, lock, pod,
+                       service, shell)
 
 from .evictions import fault
 
@@ -287,6 +288,44 @@ def jobs_keep_their_order_while_the_hook_is_unreachable(case):
     wait_for_completion(case, timeout=120)
     require(jobs_that_ran(case) == ["lasting", *names], f"the order was {jobs_that_ran(case)}")
     return "all 5 Complete in order, after an outage that was longer than their deadlines"
+
+
+@scenario(limit=360, alone=True)
+def jobs_with_both_hooks_keep_their_order_while_both_calls_hang(case):
+    """As behind a firewall that drops packets. Each update of a Job then waits for two timeouts."""
+    def call(hook, **target):
+        entries = case.cluster.get("mutatingwebhookconfiguration", hook)["webhooks"]
+        patch = {"webhooks": [{"name": entry["name"], "clientConfig": {"service": target}} for entry in entries]}
+        case.cluster.kubectl("patch", "mutatingwebhookconfiguration", hook, f"--patch={json.dumps(patch)}")
+
+    def repair():
+        for hook in HOOKS:
+            call(hook, name=hook, namespace=hook, port=443)
+
+    silent = pod("silent", case.template(container(command=shell(f"exec nc -ll -p {PORT} -e sleep 100")), annotations={},
+                                         terminationGracePeriodSeconds=1))
+    silent["metadata"]["labels"] = LABELS | {"role": "silent"}
+    annotations, names = lock() | readme_annotations(1), ["first", "second", "third"]
+    case.apply(silent, service({"role": "silent"}), lasting_job(case, "lasting", annotations))
+    case.wait_for_heartbeat()
+    case.apply(*(named_job(case, name, 1, annotations, {"activeDeadlineSeconds": 30}) for name in names))
+    case.cleanup.callback(repair)
+    for hook in HOOKS:
+        call(hook, name="workload", namespace=case.namespace, port=PORT)
+
+    def calls_hang():
+        start = time.monotonic()
+        case.kubectl("patch", "job", "third", "--dry-run=server", '--patch={"spec": {"suspend": false}}')
+        return time.monotonic() - start > 9
+
+    case.wait("both calls to hang", calls_hang)
+    finish(case)
+    wait_for_warnings(case, "CannotStart", dict.fromkeys(names, "until the api server can call"))
+    case.sleep(45)
+    repair()
+    wait_for_completion(case, timeout=120)
+    require(jobs_that_ran(case) == ["lasting", *names], f"the order was {jobs_that_ran(case)}")
+    return "all 3 Complete in order, after an outage that was longer than their deadlines"
 
 
 @scenario(limit=360, alone=True)

@@ -336,6 +336,27 @@ struct QueueRuleTests {
     try await expect(early + ["c", "d"], within: 140, in: cluster)
   }
 
+  @Test func aJobWhoseSidecarIsCutOffByAnOutageIsSuspendedAgain() async throws {
+    let cluster = try ModelCluster(limit: 1)
+    jobs("a", "b", in: cluster)
+    try await cluster.run(within: 5) { !cluster.pods.isEmpty }
+    (cluster.webhookResumesAt, cluster.sidecarsResumeAt) = (100, 100)
+    #expect(try await cluster.run(within: 20) { cluster.pods.isEmpty })
+    try await expect(["a", "b"], within: 120, in: cluster)
+  }
+
+  @Test func aNewLeaderReportsTheEndOfAnOutage() async throws {
+    let cluster = try ModelCluster(limit: 1)
+    cluster.webhookResumesAt = 100
+    jobs("a", in: cluster)
+    try await cluster.run(seconds: 70)
+    cluster.deploy("pod")
+    try await cluster.run(seconds: 10)
+    cluster.changeLeader()
+    try await cluster.run(seconds: 40)
+    #expect(cluster.reasons(of: "a").last == "HolderNeverEnds")
+  }
+
   @Test func aJobThatCannotBeUpdatedDoesNotHideAnOutage() async throws {
     let cluster = try ModelCluster(limit: 1)
     cluster.webhookResumesAt = 100

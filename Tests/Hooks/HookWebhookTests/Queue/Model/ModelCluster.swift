@@ -27,6 +27,8 @@ final class ModelCluster {
   var kubeletResumesAt = 0.0
   /// Until when the API server cannot reach the webhook, and so refuses new Pods.
   var webhookResumesAt = 0.0
+  /// Until when no sidecar reaches the store.
+  var sidecarsResumeAt = 0.0
   /// The name of a Job whose updates never reach the webhook.
   var missedJob: String?
   /// How likely the webhook's cache misses a change for one more moment.
@@ -69,7 +71,9 @@ final class ModelCluster {
   /// Whether the Job controller, the scheduler or the kubelet is behind, or the last check may have failed.
   var isLagging: Bool {
     now
-      < max(schedulerResumesAt, kubeletResumesAt, webhookResumesAt > 0 ? webhookResumesAt + 10 : 0)
+      < max(
+        schedulerResumesAt, kubeletResumesAt,
+        webhookResumesAt > 0 ? webhookResumesAt + 10 + Self.tick : 0)
       || jobs.contains { !$0.unseen.isEmpty }
   }
   var holders: [ModelPod] { pods.filter { $0.token != nil } }
@@ -351,7 +355,7 @@ final class ModelCluster {
     case .waiting:
       // A sidecar that has seen its bar waits until that is lifted.
       if pod.hasGivenWay, pod.isFailing || isBarred(pod) { return }
-      try await acquire(pod)
+      if now >= sidecarsResumeAt { try await acquire(pod) }
     case .acquired:
       guard !isBarred(pod) else { return try await giveWay(pod) }
       set(pod, to: .holding)
