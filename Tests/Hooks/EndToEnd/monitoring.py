@@ -59,7 +59,8 @@ class Prometheus:
                 "bearer_token": kubectl("create", "token", "prometheus", "--duration=24h").stdout.strip(),
                 "static_configs": [{"targets": [f"{endpoints['endpoints'][0]['addresses'][0]}:{endpoints['ports'][0]['port']}"]}],
                 "metric_relabel_configs": [
-                    {"source_labels": ["__name__"], "regex": "apiserver_admission_webhook_(rejection|fail_open)_count", "action": "keep"}]}
+                    {"source_labels": ["__name__"], "regex": "apiserver_admission_webhook_(rejection|fail_open)_count",
+                     "action": "keep"}]}
 
     def _discover(self, path, stop):
         while not stop.is_set():

@@ -5,8 +5,21 @@ import time
 
 from case import has_condition, require, scenario
 from installation import HOOKS, SEMAPHORE
-from workloads import (FOLDER, KEY, LABELS, PORT, SEMAPHORE_DOMAIN, application, beat_script, container, job, lock, pod,
-                       service, shell)
+from workloads import (
+    FOLDER,
+    KEY,
+    LABELS,
+    PORT,
+    SEMAPHORE_DOMAIN,
+    application,
+    beat_script,
+    container,
+    job,
+    lock,
+    pod,
+    service,
+    shell,
+)
 
 from .evictions import fault
 
