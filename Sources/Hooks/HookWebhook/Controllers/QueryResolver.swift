@@ -49,10 +49,12 @@ struct QueryResolver: Sendable {
       }
       view.answers.unguardedPods.updateValue(pods, forKey: controller)
     case .controller(let controller):
-      let state = await attempt("a controller", &view) {
-        try await ControllerClient(client).get(controller).map(self.state) ?? .unknown
+      let found = await attempt("a controller", &view) {
+        let object = try await ControllerClient(client).get(controller)
+        return (state: object.map(state) ?? .unknown, size: object?.byteCount)
       }
-      view.answers.controllers.updateValue(state, forKey: controller)
+      view.answers.controllers.updateValue(found?.state, forKey: controller)
+      view.answers.controllerSizes[controller] = found?.size
     case .rollout(let deployment):
       let rollout = await attempt("a rollout", &view) {
         try await time.withDeadline(time.now + Self.listTimeout) {

@@ -33,7 +33,8 @@ struct LackingPodsRule: KeyRule {
         suspect.wait?.notBefore ?? view.now <= view.now,
         let state = try view.state(of: controller)
       else { continue }
-      progress[controller]?.key = nil
+      let pause = view.pause(for: controller, atLeast: Self.interval)
+      progress[controller] = Progress(dueAt: view.now + pause)
       if case .lacksPods(let key, let policy) = state,
         policy == nil ? view.key.key.isEmpty : key == view.key
       {

@@ -7,6 +7,8 @@ package struct PodController: Sendable {
   package let podAnnotations: JSONNode?
   /// Whether its status shows fewer Pods than it should create.
   package let lacksPods: Bool
+  /// The size of its JSON.
+  package let byteCount: Int
   /// Its own controller, such as a Job's CronJob.
   let owner: ControllerReference?
   /// Label requirements that the Pods of all revisions of its workload meet.
@@ -19,6 +21,7 @@ package struct PodController: Sendable {
       let name = field("metadata", "name")?.string
     else { throw KubernetesError(.malformed, "the response is not a \(kind)") }
     reference = ControllerReference(kind: kind, namespace: namespace, name: name)
+    byteCount = node.byteCount
     podAnnotations = try? node.field("spec", "template", "metadata", "annotations")
     let isShort: Bool
     switch kind {
