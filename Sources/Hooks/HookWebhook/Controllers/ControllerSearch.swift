@@ -6,20 +6,6 @@ import PodContract
 /// Finds the controllers that lack guarded Pods, whose refusals this replica cannot have seen: those
 /// during an outage, by another leader, or by an earlier admission step.
 struct ControllerSearch: Sendable {
-  /// Spreads the wakes of one search, so that no namespace's controllers keep the API server busy.
-  struct WakeSchedule {
-    private static let bytesPerSecond = 1 << 20
-
-    private var bytesByNamespace: [String: Int] = [:]
-
-    /// Adds a controller, and returns how long its wake waits for the earlier ones of its namespace.
-    mutating func add(byteCount: Int, in namespace: String) -> Duration {
-      let earlier = bytesByNamespace[namespace, default: 0]
-      bytesByNamespace[namespace] = earlier + byteCount
-      return .seconds(1) * earlier / Self.bytesPerSecond
-    }
-  }
-
   /// The least time between two searches that wake controllers.
   private static let minimumInterval = Duration.seconds(30)
   /// How often the leader only reports them.
@@ -72,12 +58,12 @@ struct ControllerSearch: Sendable {
   }
 
   private func search(wakes: Bool) async throws(KubernetesError) {
-    var schedule = WakeSchedule()
     try await ControllerClient(queries.client).list { controller in
       guard case .lacksPods(let key, _?) = queries.state(of: controller) else { return }
-      let delay = schedule.add(byteCount: controller.byteCount, in: controller.reference.namespace)
+      queries.controllerReads.record(
+        byteCount: controller.byteCount, of: controller.reference, now: time.now)
       cache.updateSuspects(of: key) {
-        $0.add(controller.reference, for: key, waitingFor: wakes ? delay : nil, now: time.now)
+        $0.add(controller.reference, for: key, waitingFor: wakes ? .zero : nil, now: time.now)
       }
     }
   }

@@ -50,8 +50,6 @@ struct KeyView: Sendable {
     var hasObsoleteCA: [PodReference: Bool?] = [:]
     var unguardedPods: [ControllerReference: UnguardedPods?] = [:]
     var controllers: [ControllerReference: ControllerState?] = [:]
-    /// In bytes.
-    var controllerSizes: [ControllerReference: Int] = [:]
     var rollouts: [ControllerReference: Rollout?] = [:]
     var warnings: [PodReference: String?] = [:]
     var reachability: [PodReference: ReachabilityCheck.Result] = [:]
@@ -129,14 +127,9 @@ struct KeyView: Sendable {
     try require(answers.unguardedPods[controller], .unguardedPods(controller))
   }
 
+  /// Nil also if ``ControllerReadBudget`` puts the request off.
   func state(of controller: ControllerReference) throws(Query) -> ControllerState? {
     try require(answers.controllers[controller], .controller(controller))
-  }
-
-  /// How long to leave a controller alone after ``state(of:)``. Each read and each wake transfers all
-  /// of it, so this grows with its size, and a large one costs no more per second than one of 32 KiB.
-  func pause(for controller: ControllerReference, atLeast minimum: Duration) -> Duration {
-    max(minimum, .seconds(1) * answers.controllerSizes[controller, default: 0] / (16 << 10))
   }
 
   /// Nil also if the Deployment is gone.

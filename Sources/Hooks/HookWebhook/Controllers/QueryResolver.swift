@@ -21,6 +21,7 @@ struct QueryResolver: Sendable {
   let isTrusted: @Sendable (_ trustBundle: String) -> Bool
   let time: any TimeSource
   let logger: Logger
+  let controllerReads = ControllerReadBudget()
 
   /// Adds the answer to the view, or that the request has failed.
   func answer(_ query: KeyView.Query, in view: inout KeyView) async {
@@ -49,12 +50,8 @@ struct QueryResolver: Sendable {
       }
       view.answers.unguardedPods.updateValue(pods, forKey: controller)
     case .controller(let controller):
-      let found = await attempt("a controller", &view) {
-        let object = try await ControllerClient(client).get(controller)
-        return (state: object.map(state) ?? .unknown, size: object?.byteCount)
-      }
-      view.answers.controllers.updateValue(found?.state, forKey: controller)
-      view.answers.controllerSizes[controller] = found?.size
+      let state = await attempt("a controller", &view) { try await read(controller) }
+      view.answers.controllers.updateValue(state ?? nil, forKey: controller)
     case .rollout(let deployment):
       let rollout = await attempt("a rollout", &view) {
         try await time.withDeadline(time.now + Self.listTimeout) {
@@ -91,6 +88,14 @@ struct QueryResolver: Sendable {
       return .lacksPods(NamespacedKey(untrusted: key, in: namespace), policy: nil)
     }
     return .lacksPods(valid.key, policy: valid.policy)
+  }
+
+  /// Returns nil if the controller is large, and its namespace has used up its budget.
+  private func read(_ reference: ControllerReference) async throws -> KeyView.ControllerState? {
+    guard controllerReads.allowRead(of: reference, now: time.now) else { return nil }
+    let controller = try await ControllerClient(client).get(reference)
+    controllerReads.record(byteCount: controller?.byteCount ?? 0, of: reference, now: time.now)
+    return controller.map(state) ?? .unknown
   }
 
   private func unguardedPods(of controller: ControllerReference) async throws

@@ -19,7 +19,6 @@ struct RuleRunner<Rule: KeyRule> {
   var hasObsoleteCA: Bool? = false
   var unguardedPods: KeyView.UnguardedPods? = .init()
   var controller: KeyView.ControllerState? = .complete
-  var controllerSize = 8 << 10
   var rollout: Rollout?
   var warning: String?
   /// The descriptions of the actions that fail.
@@ -77,9 +76,7 @@ struct RuleRunner<Rule: KeyRule> {
     case .hasObsoleteCA(let pod): view.answers.hasObsoleteCA.updateValue(hasObsoleteCA, forKey: pod)
     case .unguardedPods(let owner):
       view.answers.unguardedPods.updateValue(unguardedPods, forKey: owner)
-    case .controller(let owner):
-      view.answers.controllers.updateValue(controller, forKey: owner)
-      view.answers.controllerSizes[owner] = controllerSize
+    case .controller(let owner): view.answers.controllers.updateValue(controller, forKey: owner)
     case .rollout(let deployment): view.answers.rollouts.updateValue(rollout, forKey: deployment)
     case .warning(let object, _): view.answers.warnings.updateValue(warning, forKey: object)
     case .reachability(let job, _): view.answers.reachability[job] = .reachable

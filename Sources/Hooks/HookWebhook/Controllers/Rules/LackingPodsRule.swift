@@ -33,8 +33,7 @@ struct LackingPodsRule: KeyRule {
         suspect.wait?.notBefore ?? view.now <= view.now,
         let state = try view.state(of: controller)
       else { continue }
-      let pause = view.pause(for: controller, atLeast: Self.interval)
-      progress[controller] = Progress(dueAt: view.now + pause)
+      progress[controller]?.key = nil
       if case .lacksPods(let key, let policy) = state,
         policy == nil ? view.key.key.isEmpty : key == view.key
       {

@@ -69,15 +69,11 @@ struct WakeRule: KeyRule {
   ) throws(KeyView.Query) -> [KeyAction] {
     var next = progress[controller] ?? Progress()
     defer { progress[controller] = next }
-    let state = try view.state(of: controller)
-    func after(_ delay: Duration) -> Duration {
-      view.now + view.pause(for: controller, atLeast: delay)
-    }
     // The time between two wakes grows with the time that the controller has waited.
-    let retryAt = after(min(max((view.now - wait.since) / 10, .seconds(2)), .seconds(8)))
-    next.verifyAt = isFree ? retryAt : after(Self.verificationInterval)
+    let retryAt = view.now + min(max((view.now - wait.since) / 10, .seconds(2)), .seconds(8))
+    next.verifyAt = isFree ? retryAt : view.now + Self.verificationInterval
     if isFree { next.wakeAt = retryAt }
-    switch state {
+    switch try view.state(of: controller) {
     case nil: return []
     case .unknown:
       next.unknownAt = view.now
@@ -89,7 +85,7 @@ struct WakeRule: KeyRule {
       }
       if wait.wantsKey { return [] }
       // The only purpose of this wake is a refusal, which shows that the key is wanted.
-      next.verifyAt = after(Self.probeBackoff.baseDelay(forRetry: next.probes))
+      next.verifyAt = view.now + Self.probeBackoff.baseDelay(forRetry: next.probes)
       next.probes += 1
       return [.wake(controller)]
     case .complete, .lacksPods:

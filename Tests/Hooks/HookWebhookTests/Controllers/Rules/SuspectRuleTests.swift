@@ -78,41 +78,6 @@ import Testing
     #expect(runner.run(until: 180).count == 10)
   }
 
-  static let sizes = (12...23).map { 1 << $0 }
-
-  /// Returns the bytes per second that a rule reads of a controller after the first time.
-  private func traffic(_ runner: RuleRunner<some KeyRule>, size: Int) -> Int {
-    var runner = runner
-    runner.controllerSize = size
-    _ = runner.run(until: 1000)
-    let reads = runner.queries.count { $0 == .controller(controller("a")) }
-    #expect(reads > 1)
-    return (reads - 1) * size / 1000
-  }
-
-  @Test(arguments: sizes, [free, full])
-  func aLargeControllerCostsNoMoreThanAnOrdinaryOne(size: Int, record: KeyRecord) {
-    for policy in [PodAnnotations.Policy.deny, .wait] {
-      for outcome in [AdmissionOutcome.taken, .storeUnavailable] {
-        var runner = makeRunner(WakeRule(), outcome, .lacksPods(Self.key, policy: policy))
-        runner.record = record
-        #expect(traffic(runner, size: size) <= 16 << 10)
-      }
-    }
-    let reports = makeRunner(LackingPodsRule(), .granted, .lacksPods(Self.key, policy: .deny))
-    #expect(traffic(reports, size: size) <= 16 << 10)
-  }
-
-  @Test(arguments: sizes)
-  func aControllerOfAnySizeIsWokenWhenItsKeyBecomesFree(size: Int) {
-    var runner = makeRunner(WakeRule(), .taken, .lacksPods(Self.key, policy: .deny))
-    runner.controllerSize = size
-    runner.record = Self.full
-    _ = runner.run(until: 30)
-    runner.record = Self.free
-    #expect(runner.decide(at: 31) == ["wake a"])
-  }
-
   /// The controller, who holds its key, and what its first check does.
   static let reports: [(KeyView.ControllerState?, String, [String])] = [
     (.lacksPods(key, policy: .deny), "own", ["k cannot_fence 1"]),

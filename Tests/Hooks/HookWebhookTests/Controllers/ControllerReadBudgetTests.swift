@@ -1,0 +1,66 @@
+import Kubernetes
+import TestSupport
+import Testing
+
+@testable import HookWebhook
+
+@Suite struct ControllerReadBudgetTests {
+  private static let mebibyte = 1 << 20
+  private let budget = ControllerReadBudget()
+
+  private func job(_ name: String, in namespace: String = "a", byteCount: Int)
+    -> ControllerReference
+  {
+    let job = ControllerReference(kind: "Job", namespace: namespace, name: name)
+    budget.record(byteCount: byteCount, of: job, now: .zero)
+    return job
+  }
+
+  /// No read records a size again, as if each had failed.
+  @Test(arguments: 0..<20 as Range<UInt64>)
+  func largeControllersOfAnySizeAndNumberShareOneRate(seed: UInt64) {
+    var random = SeededRandom(seed: seed)
+    let largest = (Self.mebibyte / 8) << Int.random(in: 0...6, using: &random)
+    let jobs = (0..<Int.random(in: 1...200, using: &random)).map { index in
+      let size = Int.random(in: largest * 3 / 4...largest, using: &random)
+      return (reference: job("large-\(index)", byteCount: size), size: size)
+    }
+    let small = job("small", byteCount: 64 << 10)
+    let foreign = job("large-0", in: "b", byteCount: Self.mebibyte)
+    var total = 0
+    for second in 0..<1000 {
+      let now = Duration.seconds(second)
+      for _ in 0..<20 {
+        let job = jobs[Int.random(in: jobs.indices, using: &random)]
+        if budget.allowRead(of: job.reference, now: now) { total += job.size }
+      }
+      #expect(budget.allowRead(of: small, now: now))
+      #expect(budget.allowRead(of: foreign, now: now))
+    }
+    #expect(total <= 1000 * Self.mebibyte + largest)
+    #expect(total >= 999 * Self.mebibyte)
+  }
+
+  @Test func idleTimeIsNotSavedUp() {
+    let large = job("large", byteCount: 8 * Self.mebibyte)
+    let reads = [200, 200, 206, 208].map { budget.allowRead(of: large, now: .seconds($0)) }
+    #expect(reads == [true, false, false, true])
+  }
+
+  @Test func aControllerThatHasBecomeSmallIsNotDelayed() {
+    let large = job("large", byteCount: 8 * Self.mebibyte)
+    #expect(budget.allowRead(of: large, now: .zero))
+    budget.record(byteCount: 4096, of: large, now: .zero)
+    #expect(budget.allowRead(of: large, now: .zero))
+  }
+
+  @Test func onlyTheSizesThatNoRuleAsksForAreForgotten() {
+    let used = job("used", byteCount: 8 * Self.mebibyte)
+    let unused = job("unused", byteCount: 8 * Self.mebibyte)
+    let now = Duration.seconds(600)
+    #expect(budget.allowRead(of: used, now: now))
+    budget.record(byteCount: 0, of: job("gone", byteCount: 0), now: now)
+    #expect(!budget.allowRead(of: used, now: now))
+    #expect(budget.allowRead(of: unused, now: now))
+  }
+}
