@@ -21,6 +21,8 @@ package struct QueuedJob: Sendable, Equatable {
   package let hasEndedPods: Bool
   /// False if its Pods name their node or are standbys.
   package let hasGatedPods: Bool
+  /// The size of its JSON.
+  package let byteCount: Int
 
   /// The Pods of an Indexed Job may need each other, so they start together if they can.
   var size: Int { min(parallelism, isIndexed ? max(completions ?? 1, 1) : 1) }
@@ -30,6 +32,7 @@ package struct QueuedJob: Sendable, Equatable {
     func count(_ section: String, _ name: String) throws(JSONError) -> Int? {
       try job.field(section, name)?.integer.map { min(max($0, 0), Int(Int32.max)) }
     }
+    byteCount = job.byteCount
     isSuspended = try job.field("spec", "suspend")?.bool == true
     parallelism = isSuspended && !isQueued ? 0 : try count("spec", "parallelism") ?? 1
     completions = try count("spec", "completions")

@@ -124,7 +124,7 @@ struct QueryResolver: Sendable {
       // The hook's admission policy refuses that change unless the webhook has undone it.
       guard error.message.contains("'\(identity.serviceName)-wake'") else { throw error }
     }
-    // This fails if the cause is the Job's size, or another webhook's change.
+    // This fails if the cause is another webhook's change.
     _ = try await client.dryRunMerge(unchanged, into: .job, job)
     return .unreachable
   }

@@ -37,7 +37,8 @@ struct ReachabilityCheck {
     let due = dueAt ?? view.now + Self.backoff.baseDelay(forRetry: failures - 1)
     dueAt = due
     guard view.now >= due else { return }
-    var jobs = waiting.filter { $0.kind == .job }.sorted { $0.queuedAt < $1.queuedAt }
+    var jobs = waiting.filter { $0.job?.byteCount ?? .max <= KubernetesClient.dryRunLimit }
+      .sorted { $0.queuedAt < $1.queuedAt }
     // The other hook's webhook would undo the dry run too.
     if jobs.contains(where: { $0.obstacle == nil }) { jobs.removeAll { $0.obstacle != nil } }
     attempts += 1

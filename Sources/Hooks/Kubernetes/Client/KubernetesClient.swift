@@ -10,6 +10,8 @@ import NIOHTTP1
 /// Every call has its own timeout, and throws ``KubernetesError`` if it fails or is cancelled.
 /// Objects are read in place from the response's JSON, so unused fields are never decoded.
 package final class KubernetesClient: Sendable {
+  /// The largest object that ``dryRunMerge(_:into:_:)`` returns, in bytes.
+  package static let dryRunLimit = 1 << 20
   /// How long a response may be idle before its connection counts as dead. Watches request a
   /// shorter server-side timeout.
   static let idleTimeout = Duration.seconds(30)
@@ -144,13 +146,14 @@ package final class KubernetesClient: Sendable {
   /// (https://kubernetes.io/docs/reference/using-api/api-concepts/#dry-run).
   ///
   /// - Throws: `KubernetesError` if the patch is refused or takes more than 12 seconds, or the object is
-  ///   gone or exceeds 1 MiB.
+  ///   gone or exceeds ``dryRunLimit``.
   package func dryRunMerge(
     _ patch: JSONValue, into kind: BuiltInKind, _ object: PodReference
   ) async throws(KubernetesError) -> JSONNode {
     let request = Request(
       method: .PATCH, target: kind.path(of: object.name, in: object.namespace) + "?dryRun=All",
-      body: patch.encoded, contentType: "application/merge-patch+json", timeout: Self.mergeTimeout)
+      body: patch.encoded, contentType: "application/merge-patch+json",
+      maximumResponseBytes: Self.dryRunLimit, timeout: Self.mergeTimeout)
     return try await JSONNode(response: perform(request))
   }
 
