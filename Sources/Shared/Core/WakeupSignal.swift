@@ -22,9 +22,16 @@ package struct WakeupSignal: Sendable {
   /// - Throws: `CancellationError` if the task is cancelled.
   package func wait(timeout: Duration, time: any TimeSource) async throws {
     guard timeout > .zero else { return }
+    try await wait(until: time.now + timeout, time: time)
+  }
+
+  /// Waits for a signal and consumes it, or returns when `time` has reached `deadline`.
+  ///
+  /// - Throws: `CancellationError` if the task is cancelled.
+  package func wait(until deadline: Duration, time: any TimeSource) async throws {
     try await withThrowingTaskGroup(of: Void.self) { group in
       defer { group.cancelAll() }
-      group.addTask { try await time.sleep(for: timeout) }
+      group.addTask { try await time.sleep(until: deadline) }
       group.addTask { try await wait() }
       try await group.next()
     }

@@ -13,7 +13,7 @@ import Testing
 
   init() { queue = WorkQueue(time: time) { String($0.prefix { $0 != "/" }) } }
 
-  /// Runs the queue during `body`. Keys of the namespace `slow` end only once they are released.
+  /// Runs the queue during `body`. Keys that contain `slow` end only once they are released.
   private func run(
     delay: @escaping @Sendable (String) -> Duration? = { _ in nil }, _ body: () async throws -> Void
   ) async throws {
@@ -22,7 +22,7 @@ import Testing
         try await queue.run { key in
           let dueAt = delay(key).map { time.now + $0 }
           started.update { $0.append(key) }
-          if key.hasPrefix("slow/") { try? await isReleased.first { $0 ? () : nil } }
+          if key.contains("slow") { try? await isReleased.first { $0 ? () : nil } }
           return dueAt
         }
       }
@@ -75,18 +75,22 @@ import Testing
   }
 
   @Test func theManyPollsOfANamespaceAreSpacedAndThoseOfAnotherAreNot() async throws {
-    let keys = (0..<300).map { "big/\($0)" } + ["small/a"]
+    let polls = (0..<300).map { "big/\($0)" } + ["small/a"]
+    // Once these occupy all workers of their namespaces, every poll has ended and has its timer.
+    let barriers = (0..<WorkQueue<String>.workersPerNamespace).flatMap {
+      ["big/slow-\($0)", "small/slow-\($0)"]
+    }
+    let keys = polls + barriers
     for key in keys { queue.add(key) }
-    let isFirstRound = Observed(true)
-    try await run(delay: { _ in isFirstRound.current ? .seconds(1) : nil }) {
+    try await run(delay: { polls.contains($0) && !isReleased.current ? .seconds(1) : nil }) {
       try await started.first { $0.count == keys.count ? () : nil }
-      isFirstRound.update { $0 = false }
+      isReleased.update { $0 = true }
       time.advance(by: .seconds(1))
       try await wait(for: "small/a", count: 2)
       try await started.first { $0.count >= keys.count + 101 ? () : nil }
       #expect(started.current.count == keys.count + 101)
       time.advance(by: .seconds(3))
-      try await started.first { $0.count == 2 * keys.count ? () : nil }
+      try await started.first { $0.count == keys.count + polls.count ? () : nil }
     }
   }
 }

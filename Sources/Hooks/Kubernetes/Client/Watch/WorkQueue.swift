@@ -92,7 +92,7 @@ package final class WorkQueue<Key: Hashable & Sendable>: Sendable {
           group.addTask { self.finish(key, dueAt: await reconcile(key)) }
         }
         if let nextTimer {
-          try await wakeup.wait(timeout: min(nextTimer - now, Self.maximumSleep), time: time)
+          try await wakeup.wait(until: min(nextTimer, now + Self.maximumSleep), time: time)
         } else {
           try await wakeup.wait()
         }
