@@ -65,11 +65,13 @@ import Testing
 
   @Test func aKeyRunsAgainWhenItIsDue() async throws {
     try await run(delay: { _ in .milliseconds(200) }) {
-      let start = time.now
       queue.add("a/a")
       await time.settle()
-      #expect(time.nextAlarm == start + .milliseconds(200))
-      time.advance(by: .milliseconds(200))
+      time.advance(by: .milliseconds(199))
+      queue.add("b/a")
+      try await wait(for: "b/a")
+      #expect(started.current == ["a/a", "b/a"])
+      time.advance(by: .milliseconds(1))
       try await wait(for: "a/a", count: 2)
     }
   }
