@@ -1,15 +1,24 @@
 import Kubernetes
 import Synchronization
 
-/// Limits how often a namespace's large controllers are read, and so woken: only a read leads to a wake.
+/// Limits how often a namespace's large controllers are read, and so how often ``WakeRule`` wakes them.
 ///
 /// A wake rewrites the whole object, and its event delays the watches that all namespaces share. So the
-/// large controllers of a namespace share 1 MiB per second. Others are never delayed.
+/// large controllers of a namespace share 1 MiB per second, in the order in which they ask. Others are
+/// never delayed.
 final class ControllerReadBudget: Sendable {
+  private struct Entry {
+    var byteCount: Int
+    /// When it was last of interest.
+    var usedAt: Duration
+    /// The start of the turn that is reserved for its next read.
+    var turnAt: Duration?
+  }
+
   private struct State {
-    /// The large controllers, and when each was last of interest.
-    var sizes: [ControllerReference: (byteCount: Int, usedAt: Duration)] = [:]
-    /// When each namespace's earlier reads will be paid for.
+    /// The large controllers.
+    var entries: [ControllerReference: Entry] = [:]
+    /// When each namespace's earlier and reserved reads will be paid for.
     var paidAt: [String: Duration] = [:]
     var prunedAt = Duration.zero
   }
@@ -27,24 +36,30 @@ final class ControllerReadBudget: Sendable {
   /// Remembers the size of a controller that has been read or listed. That is 0 if it is gone.
   func record(byteCount: Int, of controller: ControllerReference, now: Duration) {
     state.withLock { state in
-      state.sizes[controller] = byteCount > Self.ordinaryBytes ? (byteCount, now) : nil
+      let entry = Entry(
+        byteCount: byteCount, usedAt: now, turnAt: state.entries[controller]?.turnAt)
+      state.entries[controller] = byteCount > Self.ordinaryBytes ? entry : nil
       guard now - state.prunedAt >= Self.sizeLifetime else { return }
       state.prunedAt = now
-      state.sizes = state.sizes.filter { now - $1.usedAt < Self.sizeLifetime }
+      state.entries = state.entries.filter { now - $1.usedAt < Self.sizeLifetime }
       state.paidAt = state.paidAt.filter { $1 > now }
     }
   }
 
-  /// Returns whether a controller may be read now, and charges its namespace if so. A controller of unknown
-  /// size may.
+  /// Returns whether a controller may be read now. If not, a later turn is reserved for it. A controller of
+  /// unknown size may always be read.
   func allowRead(of controller: ControllerReference, now: Duration) -> Bool {
     state.withLock { state in
-      guard let byteCount = state.sizes[controller]?.byteCount else { return true }
-      state.sizes[controller]?.usedAt = now
-      let start = max(state.paidAt[controller.namespace] ?? now, now)
-      guard start - now < Self.burst else { return false }
-      state.paidAt[controller.namespace] = start + .seconds(1) * byteCount / Self.bytesPerSecond
-      return true
+      guard let entry = state.entries[controller] else { return true }
+      let turnAt = entry.turnAt ?? max(state.paidAt[controller.namespace] ?? now, now)
+      if entry.turnAt == nil {
+        let cost = Duration.seconds(1) * entry.byteCount / Self.bytesPerSecond
+        state.paidAt[controller.namespace] = turnAt + cost
+      }
+      let isDue = turnAt - now < Self.burst
+      state.entries[controller] = Entry(
+        byteCount: entry.byteCount, usedAt: now, turnAt: isDue ? nil : turnAt)
+      return isDue
     }
   }
 }

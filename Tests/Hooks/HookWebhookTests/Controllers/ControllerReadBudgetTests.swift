@@ -34,11 +34,39 @@ import Testing
         let job = jobs[Int.random(in: jobs.indices, using: &random)]
         if budget.allowRead(of: job.reference, now: now) { total += job.size }
       }
+      // A reserved turn counts only once it is taken.
+      for job in jobs where second == 999 && budget.allowRead(of: job.reference, now: now) {
+        total += job.size
+      }
       #expect(budget.allowRead(of: small, now: now))
       #expect(budget.allowRead(of: foreign, now: now))
     }
     #expect(total <= 1000 * Self.mebibyte + largest)
     #expect(total >= 999 * Self.mebibyte)
+  }
+
+  /// The rules ask at fixed intervals, and always in the same order.
+  @Test(arguments: 0..<20 as Range<UInt64>)
+  func everyControllerIsReadWithinOneRound(seed: UInt64) {
+    var random = SeededRandom(seed: seed)
+    let sizes = (0..<Int.random(in: 2...20, using: &random)).map { _ in
+      (Self.mebibyte / 8) << Int.random(in: 0...6, using: &random)
+    }
+    let jobs = sizes.enumerated().map { job("large-\($0)", byteCount: $1) }
+    let interval = Int.random(in: 2...10, using: &random)
+    // The controller whose turn is under way can have reserved its next one already.
+    let round = (sizes.reduce(0, +) + (sizes.max() ?? 0)) / Self.mebibyte + 1
+    var readAt = jobs.map { _ in 0 }
+    var longestWait = 0
+    for second in stride(from: 0, to: 1000, by: interval) {
+      for (index, job) in jobs.enumerated() {
+        longestWait = max(longestWait, second - readAt[index])
+        // A search for controllers must not cost them their turn.
+        budget.record(byteCount: sizes[index], of: job, now: .seconds(second))
+        if budget.allowRead(of: job, now: .seconds(second)) { readAt[index] = second }
+      }
+    }
+    #expect(longestWait <= round + 2 * interval)
   }
 
   @Test func idleTimeIsNotSavedUp() {
