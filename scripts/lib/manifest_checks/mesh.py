@@ -19,6 +19,9 @@ def problems(group: list) -> list:
             found += (f"{name}: {text}" for text in _ports(item, pods))
         if item["kind"] in ("VirtualService", "DestinationRule"):
             found += (f"{name}: {text}" for text in _destinations(item, group))
+        if item["kind"] == "VirtualService":
+            found += (f"{name}: no DestinationRule sets ISTIO_MUTUAL for {host}, so a Pod without a proxy gets its requests"
+                      for host, _ in _routes(item) if not _requires_proxy(host, group))
     for name, (item, _, spec) in pods.items():
         variables = {entry["name"] for container in spec["containers"] for entry in container.get("env") or []}
         found += (f"{item['kind']}/{name}: {variable} is set, and {reason}"
@@ -45,6 +48,20 @@ def _ports(policy: dict, pods: dict) -> list:
             if port not in available]
 
 
+def _routes(item: dict) -> list:
+    return [(route["destination"]["host"], (route["destination"].get("port") or {}).get("number"))
+            for rule in item["spec"].get("http") or [] for route in rule.get("route") or []]
+
+
+def _requires_proxy(host: str, group: list) -> bool:
+    """Returns whether all clients in the mesh use mutual TLS for a host. A port's own settings replace the host's."""
+    rules = [item["spec"] for item in group if item["kind"] == "DestinationRule" and item["spec"]["host"] == host]
+    policies = [rule.get("trafficPolicy") or {} for rule in rules]
+    policies += [port for policy in policies for port in policy.get("portLevelSettings") or []]
+    return (bool(rules) and all((policy.get("tls") or {}).get("mode") == "ISTIO_MUTUAL" for policy in policies)
+            and all("*" in rule.get("exportTo", ["*"]) and "workloadSelector" not in rule for rule in rules))
+
+
 def _destinations(item: dict, group: list) -> list:
     services = {f"{service['metadata']['name']}.{service['metadata'].get('namespace')}.svc.cluster.local":
                 {port["port"] for port in service["spec"]["ports"]}
@@ -52,8 +69,7 @@ def _destinations(item: dict, group: list) -> list:
     found = [f"there is no Gateway {gateway}" for gateway in item["spec"].get("gateways") or []
              if gateway != "mesh" and not any(other["kind"] == "Gateway" and other["metadata"]["name"] == gateway
                                               for other in group)]
-    wanted = [(route["destination"]["host"], (route["destination"].get("port") or {}).get("number"))
-              for rule in item["spec"].get("http") or [] for route in rule.get("route") or []]
+    wanted = _routes(item)
     if item["kind"] == "DestinationRule":
         wanted.append((item["spec"]["host"], None))
     for host, port in wanted:

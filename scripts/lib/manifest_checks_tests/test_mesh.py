@@ -14,6 +14,9 @@ VIOLATIONS = [
     (ROUTE, "spec.gateways", ["other"], "there is no Gateway other"),
     (ROUTE, "spec.http.0.route.0.destination.host", "http-kvs", "there is no Service http-kvs"),
     (ROUTE, "spec.http.0.route.0.destination.port.number", 80, "has no port 80"),
+    ("DestinationRule/http-kvs", "spec.trafficPolicy.tls", REMOVED, "no DestinationRule sets ISTIO_MUTUAL"),
+    ("DestinationRule/http-kvs", "spec.trafficPolicy.portLevelSettings", [{"port": {"number": 8080}}], "ISTIO_MUTUAL"),
+    ("DestinationRule/http-kvs", "spec.exportTo", ["."], "no DestinationRule sets ISTIO_MUTUAL"),
     ("StatefulSet/http-kvs-minio", "spec.template.spec.containers.0.env.0.valueFrom.secretKeyRef.name", "other",
      "nothing creates the Secret other"),
 ]

@@ -8,6 +8,9 @@ metadata:
 spec:
   host: cortex-api.cortex-api.svc.cluster.local
   trafficPolicy:
+    # Only the proxy checks tokens. Without this, Istio would send plain text to a Pod that has none.
+    tls:
+      mode: ISTIO_MUTUAL
     # Streams are long-lived, so round robin would distribute them unevenly.
     loadBalancer:
       simple: LEAST_REQUEST

@@ -4,6 +4,7 @@ namespace: http-kvs
 resources:
   - ../../base
   - authorization_policy.yaml
+  - destination_rule.yaml
   - gateway.yaml
   - job.yaml
   - minio
