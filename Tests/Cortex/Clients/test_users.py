@@ -85,7 +85,23 @@ class OneRecord(UserCase):
     def test_a_key_is_refused_until_its_owners_team_is_known(self):
         secret, gateway = self.create(ADA), self.serve(*MESH)
         self.assertIn("team is not known", self.error(gateway, secret, 403))
-        self.assertEqual([self.status(gateway, "", **signed_in(ADA)), self.status(gateway, secret, LARGE)], [200, 200])
+        self.assertEqual([self.status(gateway, "", **signed_in(ADA, "search")), self.status(gateway, secret)], [200, 200])
+
+    def test_a_person_who_has_left_their_team_is_refused_on_every_way_in(self):
+        secret, gateway = self.create(ADA), self.serve(*MESH)
+        front_ends = self.front_end("--team=search"), self.front_end(owner="bot")
+        eventually(lambda: self.speak(gateway, front_ends[0], "bob") == [200], "the file is reloaded")
+        self.assertEqual(self.status(gateway, "", **signed_in(ADA, "search")), 200)
+        self.assertIn("team is not known", self.error(gateway, "", 403, **signed_in(ADA)))
+        self.assertEqual(self.status(gateway, secret), 403)
+        eventually(lambda: [self.speak(gateway, one, ADA) for one in front_ends] == [[403]] * 2, "both keys are known")
+
+    def test_a_budget_of_zero_stops_a_person_on_every_way_in(self):
+        secret, chat = self.create(ADA, "--budget=9"), self.front_end("--team=search", "--budget=9")
+        self.keys("user", ADA, "--budget=0")
+        gateway = self.serve(*MESH)
+        self.assertEqual([self.status(gateway, "", **signed_in(ADA, "search")), self.status(gateway, secret),
+                          *self.speak(gateway, chat, ADA)], [402] * 3)
 
     def test_the_stricter_of_key_and_user_wins(self):
         wide = self.create(ADA, "--team=search", "--models=gpt-*", "--budget=9")
@@ -157,5 +173,5 @@ class FrontEnds(UserCase):
         self.status(gateway, "", **signed_in("signed"))
         names = "recorded", "claimed", "keyed", "granted", "signed", "raised", "new"
         self.assertEqual([self.speak(gateway, secret, *names) for secret in (ads, search, plain)],
-                         [[403] * 5 + [200] * 2, [200] * 2 + [403] * 3 + [200] * 2, [403] * 2 + [200] * 5])
+                         [[403] * 5 + [200] * 2, [200] * 2 + [403] * 3 + [200] * 2, [403] * 7])
         self.assertEqual(self.status(gateway, ads, **{HEADER: "recorded", "X-Team": "ads"}), 403)

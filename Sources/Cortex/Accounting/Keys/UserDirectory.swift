@@ -51,24 +51,17 @@ package final class UserDirectory: Sendable {
     let token = records == nil ? nil : signedIn.map { $0.team ?? "" }
     if let signedIn, let token { await remember(token, of: signedIn.name) }
     let team = name == signedIn?.name ? token : try await claimedTeam(of: name)
-    // Without this, a key would escape its owner's team until they sign in, or if Redis loses it.
-    if records != nil, team == nil, key?.userHeader == nil, file.users[name]?.team == nil {
-      throw .forbidden(
-        "Your team is not known. Make one request with your token, or ask the operator to set it "
-          + "with `cortex-api keys user`.")
-    }
-    return try Caller(name, key: key, claimedTeam: team, in: file, defaultTools: anonymous.tools)
+    return try caller(name, key: key, claimedTeam: team)
   }
 
   /// Returns a caller with the limits that the keys file has now, for a response that goes on.
   ///
-  /// - Throws: Status 401 if the key is revoked or expired, or 403 if the caller has lost the model.
+  /// - Throws: Status 401 if the key is revoked or expired, or 403 if the caller has lost their team
+  ///   or the model.
   package func refreshed(_ caller: Caller, using model: String?) throws(APIError) -> Caller {
     guard let keys, !caller.isAnonymous else { return caller }
     let key = try caller.key.map { key throws(APIError) in try keys.key(withHash: key.keyHash) }
-    let refreshed = try Caller(
-      caller.name, key: key, claimedTeam: caller.claimedTeam, in: file,
-      defaultTools: anonymous.tools)
+    let refreshed = try self.caller(caller.name, key: key, claimedTeam: caller.claimedTeam)
     guard model == nil || refreshed.mayUse(model) else {
       throw .forbidden("You are no longer allowed to use this model.")
     }
@@ -88,6 +81,19 @@ package final class UserDirectory: Sendable {
     }
     cache(team, of: user)
     return team
+  }
+
+  /// Where tokens name teams, everyone needs one. Otherwise leaving a team would lift all limits.
+  private func caller(_ name: String, key: APIKey?, claimedTeam: String?) throws(APIError) -> Caller
+  {
+    let caller = try Caller(
+      name, key: key, claimedTeam: claimedTeam, in: file, defaultTools: anonymous.tools)
+    guard records == nil || caller.team != nil else {
+      throw .forbidden(
+        "Your team is not known. Make one request with a token that names it, or ask the operator "
+          + "to set it with `cortex-api keys user`.")
+    }
+    return caller
   }
 
   private func remember(_ team: String, of user: String) async {
