@@ -66,7 +66,7 @@ struct StoredSample: Sendable {
 
   /// - Parameter name: The path in the samples' folder.
   init(_ name: String) throws {
-    let path = "\(Repository.root)/Tests/Hooks/Samples/c48d4b64/\(name)"
+    let path = "\(Repository.root)/Tests/Hooks/Samples/cbb56f70/\(name)"
     let file = try JSONValue(parsing: String(contentsOfFile: path, encoding: .utf8))
     keyPrefix = try #require(file["keyPrefix"]?.string)
     claimed = try #require(file["claimed"]).decode(State.self)

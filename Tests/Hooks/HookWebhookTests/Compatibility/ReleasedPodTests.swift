@@ -18,12 +18,23 @@ import Testing
   }
 
   private func object(_ name: String, of hook: String) throws -> JSONValue {
-    let path = "\(Repository.root)/Tests/Hooks/Samples/c48d4b64/\(hook)/objects.json"
+    let path = "\(Repository.root)/Tests/Hooks/Samples/cbb56f70/\(hook)/objects.json"
     return try #require(try JSONValue(parsing: String(contentsOfFile: path, encoding: .utf8))[name])
   }
 
   private func pod(_ name: String, of hook: String) throws -> KubernetesPod {
     try KubernetesPod(JSONDocument(parsing: object(name, of: hook).encoded).root)
+  }
+
+  private func managedPod(_ name: String, of hook: String) throws -> ManagedPod {
+    let managed = try ManagedPod(pod(name, of: hook), of: identity(hook))
+    return try #require(managed)
+  }
+
+  private func entry(_ name: String, kind: BuiltInKind, of hook: String) throws -> QueueEntry {
+    let root = try JSONDocument(parsing: object(name, of: hook).encoded).root
+    let found = try QueueEntry(root, kind: kind, of: identity(hook))
+    return try #require(found)
   }
 
   @Test(arguments: hooks) func aHolderIsRecognized(hook: String) throws {
@@ -75,5 +86,34 @@ import Testing
     #expect(entry.isWaiting)
     #expect(entry.obstacle == nil)
     #expect(entry.queuedAt > 0)
+  }
+
+  @Test(arguments: hooks, ["admittedJob", "startedJob"])
+  func aResumedJobAndItsPodDoNotWait(hook: String, name: String) throws {
+    let job = try entry(name, kind: .job, of: hook)
+    #expect(!job.isWaiting)
+    #expect(job.job?.isStarted == (name == "startedJob"))
+
+    let jobPod = try entry("\(name)Pod", kind: .pod, of: hook)
+    #expect(!jobPod.isWaiting)
+    #expect(jobPod.key == job.key)
+    #expect(jobPod.ownerUID == job.reference.uid)
+  }
+
+  @Test(arguments: hooks) func theStageOfAJobsPodIsRecognized(hook: String) throws {
+    #expect(try managedPod("admittedJobPod", of: hook).stage == .unscheduled)
+    #expect(try managedPod("startedJobPod", of: hook).stage == .started)
+  }
+
+  @Test(arguments: hooks) func aWithdrawnPodIsRecognized(hook: String) throws {
+    let managed = try managedPod("withdrawnJobPod", of: hook)
+    #expect(managed.condition == .withdrawn)
+    #expect(managed.stage == .starting)
+  }
+
+  @Test(arguments: hooks) func aDeferredPodWithoutItsImageIsNotPrepared(hook: String) throws {
+    let managed = try managedPod("deferred", of: hook)
+    #expect(managed.condition == .deferred)
+    #expect(!managed.isPrepared)
   }
 }

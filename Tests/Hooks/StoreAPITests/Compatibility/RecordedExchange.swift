@@ -27,7 +27,7 @@ struct RecordedExchange: Sendable, CustomTestStringConvertible {
   /// Reads one list of both hooks' samples: `storeAPI` or `direct`.
   static func all(in list: String) throws -> [RecordedExchange] {
     try [HookIdentity.exactlyOne(variant: nil), .atLeastSemaphore(variant: nil)].flatMap { hook in
-      let path = "\(Repository.root)/Tests/Hooks/Samples/c48d4b64/\(hook.hookName)/requests.json"
+      let path = "\(Repository.root)/Tests/Hooks/Samples/cbb56f70/\(hook.hookName)/requests.json"
       let file = try JSONValue(parsing: String(contentsOfFile: path, encoding: .utf8))
       return try #require(file[list]?.array).map {
         RecordedExchange(identity: hook, pod: file["pods"]?[$0["pod"]?.string ?? ""], fields: $0)

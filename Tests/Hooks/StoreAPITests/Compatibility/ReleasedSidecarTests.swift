@@ -33,13 +33,16 @@ import Testing
     }
   }
 
-  @Test func aWitnessPromisesForTheTicketOfItsBinding() async throws {
+  @Test(arguments: try RecordedExchange.all(in: "storeAPI").filter { $0["token"] == nil })
+  func aWitnessPromisesForTheTicketOfItsBinding(promise: RecordedExchange) async throws {
     let bind = try Self.first("/v1/locks/bind")
-    let promise = try Self.first("/v1/locks/promise")
     try await ReplayWebhook.with(bind) { webhook async throws in
       try await webhook.connectWitness()
       let binding = try JSONValue(parsing: await webhook.send(bind).body)["witness"]
       let ticket = try #require(binding?["ticket"]?.string)
+      // The first Lease is the lock's, which names the recorded witness instead of this one.
+      for notice in promise.leases.dropFirst() { webhook.cluster.store(notice) }
+      _ = try await webhook.locks.keys(deadline: webhook.deadline)
       let (status, body) = try await webhook.send(promise, bearer: ticket)
       #expect(status == 200)
       #expect(try promise.differences(inResponse: body) == [])

@@ -111,10 +111,11 @@ struct ReplayWebhook: Sendable {
     _ exchange: RecordedExchange, bearer: String? = nil
   ) async throws -> (status: Int, body: String) {
     let token = bearer ?? RecordedCluster.token(exchange["token"])
+    let buffers = exchange["request"].map { [ByteBuffer(string: $0.jsonText)] } ?? []
     let request = HTTPUpstreamRequest(
       .POST, exchange.path,
       headers: ["Authorization": "Bearer \(token)", "Content-Type": "application/json"],
-      body: .bytes([ByteBuffer(string: try #require(exchange["request"]).jsonText)]))
+      body: .bytes(buffers))
     return try await withUpstream(port) { _ in
     } _: { upstream in
       let response = try await upstream.send(request)
