@@ -34,11 +34,9 @@ struct StoreResponse: StoreMessage {
 
   /// Returns nil if the response does not report notices.
   func noticeReport(askedAt time: Duration) -> NoticeReport? {
-    guard let isOverdue else { return nil }
-    var report = NoticeReport(isPosted: [.overdue: isOverdue], time: time)
-    report.isPosted[.stranded] = isStranded
-    report.isPosted[.refused] = isRefused
-    return report
+    guard let isOverdue, let isStranded, let isRefused else { return nil }
+    return NoticeReport(
+      isPosted: [.overdue: isOverdue, .stranded: isStranded, .refused: isRefused], time: time)
   }
 
   func grant(validUntil: Duration) -> LockGrant? {

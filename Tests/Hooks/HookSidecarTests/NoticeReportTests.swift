@@ -70,11 +70,8 @@ import Testing
   }
 
   /// Nothing has run for 15 seconds, and from then on the notices must be 3 seconds old at most.
-  @Test(arguments: [(false, 2, 0), (false, 1000, 6), (true, 1000, 12)])
-  func anIdleHolderAsksOnceForAllNotices(
-    isOlderWebhook: Bool, responseInterval: Int, reads: Int
-  ) async throws {
-    if isOlderWebhook { reader.posted.update { $0 = [.overdue: false] } }
+  @Test(arguments: [(2, 0), (1000, 6)])
+  func anIdleHolderAsksOnceForAllNotices(responseInterval: Int, reads: Int) async throws {
     status.hold(Token("t"), .init())
     fixture.supervisors.hasRunningApplication = false
     async let failure = detector.waitForFailure()

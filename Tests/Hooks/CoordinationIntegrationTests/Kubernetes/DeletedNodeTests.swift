@@ -125,11 +125,10 @@ extension LeaseTests {
       }
     }
 
-    @Test(arguments: ["holder", "witness"])
-    func anUnrecordedNodeIsNoProof(role: String) async throws {
+    @Test func aHolderWithoutARecordedNodeIsNoProof() async throws {
       try await withStrandedLock { lock async throws in
         try await lock.cluster.editState(ofLock: key) {
-          $0.replacing(#""node":"\#(lock.cluster.namespace)-\#(role)","#, with: "")
+          $0.replacing(#""node":"\#(lock.cluster.namespace)-holder","#, with: "")
         }
         for _ in 0..<3 { #expect(try await !lock.isFreed(after: ttl)) }
       }

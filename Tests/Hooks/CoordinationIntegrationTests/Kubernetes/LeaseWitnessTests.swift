@@ -143,18 +143,6 @@ extension LeaseTests {
       }
     }
 
-    @Test func aWitnessWhoseNodeAnEarlierVersionHasDroppedAsksToBeReplaced() async throws {
-      try await withBoundLock { lock async throws in
-        try await lock.witness.sendHeartbeat(until: later)
-        #expect(lock.promise() == .given)
-        try await lock.cluster.editState(ofLock: key) {
-          $0.replacing(#""node":"another-node","#, with: "")
-        }
-        try await lock.replica.observe(key, for: .zero)
-        #expect(lock.promise() == .givenButUnfit)
-      }
-    }
-
     @Test func aRetiringWitnessPromisesUntilItsHolderHasMoved() async throws {
       try await withBoundLock { lock async throws in
         try await lock.witness.sendHeartbeat(until: later)

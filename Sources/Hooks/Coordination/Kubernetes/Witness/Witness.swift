@@ -183,9 +183,7 @@ package final class Witness: Service {
       else { return .declined }
     }
     promises.withLock { $0[ticket.key] = time.now }
-    // A replica of an earlier version drops the Node when it writes the Lease. A new bind restores it.
-    let lacksNode = owner != nil && owner?.witness?.node == nil
-    return isConnected && isSuitable(for: owner) && !lacksNode ? .given : .givenButUnfit
+    return isConnected && isSuitable(for: owner) ? .given : .givenButUnfit
   }
 
   private func record(toleranceSeconds: Int = 0) -> WitnessRecord {

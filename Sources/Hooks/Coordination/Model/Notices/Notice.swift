@@ -5,7 +5,9 @@ package import PodContract
 /// A notice lasts for ``lifetime`` after it was last posted. It frees nothing: it only lets a holder
 /// decide to stop and release.
 package struct Notice: Sendable, Hashable {
-  /// What a notice says. Earlier webhooks refuse any other kind, and sidecars meet them after a rollback.
+  /// What a notice says.
+  ///
+  /// A webhook refuses a kind that it does not know, so a sidecar cannot read a new kind after a rollback.
   package enum Kind: String, Sendable, Codable {
     /// The key is wanted for a Pod that does not exist, as after a refusal. This concerns all holders.
     case refused

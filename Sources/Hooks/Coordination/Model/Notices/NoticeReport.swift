@@ -1,6 +1,6 @@
 /// Which notices a Pod had at one time.
 package struct NoticeReport: Sendable, Equatable {
-  /// Whether each kind was posted. An older webhook reports only ``Notice/Kind/overdue``.
+  /// Whether each kind was posted.
   package var isPosted: [Notice.Kind: Bool]
   /// When that was asked, on the Pod's clock.
   package let time: Duration

@@ -6,8 +6,8 @@ struct WitnessRecord: Sendable, Equatable, Codable {
   let id: String
   /// The name of the webhook Pod, for messages.
   let replica: String
-  /// The name of its Node. Earlier versions do not record it.
-  let node: String?
+  /// The name of its Node.
+  let node: String
   let toleranceSeconds: Int
 
   /// How long the lock lasts after a renewal, unless the witness frees it.
