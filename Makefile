@@ -119,6 +119,11 @@ simulate: ## Simulate the hooks under faults for DURATION=60 seconds; ONLY=lock/
 	@$(if $(SEED),$(SIMULATOR) --trace --seed '$(SEED)', \
 	  scripts/test/simulate $(SIMULATOR) '$(or $(DURATION),60)' --only '$(ONLY)')
 
+.PHONY: queue-histories
+queue-histories: ## Check the queue of Jobs on 2,500 generated histories
+	@$(PREPARE_TESTS) Hooks/HookWebhookTests
+	@SOAK=1 scripts/test/run Hooks/HookWebhookTests --filter QueueHistoryTests
+
 .PHONY: model
 model: ## Check the model of the witness protocol exhaustively, with spin
 	@scripts/setup/tools gcc spin

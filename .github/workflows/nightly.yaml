@@ -11,7 +11,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        goal: [simulate DURATION=7200, fuzz, model]
+        goal: [simulate DURATION=7200, fuzz, model, queue-histories]
     runs-on: ubuntu-24.04
     timeout-minutes: 240
     container:

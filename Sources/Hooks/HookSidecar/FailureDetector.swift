@@ -24,14 +24,12 @@ struct FailureDetector: Sendable {
     case cannotRun(turn: Duration)
     /// Its kubelet should have stopped it by now.
     case overdue
-    /// It has just acquired, but its Job is being suspended again.
+    /// It has just acquired, but has given way in the queue.
     case withdrawn
   }
 
   /// How long no guarded container must have run. The kubelet's second restart delay is 10 s.
   static let failureTimeout = Duration.seconds(15)
-  /// The same for a Job's application that has not been seen running in this turn.
-  private static let startTimeout = Duration.seconds(8)
   /// How long a Pod that has given way stays out of the wait queue.
   static let backoff = Backoff(.seconds(30) ... .seconds(300))
   /// The backoff starts over after a turn that lasted this long, like the kubelet's.
@@ -55,10 +53,8 @@ struct FailureDetector: Sendable {
   private let wasStranded = Observed(false)
   private let hasReportedFailure = Observed(false)
 
-  private var isLabeledAsFailing: Bool {
-    // The second label replaces the first.
-    [.failing, .withdrawn].contains(effects.readPodInfo(.condition).flatMap(PodCondition.init))
-  }
+  /// The Pod's condition, as its kubelet shows it.
+  var label: PodCondition? { effects.readPodInfo(.condition).flatMap(PodCondition.init) }
 
   /// Returns when the Pod should give way.
   func waitForFailure() async throws -> Failure {
@@ -67,7 +63,6 @@ struct FailureDetector: Sendable {
     var noticesReadAt = time.now
     var steadySince = time.now
     var isOverdue = false
-    var timeout = configuration.isWithdrawable ? Self.startTimeout : Self.failureTimeout
     while true {
       let wasSteady = !isOverdue && time.now - steadySince >= Self.failureTimeout
       let untilRead = max(noticesReadAt + Self.noticeInterval - time.now, Self.interval)
@@ -84,11 +79,11 @@ struct FailureDetector: Sendable {
       if !isHeld { heldSince = now }
       let isRunning = effects.supervisors.hasRunningApplication
       if isRunning { wasStranded.update { $0 = false } }
-      if isRunning { timeout = Self.failureTimeout }
+      if !isRunning, !isOverdue, label == .withdrawn { return .cannotRun(turn: now - heldSince) }
       if isHeld, !isRunning { steadySince = now }
       // After a long sleep, the application may have stopped only just now.
       if !isHeld || isRunning || wasSteady { idleSince = now }
-      let isIdle = now - idleSince >= timeout
+      let isIdle = now - idleSince >= Self.failureTimeout
       var isStranded = wasStranded.current
       if let report = effects.notices?.lastReport {
         if report.isPosted[.overdue] == true { isOverdue = true }
@@ -102,7 +97,7 @@ struct FailureDetector: Sendable {
         if !isOverdue { isOverdue = await isPosted(.overdue) }
         if isIdle, !isStranded { isStranded = await isPosted(.stranded) }
       }
-      let cannotRun = isIdle && (isStranded || isLabeledAsFailing)
+      let cannotRun = isIdle && (isStranded || label == .failing)
       // A permit that the store may have reclaimed still counts as held.
       if isOverdue, now >= status.grant(at: now)?.validUntil ?? now { return .overdue }
       guard isOverdue || cannotRun, await demand() == .awaited else { continue }
@@ -129,7 +124,8 @@ struct FailureDetector: Sendable {
       let next = time.now + Self.slowInterval
       try await time.sleep(until: time.now < end ? min(end, next) : next)
       let canStart = effects.supervisors.hasWaitingApplication
-      if isLabeledAsFailing, !canStart { continue }
+      if label == .withdrawn { return }
+      if label == .failing, !canStart { continue }
       // A kubelet that has returned may start the containers only after the gate has opened.
       if time.now >= end, canStart || !wasStranded.current { return }
       if await demand() == .unused { return }

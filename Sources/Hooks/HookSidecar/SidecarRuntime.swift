@@ -174,6 +174,10 @@ struct SidecarRuntime: Sendable {
       guard case .cannotRun(let turn) = failure else { return try await retire(release: attempt) }
       // An application can start while the renewals end.
       if effects.supervisors.hasRunningApplication { continue }
+      if detector.label == .withdrawn {
+        try await waitWhileWithdrawn(release: attempt)
+        continue
+      }
       if turn >= FailureDetector.backoffResetTime { backoff.reset() }
       let pause = backoff.next()
       timesGivenWay.increment()
@@ -195,10 +199,9 @@ struct SidecarRuntime: Sendable {
   /// The notice comes before the kubelet shows the label, and the label outlasts the notice. If the store
   /// cannot tell, the application must not start either.
   private func isWithdrawn() async throws -> Bool {
-    guard configuration.isWithdrawable, let label = effects.readPodInfo(.condition) else {
-      return false
-    }
+    guard let label = effects.readPodInfo(.condition) else { return false }
     if label == PodCondition.withdrawn.rawValue { return true }
+    guard configuration.isWithdrawable else { return false }
     let notice = Notice(.stranded, key: configuration.key, podUID: configuration.podUID)
     let isPosted = try await retrier.retry(
       "the webhook's notices could not be read", until: time.now + HedgedRequest.timeout
@@ -207,7 +210,7 @@ struct SidecarRuntime: Sendable {
   }
 
   private func waitWhileWithdrawn(release attempt: @escaping Release) async throws {
-    reportWaiting("after its Job's next turn", ahead: 0, metadata: ["after": "its Job's next turn"])
+    reportWaiting("in its next turn", ahead: 0, metadata: ["after": "its next turn"])
     if await supervision.revokeAndConfirm() { await release(attempt) } else { recordNotHeld() }
     repeat { try await time.sleep(for: Self.pollInterval) } while try await isWithdrawn()
   }

@@ -66,6 +66,12 @@ package final class HookIdentity: Sendable {
   package let queueLabel: String
   /// When a Job or a Pod was queued, in Unix milliseconds. It orders those of the same second.
   package let queuedAtAnnotation: String
+  /// See ``StartTimeout``.
+  package let startTimeoutAnnotation: String
+  /// When the start timeout of a Job or a Pod began, in Unix milliseconds.
+  package let idleSinceAnnotation: String
+  /// When a Job or a Pod gave way, in Unix milliseconds. All hooks share it.
+  package static let requeuedAtAnnotation = "hippocampus.kaidotio.github.io/requeued-at"
 
   /// The start of each annotation and label, up to and including the slash.
   private let prefix: String
@@ -102,6 +108,8 @@ package final class HookIdentity: Sendable {
     lockIDLabel = prefix + "lock-id"
     queueLabel = prefix + "queue"
     queuedAtAnnotation = prefix + "queued-at"
+    startTimeoutAnnotation = prefix + "start-timeout"
+    idleSinceAnnotation = prefix + "idle-since"
     containerName = variant.map { "\(sidecarName)-\($0)" } ?? sidecarName
     installerName = "\(guardName)-install" + (variant.map { "-\($0)" } ?? "")
     preparerPrefix = "\(guardName)-prepare-" + (variant.map { "\($0)-" } ?? "")
@@ -133,7 +141,8 @@ package final class HookIdentity: Sendable {
     let common: Set = [
       guardAnnotation, keyAnnotation, expirationAnnotation, policyAnnotation, standbyAnnotation,
       unguardedContainersAnnotation, imageCommandsAnnotation, resolvedCommandsAnnotation,
-      resolverAnnotation, bypassedProxiesAnnotation, queuedAtAnnotation,
+      resolverAnnotation, bypassedProxiesAnnotation, queuedAtAnnotation, startTimeoutAnnotation,
+      idleSinceAnnotation,
     ]
     return common.union(
       isLock
@@ -142,6 +151,11 @@ package final class HookIdentity: Sendable {
 
   /// The full name of an annotation or label.
   package func name(_ short: String) -> String { prefix + short }
+
+  /// The full name of an annotation of whichever hook has the label `queue`.
+  package static func name(_ short: String, besideQueueLabel queue: String) -> String {
+    queue.dropLast("queue".count) + short
+  }
 
   /// The name of the executable, which is also the default namespace.
   package var hookName: String { String(executable.dropFirst()) }

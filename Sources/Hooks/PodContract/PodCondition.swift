@@ -4,10 +4,11 @@ package enum PodCondition: String, Sendable {
   /// Its sidecar requests nothing yet, because its workload still has Pods without the sidecar, or because
   /// it is not prepared to replace a Pod of another revision.
   case deferred
-  /// The application cannot run, because it keeps crashing or its containers cannot be created.
+  /// The application cannot run, because it keeps crashing or its containers cannot be created. The
+  /// Pods of the queue get ``withdrawn`` instead, after their start timeout.
   case failing
   /// The Pod's node is unreachable, and its lock has expired. The webhook is about to delete it.
   case unreachable
-  /// The Pod's Job is being suspended again, so its application must not start.
+  /// The Pod or its Job has given way in the queue, so its application must not start.
   case withdrawn
 }

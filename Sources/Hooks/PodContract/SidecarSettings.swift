@@ -38,8 +38,7 @@ package struct SidecarSettings: Sendable, Hashable {
   package var prerequisiteDirectories: [String] = []
   /// The installation that admitted the Pod, if other clusters can share the store.
   package var issuer: String?
-  /// Whether the sidecar checks that its Pod is not ``PodCondition/withdrawn`` before the application
-  /// starts. The sidecars of Jobs do, apart from those of earlier versions.
+  /// Whether the sidecar asks the store for a bar before the application starts, as that of a Job does.
   package var isWithdrawable = false
   /// The arguments that say how to reach the store. They contain no secrets.
   package var storeArguments: [String] = []

@@ -66,16 +66,6 @@ import Testing
     }
   }
 
-  @Test func aJobThatHasNotStartedGivesWaySooner() async throws {
-    let fixture = LockSidecarFixture(podInfo: podInfo, isWithdrawable: true)
-    try await fixture.whileRunning { () async throws in
-      try await expectHolding(fixture, for: 7)
-      try await tick(fixture)
-      try await waitUntil("the sidecar gives way") { fixture.sidecar.status.waitReason != nil }
-      #expect(try await fixture.owner() == nil)
-    }
-  }
-
   @Test func theBackoffEndsIfTheWaiterIsDead() async throws {
     let fixture = LockSidecarFixture(podInfo: podInfo)
     try await fixture.whileRunning { () async throws in

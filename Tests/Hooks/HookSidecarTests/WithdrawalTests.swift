@@ -7,7 +7,7 @@ import Testing
 @testable import HookSidecar
 @testable import HookTestSupport
 
-@Suite("A Pod whose Job is being suspended again")
+@Suite("A Pod that has given way in the queue")
 struct WithdrawalTests {
   enum Bar: CaseIterable { case label, notice }
 
@@ -55,6 +55,20 @@ struct WithdrawalTests {
     try await fixture.whileRunning { () async throws in
       try await expectStartAfterTheBar(fixture.supervisors, fixture.time) {
         try await fixture.own().isEmpty
+      }
+    }
+  }
+
+  @Test(arguments: [true, false])
+  func aHolderUnderWhichNothingRunsReleasesWithoutABackoff(isOfJob: Bool) async throws {
+    let fixture = LockSidecarFixture(podInfo: podInfo, isWithdrawable: isOfJob)
+    try await fixture.whileRunning { () async throws in
+      try await fixture.sidecar.status.waitForGate()
+      try await set(.label, in: fixture.store.memory)
+      await fixture.time.settle(2)
+      fixture.time.advance(by: .seconds(1))
+      try await expectStartAfterTheBar(fixture.supervisors, fixture.time) {
+        try await fixture.owner() == nil
       }
     }
   }

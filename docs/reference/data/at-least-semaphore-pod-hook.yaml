@@ -19,7 +19,8 @@ tables:
     rows:
       WaitingForPermit: "The Pod or Job is waiting for a permit. The Event names the holders."
       HolderNeverEnds: "The Job or gated Pod waits behind holders with `restartPolicy: Always`. The Event names them."
-      CannotStart: "The Job or gated Pod had its turn, but could not start. The Event has the last warning of Kubernetes, or says that the API server cannot call the webhook."
+      CannotStart: "The Job or gated Pod has its turn, but a Pod is missing or does not run. The Event has the last warning of Kubernetes, and the time at which it gives way."
+      Requeued: "The Job or gated Pod ran no application within its `start-timeout`, and has given way."
       CannotUpdate: "The API server refused the webhook's update of the Job or gated Pod. The Event has its message."
       Paused: "The Job has `parallelism: 0`, so the queue skips it."
       ExceedsLimit: "The Indexed Job runs more Pods at once than its key allows."

@@ -2,6 +2,7 @@ tables:
   Annotations:
     rows:
       standby: "`ready` makes a waiting Pod report Ready, and implies `policy: wait`. The default is `unready`."
+      start-timeout: "Seconds from 0 to 86400 for which a queued Job or a gated Pod keeps its turn while it runs no application. With 0 it is never overtaken. The default is 300. Of two hooks' values, the longer applies."
       unguarded-containers: "Comma-separated names of containers that may run at any time."
       image-commands: "Replaces the registry lookup. JSON by container name, with optional fields: `{\"web\": {\"entrypoint\": [\"/start\"], \"cmd\": [\"serve\"], \"stopSignal\": \"SIGQUIT\"}}`. Each hook reads its own."
   Labels:
@@ -12,7 +13,7 @@ tables:
       lock-id: "The `ID` in the sidecar's probe paths."
       queue: "`waiting` on a Job that the webhook has suspended or a Pod that it has gated, and `admitted` afterwards. A Job that has begun has `started`, and the webhook never suspends it again. The scheduling gate has the same name."
       holder: "`\"true\"` on a holder with `standby: ready`. Use it only in Service selectors."
-      condition: "`deferred` while the Pod waits for its workload's unguarded Pods or is being prepared for a rolling update, `failing` while the application cannot run, `withdrawn` before the Pod's Job is suspended again, or `unreachable` just before the Pod is evicted from a dead node."
+      condition: "`deferred` while the Pod waits for its workload's unguarded Pods or is being prepared for a rolling update, `failing` while the application cannot run, `withdrawn` while the Pod or its Job has given way in the queue, or `unreachable` just before the Pod is evicted from a dead node."
   Endpoints:
     columns: [Path, Served by, Response]
     rows:
@@ -32,7 +33,7 @@ tables:
       126: "The command is not executable."
       127: "The command was not found."
 metrics:
-  admissions_total{outcome,allowed}: "Admission decisions. The allowed outcomes are `not_guarded`, `granted`, `waiting`, `reinvoked` and `dry_run`. Refusals are `taken` or `exhausted` (nothing is free), `throttled` (the namespace is over a limit), `store_unavailable`, `cannot_fence`, `copied`, `windows`, `ambiguous` (unreadable Pod), `misconfigured` (both hooks share keys) and `invalid_…` (bad annotation)."
+  admissions_total{outcome,allowed}: "Admission decisions. The allowed outcomes are `not_guarded`, `granted`, `waiting`, `reinvoked` and `dry_run`. Refusals are `taken` or `exhausted` (nothing is free), `throttled` (the namespace is over a limit), `requeued` (the Pod's Job has given way), `store_unavailable`, `cannot_fence`, `copied`, `windows`, `ambiguous` (unreadable Pod), `misconfigured` (both hooks share keys) and `invalid_…` (bad annotation)."
   admission_duration_seconds{outcome}: "Time taken by one admission decision."
   admission_malformed_requests_total: "Requests that were not a valid AdmissionReview."
   admission_unauthenticated_requests_total: "Requests that did not have the secret path. They come from other clients, or from the API server after a failed call."

@@ -69,7 +69,8 @@ extension StatusResult where Report: StatusReport {
   func adding(_ queue: QueueSnapshot) -> StatusResult {
     var result = self
     for (index, report) in reports.enumerated() {
-      result.reports[index].waiters = queue.waiters(for: report.key, after: report.waiters)
+      result.reports[index].waiters = queue[report.key].waiters(
+        for: report.key, after: report.waiters)
     }
     return result
   }

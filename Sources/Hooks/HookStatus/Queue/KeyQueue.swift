@@ -1,28 +1,96 @@
+import Coordination
 import Kubernetes
+import PodContract
 
-/// The entries of one key, and their order.
+/// The entries of one key. They are kept in order, so that finding the next does not depend on their number.
 package struct KeyQueue: Sendable {
   /// By UID.
-  package let entries: [String: QueueEntry]
-  /// The value of each PriorityClass, by name.
-  let priorities: [String: Int]
-  let defaultClass: String?
+  package private(set) var entries: [String: QueueEntry] = [:]
+  /// Counts the changes.
+  package private(set) var revision = 0
+  /// The UIDs of the entries that are not merely waiting.
+  private var activeUIDs: Set<String> = []
+  /// The UIDs of each namespace's waiting entries, in order. Those that have given way share the key nil.
+  private var lines: [String?: [String]] = [:]
+
+  /// The entries that have been admitted, and the Jobs that have not settled after a suspension.
+  package var active: [QueueEntry] { activeUIDs.compactMap { entries[$0] } }
+
+  /// When an entry last gave way, of those that wait for another try, in Unix milliseconds.
+  package var lastRequeuedAt: Int? { lines[nil]?.last.flatMap { entries[$0]?.times.requeuedAt } }
 
   /// Returns the Job of a Pod, if that is in the queue too.
-  package func job(of pod: QueueEntry) -> QueueEntry? { pod.ownerUID.flatMap { entries[$0] } }
-
-  /// Whether `left` is ahead of `right`: by priority, and then by submission.
-  package func isAhead(_ left: QueueEntry, of right: QueueEntry) -> Bool {
-    let (first, second) = (rank(of: left), rank(of: right))
-    if first != second { return first < second }
-    return (left.arrival, left.queuedAt, left.reference.name)
-      < (right.arrival, right.queuedAt, right.reference.name)
+  package func job(of pod: QueueEntry) -> QueueEntry? {
+    pod.ownerUID.flatMap { entries[$0] }.flatMap { $0.job?.isManagedByKueue == true ? nil : $0 }
   }
 
-  /// The Pods of a Job that has had its turn come before all others.
-  private func rank(of entry: QueueEntry) -> (Int, Int, String) {
-    let priority =
-      entry.priority ?? (entry.priorityClass ?? defaultClass).flatMap { priorities[$0] } ?? 0
-    return (job(of: entry) == nil ? 1 : 0, -priority, entry.createdAt)
+  /// Returns the first entry of each namespace that waits, has not given way, and meets a condition.
+  package func fronts(where isIncluded: (QueueEntry) -> Bool) -> [QueueEntry] {
+    lines.compactMap { $0 == nil ? nil : first(in: $1, where: isIncluded) }
+  }
+
+  /// Returns the entry that gave way longest ago, among those that meet a condition.
+  package func firstRequeued(where isIncluded: (QueueEntry) -> Bool) -> QueueEntry? {
+    first(in: lines[nil] ?? [], where: isIncluded)
+  }
+
+  /// Those who wait in the store, followed by the other entries that wait. Namespaces take turns.
+  func waiters(for key: NamespacedKey, after stored: [Holder]) -> [Holder] {
+    // The first entry has places in the store too, and a Job's places stand for its gated Pods.
+    let placed = Set(stored.compactMap(\.podUID))
+    var queued: [(rank: (Int, Int, Int, String), holder: Holder)] = []
+    for (namespace, line) in lines {
+      let turn = stored.firstIndex { $0.namespace ?? key.namespace == namespace } ?? stored.count
+      for (index, uid) in line.enumerated() where !placed.contains(uid) {
+        guard let entry = entries[uid], !placed.contains(entry.ownerUID ?? "") else { continue }
+        // The Pods of a Job that has its turn come first, and the entries that have given way last.
+        let group = job(of: entry) != nil ? 0 : namespace == nil ? 2 : 1
+        queued.append(((group, index, turn, namespace ?? ""), entry.holder))
+      }
+    }
+    var seen: Set<String> = []
+    return stored.filter { $0.podUID.map { seen.insert($0).inserted } ?? true }
+      + queued.sorted { $0.rank < $1.rank }.map(\.holder)
+  }
+
+  mutating func insert(_ entry: QueueEntry) {
+    let uid = entry.reference.uid
+    if !entry.isWaiting || entry.job?.hasStartTime == true { activeUIDs.insert(uid) }
+    if entry.needsTurn {
+      var line = lines.removeValue(forKey: Self.line(of: entry)) ?? []
+      var range = line.indices
+      while !range.isEmpty {
+        let middle = (range.lowerBound + range.upperBound) / 2
+        let isBehind = entries[line[middle]]?.isAhead(of: entry) == true
+        range = isBehind ? middle + 1..<range.upperBound : range.lowerBound..<middle
+      }
+      line.insert(uid, at: range.lowerBound)
+      lines[Self.line(of: entry)] = line
+    }
+    entries[uid] = entry
+    revision += 1
+  }
+
+  mutating func remove(_ uid: String) -> QueueEntry? {
+    guard let entry = entries.removeValue(forKey: uid) else { return nil }
+    activeUIDs.remove(uid)
+    revision += 1
+    let name = Self.line(of: entry)
+    if entry.needsTurn, let index = lines[name]?.firstIndex(of: uid) {
+      lines[name]?.remove(at: index)
+      if lines[name]?.isEmpty == true { lines[name] = nil }
+    }
+    return entry
+  }
+
+  private func first(in line: [String], where isIncluded: (QueueEntry) -> Bool) -> QueueEntry? {
+    for uid in line {
+      if let entry = entries[uid], job(of: entry) == nil, isIncluded(entry) { return entry }
+    }
+    return nil
+  }
+
+  private static func line(of entry: QueueEntry) -> String? {
+    entry.times.isRequeued ? nil : entry.reference.namespace
   }
 }

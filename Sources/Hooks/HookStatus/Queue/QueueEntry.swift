@@ -25,6 +25,13 @@ package struct QueueEntry: Sendable, Equatable {
   /// Whether this hook keeps it suspended or gated.
   package let isWaiting: Bool
   package let obstacle: Obstacle?
+  package let times: QueueTimes
+  /// The latest ``QueueTimes/idleSince`` of all its hooks.
+  package let idleSince: Int?
+  /// In seconds, and nil if it is never overtaken. Of several hooks' annotations, the longest applies.
+  package let startTimeout: Int?
+  /// Whether it waits, or has given way without being suspended.
+  package var needsTurn: Bool { isWaiting || times.isRequeued }
   /// The number of permits that an administrator has set for its key.
   package private(set) var limit: Int?
   /// The number of permits according to its annotation, or 1 for a lock.
@@ -39,8 +46,8 @@ package struct QueueEntry: Sendable, Equatable {
   package let waiterID: String?
   /// Its `resourceVersion`.
   package let version: String
-  /// A Pod's priority. That of a Job follows from ``priorityClass``.
-  let priority: Int?
+  /// A Job gets it from ``priorityClass``.
+  var priority: Int
   let priorityClass: String?
   /// Its `creationTimestamp`. Text order is time order.
   let createdAt: String
@@ -48,8 +55,8 @@ package struct QueueEntry: Sendable, Equatable {
   package let queuedAt: Int
   /// The resource version with which it was created, or a lower bound for that.
   var arrival = 0
-  /// The scheduling gates that a Pod keeps when this hook admits it.
-  private let laterGates: [String]
+  /// The other scheduling gates of a Pod, or the labels of the other hooks that keep a Job suspended.
+  private let otherQueues: [String]
 
   /// Each installation of a hook adds at most one gate. Further ones count as another controller's.
   private static let maximumHooks = 16
@@ -83,14 +90,10 @@ package struct QueueEntry: Sendable, Equatable {
     createdAt = try text("creationTimestamp")
     let time = try metadata.field("annotations", identity.queuedAtAnnotation)?.string
     queuedAt = max(time.flatMap { Int($0) } ?? 0, 0)
-    priority = kind == .job ? nil : try pod?.field("spec", "priority")?.integer
+    priority = try pod?.field("spec", "priority")?.integer ?? 0
     priorityClass = try pod?.field("spec", "priorityClassName")?.string
     var permits = try annotations?.field(identity.lengthAnnotation)?.string.flatMap { Int($0) } ?? 1
-    let controller = try metadata.field("ownerReferences")?.elements.first {
-      (try? $0.field("controller"))?.bool == true
-    }
-    let isOfJob = try controller?.field("kind")?.string == "Job" && kind == .pod
-    ownerUID = isOfJob ? try controller?.field("uid")?.string?.truncated(toBytes: 64) : nil
+    ownerUID = kind == .pod ? try KubernetesPod.jobUID(in: metadata) : nil
 
     let queues: [String]
     if kind == .job {
@@ -113,11 +116,24 @@ package struct QueueEntry: Sendable, Equatable {
     requestedLength = (1...maximumLength).contains(permits) ? permits : 1
     isWaiting = queues.contains(identity.queueLabel)
     let others = queues.filter { $0 != identity.queueLabel }
+    let marks = try metadata.field("annotations")
+    times = try QueueTimes(marks, queue: identity.queueLabel)
+    let labels = try metadata.field("labels")?.members.map(\.key) ?? []
+    var hooks: [(label: String, times: QueueTimes, timeout: Int?)] = []
+    for label in labels.filter(HookIdentity.isQueueLabel).prefix(Self.maximumHooks) {
+      let name = HookIdentity.name("start-timeout", besideQueueLabel: label)
+      let timeout = try annotations?.field(name)?.string.flatMap { Int($0) }
+      hooks.append((label, try QueueTimes(marks, queue: label), timeout))
+    }
+    idleSince = hooks.compactMap(\.times.idleSince).max()
+    let timeouts = hooks.compactMap(\.timeout).filter(StartTimeout.range.contains)
+    startTimeout = timeouts.contains(0) ? nil : timeouts.max() ?? StartTimeout.defaultSeconds
+    let requeued = hooks.filter { $0.times.isRequeued && $0.label != identity.queueLabel }
     let condition = try metadata.field("labels", identity.conditionLabel)?.string
     obstacle =
       condition == PodCondition.deferred.rawValue || others.count > Self.maximumHooks
-      ? .earlierQueue : Self.obstacle(others, identity)
-    laterGates = obstacle == .laterQueue ? others : []
+      ? .earlierQueue : Self.obstacle(others + requeued.map(\.label), identity)
+    otherQueues = obstacle == .laterQueue ? others : []
   }
 
   /// Gives it the key and the length that an administrator has set.
@@ -139,7 +155,7 @@ package struct QueueEntry: Sendable, Equatable {
       .map(\.key)
   }
 
-  /// Kueue can add its label after this hook has queued a Job, and then decides when that runs.
+  /// Whether a Job has Kueue's label.
   ///
   /// - Throws: `JSONError` if a field that it reads appears twice.
   package static func isManagedByKueue(_ job: JSONNode) throws(JSONError) -> Bool {
@@ -162,14 +178,35 @@ package struct QueueEntry: Sendable, Equatable {
     return holder
   }
 
-  /// The merge patch that gives it a new state, and so resumes, ungates or suspends it. It fails if the
-  /// object has changed.
-  package func patch(to state: QueueState, of identity: HookIdentity) -> JSONValue {
-    let labels: JSONValue = [identity.queueLabel: .string(state.rawValue)]
-    var patch: JSONValue = ["metadata": ["resourceVersion": .string(version), "labels": labels]]
+  /// Whether it goes before `other`: by priority and then by submission, or else by when they gave way.
+  func isAhead(of other: QueueEntry) -> Bool {
+    func rank(_ entry: QueueEntry) -> (Int, Int, String, Int, Int, String) {
+      (
+        entry.times.isRequeued ? entry.times.requeuedAt ?? 0 : -1, ~entry.priority,
+        entry.createdAt, entry.arrival, entry.queuedAt, entry.reference.name
+      )
+    }
+    return rank(self) < rank(other)
+  }
+
+  /// The merge patch that stores new times. With a state, it also resumes, ungates, labels or suspends the
+  /// entry. It fails if the object has changed.
+  package func patch(to state: QueueState?, _ new: QueueTimes, of identity: HookIdentity)
+    -> JSONValue
+  {
+    func text(_ time: Int?) -> JSONValue { time.map { .string(String($0)) } ?? .null }
+    var patch: JSONValue = ["metadata": ["resourceVersion": .string(version)]]
+    if new != times {
+      patch["metadata"]?["annotations"] = [
+        identity.idleSinceAnnotation: text(new.idleSince),
+        HookIdentity.requeuedAtAnnotation: text(new.requeuedAt),
+      ]
+    }
+    guard let state else { return patch }
+    patch["metadata"]?["labels"] = [identity.queueLabel: .string(state.rawValue)]
     if kind == .pod {
-      patch["spec"] = ["schedulingGates": .array(laterGates.map { ["name": .string($0)] })]
-    } else if state != .started, obstacle == nil {
+      patch["spec"] = ["schedulingGates": .array(otherQueues.map { ["name": .string($0)] })]
+    } else if state == .waiting || state == .admitted && otherQueues.isEmpty {
       patch["spec"] = ["suspend": .bool(state == .waiting)]
     }
     return patch

@@ -1,11 +1,9 @@
-import Coordination
 import Kubernetes
 package import PodContract
 
 /// All entries of a hook's queue, and the PriorityClasses that order them.
 package struct QueueSnapshot: Sendable {
-  /// The entries of each key, by UID.
-  package private(set) var entries: [NamespacedKey: [String: QueueEntry]] = [:]
+  package private(set) var queues: [NamespacedKey: KeyQueue] = [:]
   /// The highest arrival of each kind. It does not change while that kind is listed.
   private var lastArrivals: [BuiltInKind: Int] = [:]
   private var keysByUID: [String: NamespacedKey] = [:]
@@ -17,12 +15,16 @@ package struct QueueSnapshot: Sendable {
   package init() {}
 
   /// The entries of one key. The result shares no storage with those of other keys.
-  package subscript(key: NamespacedKey) -> KeyQueue {
-    KeyQueue(entries: entries[key] ?? [:], priorities: priorities, defaultClass: defaultClass)
-  }
+  package subscript(key: NamespacedKey) -> KeyQueue { queues[key] ?? KeyQueue() }
 
   /// Returns the key of the entry with this UID, if there is one.
   package func key(of uid: String) -> NamespacedKey? { keysByUID[uid] }
+
+  /// Whether the entry with this UID has given way, and waits for its next turn.
+  package func isRequeued(_ uid: String) -> Bool {
+    let entry = keysByUID[uid].flatMap { queues[$0]?.entries[uid] }
+    return entry?.times.isRequeued == true && entry?.job?.isManagedByKueue != true
+  }
 
   /// How many entries of a namespace are waiting, apart from the Pods of Jobs.
   package func waitingCount(in namespace: String) -> Int { waitingCounts[namespace] ?? 0 }
@@ -34,18 +36,25 @@ package struct QueueSnapshot: Sendable {
   package mutating func setEntry(_ uid: String, to entry: QueueEntry?, isWatched: Bool = false) {
     var arrival = isWatched ? entry.flatMap { Int($0.version) } : nil
     if let key = keysByUID.removeValue(forKey: uid) {
-      let old = entries[key]?.removeValue(forKey: uid)
+      let old = queues[key]?.remove(uid)
       arrival = old?.arrival ?? arrival
       if let old, old.isCounted { count(-1, in: old.reference.namespace) }
-      if entries[key]?.isEmpty == true { entries[key] = nil }
+      if queues[key]?.entries.isEmpty == true { queues[key] = nil }
     }
     guard var entry else { return }
     let lastArrival = lastArrivals[entry.kind] ?? 0
     entry.arrival = arrival ?? lastArrival
     lastArrivals[entry.kind] = max(lastArrival, entry.arrival)
+    insert(entry)
+  }
+
+  private mutating func insert(_ entry: consuming QueueEntry) {
     entry.apply(limits)
-    keysByUID[uid] = entry.key
-    entries[entry.key, default: [:]][uid] = entry
+    keysByUID[entry.reference.uid] = entry.key
+    if entry.kind == .job {
+      entry.priority = (entry.priorityClass ?? defaultClass).flatMap { priorities[$0] } ?? 0
+    }
+    queues[entry.key, default: KeyQueue()].insert(entry)
     if entry.isCounted { count(1, in: entry.reference.namespace) }
   }
 
@@ -53,35 +62,22 @@ package struct QueueSnapshot: Sendable {
   package mutating func setLimits(_ new: KeyLimits) {
     guard new != limits else { return }
     limits = new
-    for (uid, entry) in entries.values.joined() { setEntry(uid, to: entry) }
+    reinsertAll()
   }
 
   /// Adds or replaces a PriorityClass, or removes it if `priorityClass` is nil.
   package mutating func setPriorityClass(_ name: String, to priorityClass: PriorityClass?) {
+    let old = (priorities[name], defaultClass)
     priorities[name] = priorityClass?.value
     if defaultClass == name { defaultClass = nil }
     if priorityClass?.isDefault == true { defaultClass = name }
+    if old != (priorities[name], defaultClass) { reinsertAll() }
   }
 
-  /// Those who wait in the store for a key, followed by the other entries that wait for it. Namespaces
-  /// take turns.
-  func waiters(for key: NamespacedKey, after stored: [Holder]) -> [Holder] {
-    // A Job's places in the store stand for its gated Pods.
-    let placed = Set(stored.compactMap(\.podUID))
-    let waiting = (entries[key] ?? [:]).values.filter {
-      $0.isWaiting && !placed.contains($0.ownerUID ?? "")
-    }
-    guard !waiting.isEmpty else { return stored }
-    let queued = Dictionary(grouping: waiting, by: \.reference.namespace).flatMap {
-      namespace, own in
-      let turn = stored.firstIndex { $0.namespace ?? key.namespace == namespace } ?? stored.count
-      return own.sorted(by: self[key].isAhead).enumerated().map {
-        (rank: ($0, turn, namespace), entry: $1)
-      }
-    }.sorted { $0.rank < $1.rank }.map(\.entry.holder)
-    // The first entry has places in the store too, one for each of its permits.
-    var seen: Set<String> = []
-    return (stored + queued).filter { $0.podUID.map { seen.insert($0).inserted } ?? true }
+  private mutating func reinsertAll() {
+    let entries = queues.values.flatMap(\.entries.values).sorted { $0.isAhead(of: $1) }
+    for entry in entries { setEntry(entry.reference.uid, to: nil) }
+    for entry in entries { insert(entry) }
   }
 
   private mutating func count(_ change: Int, in namespace: String) {

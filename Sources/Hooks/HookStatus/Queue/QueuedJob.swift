@@ -18,12 +18,14 @@ package struct QueuedJob: Sendable, Equatable {
   package let hasStartTime: Bool
   /// Whether its label is ``QueueState/started``.
   package let isStarted: Bool
-  package let hasEndedPods: Bool
+  package let hasFailedPods: Bool
+  /// Kueue can add its label after this hook has queued a Job, and then decides when that runs.
+  package let isManagedByKueue: Bool
   /// False if its Pods name their node or are standbys.
   package let hasGatedPods: Bool
-  /// The size of its JSON.
-  package let byteCount: Int
 
+  /// Whether its label or its status shows that an application has run.
+  package var hasRun: Bool { isStarted || finishedCount > 0 }
   /// The Pods of an Indexed Job may need each other, so they start together if they can.
   var size: Int { min(parallelism, isIndexed ? max(completions ?? 1, 1) : 1) }
 
@@ -32,7 +34,7 @@ package struct QueuedJob: Sendable, Equatable {
     func count(_ section: String, _ name: String) throws(JSONError) -> Int? {
       try job.field(section, name)?.integer.map { min(max($0, 0), Int(Int32.max)) }
     }
-    byteCount = job.byteCount
+    isManagedByKueue = try QueueEntry.isManagedByKueue(job)
     isSuspended = try job.field("spec", "suspend")?.bool == true
     parallelism = isSuspended && !isQueued ? 0 : try count("spec", "parallelism") ?? 1
     completions = try count("spec", "completions")
@@ -40,7 +42,7 @@ package struct QueuedJob: Sendable, Equatable {
     finishedCount = (try count("status", "succeeded") ?? 0) + Self.count(ofIndexes: failedIndexes)
     activeCount = try count("status", "active") ?? 0
     isIndexed = try job.field("spec", "completionMode")?.string == "Indexed"
-    hasEndedPods = try finishedCount + (count("status", "failed") ?? 0) > 0
+    hasFailedPods = try count("status", "failed") ?? 0 > 0
     let state = try job.field("metadata", "labels", identity.queueLabel)?.string
     isStarted = state == QueueState.started.rawValue
     hasStartTime = try job.field("status", "startTime")?.string != nil

@@ -53,6 +53,8 @@ struct PodAdmission: Sendable {
   var storeRoutes: StoreRouteMonitor?
   /// Returns how many entries of a namespace wait in the queue; `nil` if the queue does not work.
   var queuedCount: @Sendable (_ namespace: String) -> Int? = { _ in nil }
+  /// Whether the Job with this UID has given way, and waits for its next turn.
+  var isRequeued: @Sendable (_ uid: String) -> Bool = { _ in false }
   /// Returns the Pods of a key, as far as the controller's cache has them.
   var existingPods: @Sendable (NamespacedKey) -> [ManagedPod] = { _ in [] }
   /// Returns the LimitRanges and ResourceQuotas of a namespace.
@@ -70,7 +72,8 @@ struct PodAdmission: Sendable {
   func review(_ request: AdmissionRequest, deadline: Duration) async -> Verdict {
     var owner: String?
     let verdict = await decide(request, owner: &owner, deadline: deadline)
-    if !request.isDryRun {
+    // The queue looks after a Job that has given way.
+    if !request.isDryRun, verdict.outcome != .requeued {
       let reference = ControllerReference(owner ?? "", in: request.namespace)
       controller?.record(verdict.outcome, for: verdict.key, of: reference)
     }
@@ -165,7 +168,8 @@ struct PodAdmission: Sendable {
   /// Returns nil if nothing can be queued, as without the controller.
   func queue(in namespace: String) -> QueueAdmission? {
     queuedCount(namespace).map {
-      QueueAdmission(identity: identity, waitingCount: $0, now: time.unixMilliseconds)
+      QueueAdmission(
+        identity: identity, waitingCount: $0, isRequeued: isRequeued, now: time.unixMilliseconds)
     }
   }
 

@@ -78,13 +78,21 @@ struct ActionPerformer: Sendable {
     case .leave(let waiter):
       try await store.waitQueue.leaveWaitQueue(key, waiter, deadline: deadline)
     case .setLength(let length): try await store.setLength(length, of: key, deadline: deadline)
-    case .setState(let entry, let state):
+    case .setState(let entry, let state, let times):
       try await client.merge(
-        entry.patch(to: state, of: identity), into: entry.kind, entry.reference)
+        entry.patch(to: state, times, of: identity), into: entry.kind, entry.reference)
+      guard let change = state?.rawValue ?? (times.isRequeued ? "requeued" : nil) else { return }
       let name = entry.holder.displayName
       logger.info(
         "changed an entry of the queue",
-        metadata: ["key": "\(key)", "name": "\(name)", "state": "\(state.rawValue)"])
+        metadata: ["key": "\(key)", "name": "\(name)", "state": "\(change)"])
+    case .dequeue(let job):
+      let patch: JSONValue = [
+        "metadata": [
+          "resourceVersion": .string(job.version), "labels": [identity.queueLabel: .null],
+        ]
+      ]
+      try await client.merge(patch, into: .job, job.reference)
     case .clearStartTime(let job):
       let patch: JSONValue = [
         "metadata": ["resourceVersion": .string(job.version)], "status": ["startTime": .null],
@@ -126,7 +134,7 @@ struct ActionPerformer: Sendable {
     switch action {
     // `StoreMonitor` reports an outage, and the cache will show an entry's newer version.
     case .join, .leave, .setLength: return
-    case .setState, .clearStartTime, .scaleDown:
+    case .setState, .clearStartTime, .dequeue, .scaleDown:
       if (error as? KubernetesError)?.kind == .conflict { return }
     case .setHolderLabel, .setCondition: metrics.labelFailures.increment()
     default: break
@@ -142,7 +150,7 @@ struct ActionPerformer: Sendable {
         ("could not evict a Pod from an unreachable node", pod.name)
       case .scaleDown(let revision): ("could not scale a ReplicaSet down", revision.reference.name)
       case .wake(let controller): ("a controller could not be woken", controller.name)
-      case .setState(let entry, _), .clearStartTime(let entry):
+      case .setState(let entry, _, _), .clearStartTime(let entry), .dequeue(let entry):
         ("could not change an entry of the queue", entry.holder.displayName)
       default: ("could not post a notice", "")
       }

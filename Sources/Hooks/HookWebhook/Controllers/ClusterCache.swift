@@ -90,6 +90,11 @@ final class ClusterCache: Service {
     return state.withLock { $0.queue.waitingCount(in: namespace) }
   }
 
+  /// Whether the Job with this UID has given way, and waits for its next turn.
+  func isRequeued(_ uid: String) -> Bool {
+    state.withLock { $0.queue.isRequeued(uid) }
+  }
+
   /// The Pods that have the sidecar for a key.
   func pods(of key: NamespacedKey) -> [ManagedPod] { state.withLock { $0.pods[key] } }
 
@@ -197,7 +202,7 @@ final class ClusterCache: Service {
     try await informer.run()
   }
 
-  /// Neither a new limit nor a watch that falls silent is an event.
+  /// A new limit, a watch that falls silent and a successor that never comes cause no event.
   private func followLimitsAndStore() async throws {
     var last = (isStoreWatched: false, isQueueKnown: false)
     while true {
@@ -205,7 +210,10 @@ final class ClusterCache: Service {
       let next = (isStoreWatched: store.watch?.isCurrent == true, isQueueKnown: isQueueKnown)
       let concernsAll =
         last.isStoreWatched && !next.isStoreWatched || next.isQueueKnown != last.isQueueKnown
-      update { if concernsAll { $0.markAllKeys() } }
+      update {
+        if concernsAll { $0.markAllKeys() }
+        $0.expireLostHolders(now: time.now)
+      }
       last = next
     }
   }
@@ -224,7 +232,7 @@ final class ClusterCache: Service {
     priorityClasses.subscribe { [unowned self] change in update { $0.apply(change) } }
     nodes.subscribe { [weak self] change in
       guard let self else { return }
-      update { $0.apply(change, isWatched: !nodes.isListing) }
+      update { $0.apply(change, isWatched: !nodes.isListing, now: time.now) }
     }
     store.watch?.subscribe { [weak self] key in self?.update { $0.mark(key) } }
   }

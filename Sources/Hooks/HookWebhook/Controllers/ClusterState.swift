@@ -18,7 +18,7 @@ struct ClusterState: Sendable {
   /// Kept until a view has shown them.
   private var deletedPods: [NamespacedKey: [ManagedPod]] = [:]
   private var podsChangedAt: [NamespacedKey: Duration] = [:]
-  private var readyNodes: Set<String> = []
+  private var lostHolders = LostHolders()
   private var unreadyNodes: Set<String> = []
   private var unreachableNodes: Set<String> = []
   private var limits = KeyLimits()
@@ -42,7 +42,7 @@ struct ClusterState: Sendable {
     view.deletedPods = deletedPods.removeValue(forKey: key) ?? []
     view.podsChangedAt = podsChangedAt[key]
     view.podsWithoutSidecar = podsWithoutSidecar[key]
-    view.readyNodes = readyNodes
+    view.lostHolders = lostHolders.byKey[key] ?? []
     view.unreadyNodes = unreadyNodes
     view.deadNodes = unreachableNodes.count * 2 <= nodeCount ?? 0 ? unreachableNodes : []
     view.queue = queue[key]
@@ -67,7 +67,7 @@ struct ClusterState: Sendable {
 
   mutating func markAllKeys() {
     for key in pods.byKey.keys { mark(key) }
-    for key in queue.entries.keys { mark(key) }
+    for key in queue.queues.keys { mark(key) }
     for key in podsWithoutSidecar.byKey.keys { mark(key) }
     for key in deployments.byKey.keys { mark(key) }
     for key in offSwitches.byKey.keys { mark(key) }
@@ -99,6 +99,7 @@ struct ClusterState: Sendable {
       pod.apply(limits, after: old)
       setEntry(uid, to: entry, isWatched: isWatched)
       guard pod != old else { return }
+      lostHolders.update(pod, after: old, isGone: false, now: now)
       mark(pods.set(pod, uid: uid, key: pod.key))
       mark(pod.key)
       if isWatched { podsChangedAt[pod.key] = now }
@@ -112,6 +113,7 @@ struct ClusterState: Sendable {
       let old = pods[uid: uid]
       pod.apply(limits, after: old)
       setEntry(uid, to: nil, isWatched: isWatched)
+      lostHolders.update(pod, after: old, isGone: true, now: now)
       mark(pods.remove(uid))
       mark(pod.key)
       podsChangedAt[pod.key] = pods.byKey[pod.key] == nil ? nil : now
@@ -170,13 +172,13 @@ struct ClusterState: Sendable {
     }
   }
 
-  mutating func apply(_ change: Informer<KubernetesNode>.Change, isWatched: Bool) {
+  mutating func apply(_ change: Informer<KubernetesNode>.Change, isWatched: Bool, now: Duration) {
     let wereUnready = unreadyNodes
     switch change {
     case .updated(let node, let old):
       if node.isReady == old?.isReady, node.isUnreachable == old?.isUnreachable { return }
       forgetNode(node.name)
-      if node.isReady { readyNodes.insert(node.name) } else { unreadyNodes.insert(node.name) }
+      if !node.isReady { unreadyNodes.insert(node.name) }
       if node.isUnreachable { unreachableNodes.insert(node.name) }
     case .deleted(let node): forgetNode(node.name)
     case .listed: return markAllKeys()
@@ -184,14 +186,19 @@ struct ClusterState: Sendable {
     // Whether a node counts as dead also depends on the others.
     let concerned = wereUnready.union(unreadyNodes)
     guard isWatched, !concerned.isEmpty else { return }
-    for (key, pods) in pods.byKey
-    where pods.values.contains(where: { $0.node.map(concerned.contains) == true }) {
-      mark(key)
+    for (_, pod) in pods.byKey.values.joined() {
+      guard let node = pod.node, concerned.contains(node) else { continue }
+      mark(pod.key)
+      if !wereUnready.contains(node) { lostHolders.update(pod, after: pod, isGone: true, now: now) }
     }
   }
 
+  /// Stops waiting for the successors that have not come in time.
+  mutating func expireLostHolders(now: Duration) {
+    for key in lostHolders.removeExpired(now: now) { mark(key) }
+  }
+
   private mutating func forgetNode(_ name: String) {
-    readyNodes.remove(name)
     unreadyNodes.remove(name)
     unreachableNodes.remove(name)
   }

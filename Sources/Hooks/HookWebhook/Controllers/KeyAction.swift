@@ -27,8 +27,11 @@ enum KeyAction: Sendable, Equatable {
   case leave(Waiter)
   /// Sets the number of permits, as an admission does.
   case setLength(Int)
-  /// Resumes, ungates, labels or suspends an entry of the queue, unless it has changed.
-  case setState(QueueEntry, QueueState)
+  /// Stores the times of an entry of the queue, unless it has changed. A state also resumes, ungates,
+  /// labels or suspends it.
+  case setState(QueueEntry, QueueState?, QueueTimes)
+  /// Removes the queue's label from a Job that Kueue manages.
+  case dequeue(QueueEntry)
   /// Makes the deadline of a suspended Job start over, unless the Job has changed.
   case clearStartTime(QueueEntry)
   /// Publishes a Kubernetes Event.
@@ -56,12 +59,22 @@ enum KeyAction: Sendable, Equatable {
     }
   }
 
+  /// The UID of the Job or the Pod that the queue changes with it.
+  var entryUID: String? {
+    switch self {
+    case .setState(let entry, _, _), .clearStartTime(let entry), .dequeue(let entry):
+      entry.reference.uid
+    case .setCondition(let pod, _): pod.uid
+    default: nil
+    }
+  }
+
   /// Where its requests go, if it sends any.
   var server: Server? {
     switch self {
     case .release, .post, .revokeCredentials, .join, .leave, .setLength: .store
     case .setHolderLabel, .setCondition, .evict, .orphan, .scaleDown, .wake, .setState,
-      .clearStartTime:
+      .clearStartTime, .dequeue:
       .apiServer
     case .forget, .report, .publish, .export: nil
     }

@@ -41,6 +41,7 @@ final class KeyReconciler: Sendable {
     var condition = ConditionRule()
     var events = EventRule()
     var queueReport = QueueReportRule()
+    var cannotStart = CannotStartRule()
     var runningPods = RunningPodsRule()
     var noSidecar = NoSidecarRule()
   }
@@ -81,6 +82,15 @@ final class KeyReconciler: Sendable {
 
   /// Returns when the key is due again without a change. Two calls for one key must not overlap.
   func reconcile(_ key: NamespacedKey) async -> Duration? {
+    let (dueAt, size, leaderSince) = await applyRules(to: key)
+    // The view is gone by now, so a change during the pause does not copy the key's entries.
+    let pause = Self.pausePerObject * size
+    if pause >= Self.shortestPause { try? await time.sleep(for: pause) }
+    return cache.leaderSince == leaderSince ? dueAt : time.now
+  }
+
+  /// - Returns: When the key is due, how many objects it has, and under which leader the rules have run.
+  private func applyRules(to key: NamespacedKey) async -> (Duration?, Int, Duration?) {
     var pass = Pass(view: cache.takeView(of: key))
     pass.view.issuer = queries.issuer
     var memory = memories.withLock { $0.removeValue(forKey: key) } ?? Memory()
@@ -103,9 +113,7 @@ final class KeyReconciler: Sendable {
     if size > 0 || view.isGuardOff || pass.next.dueAt != nil {
       memories.withLock { [memory] in $0[key] = memory }
     }
-    let pause = Self.pausePerObject * (size + view.suspects.count)
-    if pause >= Self.shortestPause { try? await time.sleep(for: pause) }
-    return cache.leaderSince == view.leaderSince ? pass.next.dueAt : time.now
+    return (pass.next.dueAt, size + view.suspects.count, view.leaderSince)
   }
 
   /// What frees the key comes first, then what starts the next Pod, and what only reports comes last.
@@ -113,6 +121,7 @@ final class KeyReconciler: Sendable {
     await apply(&rules.release, &pass)
     await apply(&rules.unschedulable, &pass)
     await apply(&rules.holderLabel, &pass)
+    pass.view.jobsOverQuota = rules.cannotStart.jobsOverQuota
     await apply(&rules.queue, &pass)
     await apply(&rules.notices, &pass)
     await apply(&rules.eviction, &pass)
@@ -120,9 +129,10 @@ final class KeyReconciler: Sendable {
     await apply(&rules.rollout, &pass)
     await apply(&rules.condition, &pass)
     await apply(&rules.events, &pass)
-    pass.view.queueDelays = rules.queue.tracker.delays
-    pass.view.isWebhookUnreachable = rules.queue.reachability.isOutage
+    pass.view.turns = rules.queue.turns
+    pass.view.refusedEntries = rules.queue.refusals.reasons
     await apply(&rules.queueReport, &pass)
+    await apply(&rules.cannotStart, &pass)
     pass.view.isServedUnguarded = rules.deferral.isServedUnguarded
     await apply(&rules.runningPods, &pass)
     await apply(&rules.noSidecar, &pass)

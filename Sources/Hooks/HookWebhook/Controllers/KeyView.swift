@@ -18,8 +18,9 @@ struct KeyView: Sendable {
     case unguardedPods(ControllerReference)
     case controller(ControllerReference)
     case rollout(ControllerReference)
-    case warning(PodReference, filter: String)
-    case reachability(job: PodReference, version: String)
+    case warning(PodReference, filter: String, since: Int)
+    case replicas(ControllerReference)
+    case wasRefused
   }
 
   /// The Pods of a workload that have no sidecar.
@@ -52,7 +53,8 @@ struct KeyView: Sendable {
     var controllers: [ControllerReference: ControllerState?] = [:]
     var rollouts: [ControllerReference: Rollout?] = [:]
     var warnings: [PodReference: String?] = [:]
-    var reachability: [PodReference: ReachabilityCheck.Result] = [:]
+    var replicas: [ControllerReference: Int?] = [:]
+    var wasRefused: Bool??
     /// Whether a request to the API server has timed out. No further one is sent for this view, so that
     /// an outage does not hold up what needs only the store.
     var isAPIServerDown = false
@@ -78,8 +80,6 @@ struct KeyView: Sendable {
   var deployments: [GuardedDeployment] = []
   /// Whether `guard off` has given the key to an unguarded Pod.
   var isGuardOff = false
-  /// The nodes that exist, and are not in ``unreadyNodes``.
-  var readyNodes: Set<String> = []
   /// The nodes whose kubelets do not report, or cannot run containers.
   var unreadyNodes: Set<String> = []
   /// The unreachable nodes. None if they are the majority, because the control plane is then more
@@ -87,6 +87,7 @@ struct KeyView: Sendable {
   var deadNodes: Set<String> = []
   /// The suspended Jobs and gated Pods. Nil until they have been listed.
   var queue: KeyQueue?
+  var lostHolders: [LostHolders.Loss] = []
   var suspects: [ControllerReference: Suspect] = [:]
 
   /// Whether each change in the store leads to a new view. Otherwise rules must poll.
@@ -97,10 +98,12 @@ struct KeyView: Sendable {
   var directRenewer: PodReference?
   /// Whether ``DeferralRule`` has found the application running in an unguarded Pod.
   var isServedUnguarded = false
-  /// The entries that ``QueueRule`` has passed over, by UID.
-  var queueDelays: [String: QueueDelay] = [:]
-  /// Whether ``QueueRule`` has found that the API server cannot call this hook.
-  var isWebhookUnreachable = false
+  /// The entries to which ``QueueRule`` has given their turn.
+  var turns: [AdmittedEntry] = []
+  /// Why the API server has refused that rule's change of an entry, by UID.
+  var refusedEntries: [String: String] = [:]
+  /// See ``CannotStartRule/jobsOverQuota``.
+  var jobsOverQuota: Set<String> = []
 
   var answers = Answers()
 
@@ -140,21 +143,33 @@ struct KeyView: Sendable {
   /// What the scheduler or, once the Pod has a node, Kubernetes has last said against starting it.
   func warning(about pod: ManagedPod) throws(Query) -> String? {
     // The sidecar's own probe fails whenever it waits.
-    let onNode = ["FailedScheduling", "CannotStart", "HolderNeverEnds", "Unhealthy"]
+    let onNode = ["FailedScheduling", "CannotStart", "HolderNeverEnds", "Requeued", "Unhealthy"]
       .map { "reason!=\($0)" }.joined(separator: ",")
     return try warning(
       about: pod.reference, filter: pod.node == nil ? "reason=FailedScheduling" : onNode)
   }
 
   /// The message of the last Warning Event about an object that matches a field selector, if any.
-  func warning(about object: PodReference, filter: String) throws(Query) -> String? {
-    try require(answers.warnings[object], .warning(object, filter: filter))
+  ///
+  /// - Parameter since: Earlier Events are left out. In Unix milliseconds.
+  func warning(about object: PodReference, filter: String, since: Int = 0) throws(Query) -> String?
+  {
+    try require(answers.warnings[object], .warning(object, filter: filter, since: since))
   }
 
-  /// Whether the API server calls this hook for a change of a waiting Job.
-  func reachability(with job: QueueEntry) throws(Query) -> ReachabilityCheck.Result {
-    if let result = answers.reachability[job.reference] { return result }
-    throw .reachability(job: job.reference, version: job.version)
+  /// How many Pods of this key a Deployment or a StatefulSet wants.
+  func replicas(of workload: ControllerReference) throws(Query) -> Int? {
+    try require(answers.replicas[workload], .replicas(workload))
+  }
+
+  /// Whether any replica has lately refused a Pod that still wants the key.
+  func wasRefused() throws(Query) -> Bool? { try require(answers.wasRefused, .wasRefused) }
+
+  /// False while the Job controller could still delete a waiting Job's Pods, or count an earlier deadline.
+  func hasSettled(_ entry: QueueEntry) -> Bool {
+    guard let job = entry.job, entry.isWaiting else { return true }
+    return job.isAcknowledged && !job.hasStartTime
+      && pods.allSatisfy { $0.jobUID != entry.reference.uid || $0.isBeingDeleted || $0.hasEnded }
   }
 
   /// How many holders never end by themselves, like the Pods of a Deployment.

@@ -53,8 +53,6 @@ struct ManagedPod: Sendable, Hashable {
   let hasHolderLabel: Bool
   let isBeingDeleted: Bool
   let isUnschedulable: Bool
-  /// Whether the default scheduler has yet to bind it or to refuse it.
-  let awaitsScheduler: Bool
   /// Whether it ends when its application succeeds, as a Job's Pod does.
   let canComplete: Bool
   /// Whether it is not failing, and will run until it is deleted.
@@ -62,6 +60,7 @@ struct ManagedPod: Sendable, Hashable {
   /// How long its kubelet may take to stop it after its deletion.
   let gracePeriod: Duration
   let controller: ControllerReference?
+  let jobUID: String?
   let fencedRuns: [FencedRun]
   /// Whether a kubelet has reported its containers.
   let hasStatus: Bool
@@ -78,7 +77,11 @@ struct ManagedPod: Sendable, Hashable {
   /// Whether its status shows that the application cannot run.
   let isFailing: Bool
   let application: KubernetesPod.Application
-  /// Whether its sidecar obeys the condition `withdrawn`, and no container runs ahead of that.
+  /// Whether its application runs, provided that it holds its key.
+  let mayRunApplication: Bool
+  /// When its application last ended, in Unix milliseconds by its node's clock.
+  let ranUntil: Int?
+  /// Whether no container runs ahead of its sidecar, which obeys the condition `withdrawn`.
   let isWithdrawable: Bool
   /// The value of its condition label.
   let condition: PodCondition?
@@ -101,10 +104,10 @@ struct ManagedPod: Sendable, Hashable {
     hasHolderLabel = try pod.label(identity.holderLabel) == "true"
     isBeingDeleted = pod.isBeingDeleted
     isUnschedulable = pod.node == nil && pod.isUnschedulable
-    awaitsScheduler = try pod.awaitsScheduler()
     gracePeriod = .seconds(
       min(try pod.gracePeriodSeconds(), SidecarSettings.gracePeriodRange.upperBound))
     controller = try pod.controller()
+    jobUID = try pod.jobUID()
     let sidecar = pod.containers.first { $0.name == identity.containerName }
     // The containers run even while the Pod waits, so their state says nothing.
     let isHolding = isStandbyReady ? hasHolderLabel : sidecar?.isReady == true
@@ -129,11 +132,10 @@ struct ManagedPod: Sendable, Hashable {
     hasStatus = !pod.containers.isEmpty
     isSidecarRunning = sidecar?.state == .running
     hasPrerequisite = settings?.prerequisiteDirectories.isEmpty == false
-    lacksPrerequisite =
-      hasPrerequisite
-      && pod.containers.contains {
-        HookIdentity.isSidecarName($0.name) && $0.name != identity.containerName && !$0.isReady
-      }
+    let lacksOtherKey = pod.containers.contains {
+      HookIdentity.isSidecarName($0.name) && $0.name != identity.containerName && !$0.isReady
+    }
+    lacksPrerequisite = hasPrerequisite && lacksOtherKey
     capacity = if case .permit(let terms) = settings?.terms { terms.length } else { 1 }
     isGuest = settings?.key.namespace ?? reference.namespace != reference.namespace
     isFailing = try pod.cannotRun(under: identity.supervisorPath)
@@ -141,16 +143,24 @@ struct ManagedPod: Sendable, Hashable {
       under: identity.supervisorPath, isSidecar: HookIdentity.isSidecarName)
     isReady = pod.isReady
     application = try pod.application(under: identity.supervisorPath)
-    isWithdrawable =
-      settings?.isWithdrawable == true
-      && (isSidecarRunning || !pod.containers.contains { $0.state == .running })
+    isWithdrawable = isSidecarRunning || !pod.containers.contains { $0.state == .running }
     canComplete = !pod.restartsAlways
     isPermanent = pod.restartsAlways && !pod.isBeingDeleted && !pod.hasStopped && !isFailing
     condition = try pod.label(identity.conditionLabel).flatMap(PodCondition.init)
+    let runs = try pod.runs(under: identity.supervisorPath)
+    // A barred sidecar can hold for a moment without starting anything.
+    let isBarred = condition == .withdrawn && !isHolding
+    mayRunApplication = runs.isRunning && !lacksOtherKey && !isBarred
+    ranUntil = runs.endedAt
     eviction = try Self.eviction(of: pod, identity)
   }
 
   var hasEnded: Bool { stage == .stopped || stage == .rejected }
+
+  /// The Deployment or StatefulSet that would replace it.
+  var replacingWorkload: ControllerReference? {
+    (controller?.workload).flatMap { ["Deployment", "StatefulSet"].contains($0.kind) ? $0 : nil }
+  }
 
   /// A tenant can forge a sidecar's arguments, so a key of another namespace counts only once an
   /// administrator has shared it. The Pod then keeps it.

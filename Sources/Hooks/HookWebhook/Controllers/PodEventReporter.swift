@@ -55,7 +55,9 @@ struct PodEventReporter: Sendable {
   }
 
   private static func list(_ pods: [String], of total: Int) -> String {
-    let shown = pods.prefix(3).map { "Pod \($0)" }
+    let shown = pods.prefix(3).map {
+      $0.contains("job/") ? "Job \($0.replacing("job/", with: ""))" : "Pod \($0)"
+    }
     let more = total > shown.count ? " and \(total - shown.count) more" : ""
     return shown.joined(separator: ", ") + more
   }

@@ -1,3 +1,4 @@
+import Coordination
 import Core
 import HookStatus
 import JSON
@@ -50,7 +51,9 @@ struct QueryResolver: Sendable {
       }
       view.answers.unguardedPods.updateValue(pods, forKey: controller)
     case .controller(let controller):
-      let state = await attempt("a controller", &view) { try await read(controller) }
+      let state = await attempt("a controller", &view) {
+        try await read(controller) { $0.map(self.state) ?? .unknown }
+      }
       view.answers.controllers.updateValue(state ?? nil, forKey: controller)
     case .rollout(let deployment):
       let rollout = await attempt("a rollout", &view) {
@@ -59,20 +62,23 @@ struct QueryResolver: Sendable {
         }
       }
       view.answers.rollouts.updateValue(rollout ?? nil, forKey: deployment)
-    case .warning(let object, let filter):
+    case .warning(let object, let filter, let since):
       let message = await attempt("Events", &view) {
-        try await client.lastWarning(about: object, filter: filter)
+        try await client.lastWarning(about: object, filter: filter, since: since)
       }
       view.answers.warnings.updateValue(message ?? nil, forKey: object)
-    case .reachability(let job, let version):
-      // A timeout may concern only this Job, so it must not stop the view's other requests.
-      let result = view.answers.isAPIServerDown ? nil : try? await reachability(job, version)
-      if result == .unreachable {
-        logger.warning(
-          "the API server did not call the webhook, so no Job is resumed",
-          metadata: ["key": "\(view.key)", "job": "\(job.name)"])
+    case .replicas(let workload):
+      let count = await attempt("a controller", &view) { [key = view.key.key] in
+        try await read(workload) {
+          identity.guardedKey(in: $0?.podAnnotations) == key ? $0?.replicas ?? 0 : 0
+        }
       }
-      view.answers.reachability[job] = result ?? .inconclusive
+      view.answers.replicas.updateValue(count ?? nil, forKey: workload)
+    case .wasRefused:
+      let deadline = time.now + HookStore.timeout
+      let notice = Notice(.refused, key: view.key)
+      view.answers.wasRefused = .some(
+        try? await store.notices.wasPosted(notice, deadline: deadline))
     }
   }
 
@@ -91,11 +97,13 @@ struct QueryResolver: Sendable {
   }
 
   /// Returns nil if the controller is large, and its namespace has used up its budget.
-  private func read(_ reference: ControllerReference) async throws -> KeyView.ControllerState? {
+  private func read<Answer>(
+    _ reference: ControllerReference, _ answer: (PodController?) -> Answer
+  ) async throws -> Answer? {
     guard controllerReads.allowRead(of: reference, now: time.now) else { return nil }
     let controller = try await ControllerClient(client).get(reference)
     controllerReads.record(byteCount: controller?.byteCount ?? 0, of: reference, now: time.now)
-    return controller.map(state) ?? .unknown
+    return answer(controller)
   }
 
   private func unguardedPods(of controller: ControllerReference) async throws
@@ -109,24 +117,6 @@ struct QueryResolver: Sendable {
       pods.isServing = pod.containers.contains { !$0.isInit && $0.state == .running }
     }
     return pods
-  }
-
-  private func reachability(
-    _ job: PodReference, _ version: String
-  ) async throws -> ReachabilityCheck.Result {
-    let unchanged: JSONValue = ["metadata": ["resourceVersion": .string(version)]]
-    var resumed = unchanged
-    resumed["spec"] = ["suspend": false]
-    do throws(KubernetesError) {
-      let result = try await client.dryRunMerge(resumed, into: .job, job)
-      if (try? result.field("spec", "suspend"))?.bool == true { return .reachable }
-    } catch {
-      // The hook's admission policy refuses that change unless the webhook has undone it.
-      guard error.message.contains("'\(identity.serviceName)-wake'") else { throw error }
-    }
-    // This fails if the cause is another webhook's change.
-    _ = try await client.dryRunMerge(unchanged, into: .job, job)
-    return .unreachable
   }
 
   private func attempt<Answer>(

@@ -121,6 +121,7 @@ package struct WebhookProcess {
       claimCollector: control?.claimCollector, controller: control?.controller, images: images,
       canLabelHolders: control != nil, storeRoutes: api?.monitor,
       queuedCount: { [control] in control?.cache.waitingCount(in: $0) },
+      isRequeued: { [control] in control?.cache.isRequeued($0) == true },
       existingPods: { [control] in control?.cache.pods(of: $0) ?? [] },
       resourcePolicies: { [control] in control?.resourcePolicies(in: $0) ?? [] },
       hasUnguardedPods: control?.hasUnguardedPods)

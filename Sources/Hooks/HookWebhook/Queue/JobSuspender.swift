@@ -3,56 +3,72 @@ import HookStatus
 import Kubernetes
 import PodContract
 
-/// Suspends a Job again without interrupting its application. Each step needs a new view:
+/// Bars the Pods of entries that have given way, and suspends a Job that has never run without
+/// interrupting its application. Each step needs a new view:
 ///
 /// 1. It labels the Pods `withdrawn`. A Pod that has no node yet starts with that label in place.
 /// 2. It posts the notice `stranded` for the others, because their kubelets show a label late.
 /// 3. It reads that none of those has acquired, and suspends the Job.
 ///
-/// If a Pod was faster, the Job is labeled `started` instead, and the Pods lose their labels.
+/// If a Pod was faster, the entry has its turn again, and the Pods lose their labels.
 struct JobSuspender {
-  /// When each Pod's notice was last posted, at the earliest, by UID.
-  private var postedAt: [String: Duration] = [:]
-  private var renewedAt = Duration.zero
+  /// How long a kubelet gets to report an application that ran just before the bar.
+  private static let statusDelay = Duration.seconds(2)
 
-  /// Returns the next step for one contender.
-  ///
-  /// - Parameter hasJustRun: Whether one of its Pods has held the key. Its status may not show that yet.
-  func actions(
-    for contender: Contender, isOvertaken: Bool, hasJustRun: Bool, _ view: KeyView
+  /// When each Pod's notice was last posted, at the earliest, and when it last could have held, by UID.
+  private var bars: [String: (postedAt: Duration, quietSince: Duration)] = [:]
+  private var decidedAt = Duration.zero
+
+  /// Returns the next steps for all Pods and Jobs of the key.
+  mutating func actions(
+    for admitted: [AdmittedEntry], _ record: KeyRecord, _ view: KeyView
   ) throws(KeyView.Query) -> [KeyAction] {
-    let (entry, pods) = (contender.entry, contender.pods)
-    guard let job = entry.job, !job.isStarted else {
-      // The label has changed the Job's version, so no earlier suspension can take effect.
-      return pods.filter { $0.condition == .withdrawn }.map { .setCondition($0.reference, nil) }
+    decidedAt = view.now
+    bars = bars.filter { view.queue?.entries[$0.key] != nil }
+    var actions: [KeyAction] = []
+    let losers = Set(admitted.filter { !$0.hasTurn }.map(\.uid))
+    for pod in view.pods where !pod.isBeingDeleted && !pod.hasEnded {
+      let uid = pod.reference.uid
+      let entry = view.queue?.entries[uid].map { view.queue?.job(of: $0) ?? $0 }
+      let isBeingSuspended = entry?.kind == .job && entry?.isWaiting == true
+      guard let entry, losers.contains(entry.reference.uid) || isBeingSuspended else {
+        // Once the entry's version has changed, no earlier suspension can take effect.
+        if pod.condition == .withdrawn, entry?.times.isRequeued != true {
+          actions.append(.setCondition(pod.reference, nil))
+        }
+        bars[uid] = nil
+        continue
+      }
+      if pod.condition == nil || pod.condition == .failing {
+        actions.append(.setCondition(pod.reference, .withdrawn))
+      }
+      let holds = record.role(of: pod) == .holder
+      if holds { bars[uid]?.quietSince = view.now }
+      let needsNotice = holds || entry.job?.hasRun == false && pod.condition == .withdrawn
+      let isDue = bars[uid].map { view.now - $0.postedAt >= Notice.interval } ?? true
+      if needsNotice, pod.node != nil, isDue {
+        actions.append(.post(Notice(.stranded, key: view.key, podUID: uid)))
+      }
     }
-    if contender.hasRun { return job.isSuspended ? [] : [.setState(entry, .started)] }
-    guard isOvertaken || contender.isWithdrawn, contender.canBeSuspended, !hasJustRun,
-      !pods.contains(where: view.isStranded)
-    else { return [] }
-    let unlabeled = pods.filter { $0.condition != .withdrawn }
-    guard unlabeled.isEmpty else {
-      return unlabeled.map { .setCondition($0.reference, .withdrawn) }
+    for job in admitted where !job.hasTurn && !job.hasRun && job.canBeSuspended {
+      guard try isBarred(job.pods, view) else { continue }
+      actions.append(.setState(job.entry, .waiting, job.entry.times))
     }
+    return actions
+  }
+
+  mutating func didPost(_ notice: Notice) {
+    bars[notice.podUID] = (decidedAt, bars[notice.podUID]?.quietSince ?? decidedAt)
+  }
+
+  private func isBarred(_ pods: [ManagedPod], _ view: KeyView) throws(KeyView.Query) -> Bool {
+    guard pods.allSatisfy({ $0.condition == .withdrawn }) else { return false }
     for uid in pods.filter({ $0.node != nil }).map(\.reference.uid) {
-      // After a dry run, `view.now` can be seconds old.
-      guard view.answers.reachability.isEmpty, let postedAt = postedAt[uid],
-        view.now - postedAt < Notice.lifetime / 2,
+      guard let bar = bars[uid], view.now - bar.postedAt < Notice.lifetime / 2,
+        view.now - bar.quietSince >= Self.statusDelay,
         let record = try view.record(allowsCached: false), record.grant(boundTo: uid) == nil
-      else { return [] }
+      else { return false }
     }
-    return [.setState(entry, .waiting)]
+    return true
   }
-
-  /// Posts the notices until the Job controller has deleted the Pods.
-  mutating func renewNotices(_ view: KeyView) -> [KeyAction] {
-    renewedAt = view.now
-    let barred = view.pods.filter { $0.condition == .withdrawn && $0.node != nil }
-      .map(\.reference.uid).filter { view.queue?.entries[$0] != nil }
-    postedAt = postedAt.filter { view.queue?.entries[$0.key] != nil }
-    return barred.filter { postedAt[$0].map { view.now - $0 >= Notice.interval } ?? true }
-      .map { .post(Notice(.stranded, key: view.key, podUID: $0)) }
-  }
-
-  mutating func didPost(_ notice: Notice) { postedAt[notice.podUID] = renewedAt }
 }

@@ -16,6 +16,8 @@ struct QueueAdmission: Sendable {
   let identity: HookIdentity
   /// The number of entries that wait in the request's namespace.
   let waitingCount: Int
+  /// Whether the Job with this UID has given way, and waits for its next turn.
+  var isRequeued: @Sendable (_ uid: String) -> Bool = { _ in false }
   /// Unix time in milliseconds.
   let now: Int
 
@@ -78,11 +80,16 @@ struct QueueAdmission: Sendable {
 
   /// Extends the patch that injects a Pod's sidecar.
   ///
-  /// - Throws: `PodRefusal` if the queue is full, or `JSONError` if a field appears twice.
+  /// - Throws: `PodRefusal` if the queue is full or the Pod's Job has given way, or `JSONError` if a
+  ///   field appears twice.
   func add(_ guarded: GuardedPod, _ annotations: PodAnnotations, to patch: inout JSONPatch) throws {
     let pod = guarded.object
     // A full queue gets shorter only if its Jobs can create their Pods.
     if !guarded.isOfJob { try requireRoom() }
+    // Even behind a gate, the Pod would take the quota of the Job that has the turn.
+    if let job = try KubernetesPod.jobUID(in: pod.field("metadata")), isRequeued(job) {
+      throw PodRefusal(.requeued, "the Job has given way, and gets this Pod in its next turn")
+    }
     guard try allowsGate(pod, annotations) else { return mark(.admitted, &patch) }
     mark(.waiting, &patch)
     let gate: JSONValue = ["name": .string(identity.queueLabel)]

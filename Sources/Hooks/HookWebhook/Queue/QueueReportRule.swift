@@ -3,58 +3,52 @@ import HookStatus
 import Kubernetes
 import PodContract
 
-/// Tells each entry of the queue why it waits, and exports the queue's length and age.
+/// Tells each entry that waits why it does, and exports the queue's length and age.
 struct QueueReportRule: KeyRule {
+  /// How soon a change is reported, and how often the queue is read without one.
   private static let interval = Duration.seconds(1)
-  /// About what the recorder can send in that time.
+  private static let quietInterval = Duration.seconds(15)
+  /// About what the recorder can send in a second.
   private static let eventsPerDecision = 50
   /// An earlier leader has reported the ordinary waits that are this much older than the present one.
   private static let reportedAge = Duration.seconds(60)
 
   /// The last Event of each entry, by UID.
   private var reported: [String: (reason: String, at: Duration)] = [:]
-  private var dueAt = Duration.zero
+  private var readAt: Duration?
+  /// What had last changed at that time. Nil if something was left to report.
+  private var seen: (revision: Int, podsChangedAt: Duration?)?
 
   mutating func decide(_ view: KeyView) throws(KeyView.Query) -> Decision {
     var decision = Decision()
     let entries = view.queue?.entries ?? [:]
-    let told = entries.values.filter { $0.isWaiting || view.queueDelays[$0.reference.uid] != nil }
-    guard told.isEmpty || decision.hasReached(dueAt, now: view.now) else { return decision }
-    let waiting = told.filter { $0.size > 0 && $0.job?.isStarted != true }
-    let oldest = waiting.map { Int(age(of: $0, view).components.seconds) }.max()
-    decision.actions = [
-      .export(.waitingEntries, waiting.isEmpty ? [:] : [.init(view.key): waiting.count]),
-      .export(.oldestWait, oldest.map { [.init(view.key): $0] } ?? [:]),
-    ]
-    reported = reported.filter { entries[$0.key] != nil }
-    // An Indexed Job that is too large is admitted at once if its key is free.
-    let oversized = entries.values.filter { $0.requestedSize > $0.length && !$0.isWaiting }
-    let due = told.filter { age(of: $0, view) >= Self.interval } + oversized
-    if !told.isEmpty {
-      dueAt = view.now + Self.interval
-      decision.decideAgain(at: dueAt)
-    }
-    guard !due.isEmpty, let record = try view.record(allowsCached: true) else { return decision }
-    let permanentCount = view.permanentCount(in: record)
+    let changes = (view.queue?.revision ?? 0, view.podsChangedAt)
+    let isQuiet = seen.map { $0 == changes } == true && view.refusedEntries.isEmpty
+    let dueAt = readAt.map { $0 + (isQuiet ? Self.quietInterval : Self.interval) } ?? view.now
+    guard entries.isEmpty || decision.hasReached(dueAt, now: view.now) else { return decision }
+    let record = entries.isEmpty ? nil : try view.record(allowsCached: true)
+    let permanentCount = record.map(view.permanentCount) ?? 0
     let leaderSince = view.leaderSince ?? view.now
+    var ages: [Duration] = []
     var events: [PodEvent] = []
-    for entry in due where events.count < Self.eventsPerDecision {
-      let uid = entry.reference.uid
+    (readAt, seen) = (view.now, changes)
+    let known = exchange(&reported, with: Dictionary(minimumCapacity: entries.count))
+    for (uid, entry) in entries {
       let (reason, note) = Self.reason(for: entry, permanentCount: permanentCount, view)
-      let isInherited = age(of: entry, view) > view.now - leaderSince + Self.reportedAge
-      if reported[uid] == nil, isInherited, note == nil {
-        reported[uid] = (reason, leaderSince)
-      }
-      if let last = reported[uid], view.now - last.at < PodEventReporter.repeatInterval,
-        last.reason == reason
-      {
+      guard entry.needsTurn || note != nil else { continue }
+      let age = Duration.milliseconds(max(view.unixMilliseconds - entry.queuedAt, 0))
+      if entry.needsTurn, entry.size > 0 { ages.append(age) }
+      let isInherited = note == nil && age > view.now - leaderSince + Self.reportedAge
+      let last = known[uid] ?? (isInherited ? (reason, leaderSince) : nil)
+      reported[uid] = last
+      if let last, last.reason == reason, view.now - last.at < PodEventReporter.repeatInterval {
         continue
       }
-      // A Pod whose application cannot run still holds the key for a while.
-      let others = record.holders.filter {
-        $0.podUID != uid && entries[$0.podUID ?? ""]?.ownerUID != uid
+      seen = nil
+      guard let record, age >= Self.interval, events.count < Self.eventsPerDecision else {
+        continue
       }
-      let holders = PodEventReporter.describe(others, of: view.key, to: entry.reference)
+      let holders = Self.describeHolders(to: entry, record, view)
       events.append(
         PodEvent(
           entry.reference, kind: entry.kind, reason: reason, action: "Wait",
@@ -62,7 +56,15 @@ struct QueueReportRule: KeyRule {
           note: "Queued for a \(view.resource.rawValue) for \(view.key).\(holders)"
             + (note.map { " \($0)" } ?? "")))
     }
-    decision.actions += events.map { .publish($0) }
+    let oldest = ages.max().map { Int($0.components.seconds) }
+    decision.actions =
+      [
+        .export(.waitingEntries, ages.isEmpty ? [:] : [.init(view.key): ages.count]),
+        .export(.oldestWait, oldest.map { [.init(view.key): $0] } ?? [:]),
+      ] + events.map { .publish($0) }
+    if seen == nil || !ages.isEmpty {
+      decision.decideAgain(at: view.now + (seen == nil ? Self.interval : Self.quietInterval))
+    }
     return decision
   }
 
@@ -70,31 +72,44 @@ struct QueueReportRule: KeyRule {
     if case .publish(let event) = action { reported[event.pod.uid] = (event.reason, now) }
   }
 
-  private func age(of entry: QueueEntry, _ view: KeyView) -> Duration {
-    .milliseconds(max(view.unixMilliseconds - entry.queuedAt, 0))
+  /// Names the Pods that hold the key, and the entries whose turn it is while none of their Pods does.
+  private static func describeHolders(to entry: QueueEntry, _ record: KeyRecord, _ view: KeyView)
+    -> String
+  {
+    let own = [entry.reference.uid, entry.ownerUID]
+    let pods = record.holders.filter {
+      $0.podUID != own[0] && view.queue?.entries[$0.podUID ?? ""]?.ownerUID != own[0]
+    }
+    let turns = view.turns.filter { $0.holders.isEmpty && $0.demand > 0 && !own.contains($0.uid) }
+    return PodEventReporter.describe(
+      pods + turns.map(\.entry.holder), of: view.key, to: entry.reference)
   }
 
-  /// The note is nil for an ordinary wait.
+  /// The note is nil for an ordinary wait, and for an entry that does not wait.
   private static func reason(
     for entry: QueueEntry, permanentCount: Int, _ view: KeyView
   ) -> (reason: String, note: String?) {
-    if let delay = view.queueDelays[entry.reference.uid] {
-      return (delay.stage == nil ? "CannotUpdate" : "CannotStart", delay.note)
-    }
-    if entry.size == 0 { return ("Paused", "Others go first while its parallelism is 0.") }
-    if view.isWebhookUnreachable, entry.kind == .job {
-      return ("CannotStart", "It keeps its place until the API server can call the hook's webhook.")
+    if let refusal = view.refusedEntries[entry.reference.uid] {
+      return ("CannotUpdate", "The queue may not update it: \(refusal)")
     }
     if entry.requestedSize > entry.length {
       let note =
         "Its \(entry.requestedSize) Pods can never run together: the limit is \(entry.length)."
       return ("ExceedsLimit", note)
     }
+    guard entry.needsTurn else { return ("", nil) }
+    if entry.size == 0 { return ("Paused", "Others go first while its parallelism is 0.") }
     if entry.size + permanentCount > entry.length {
       return (
         "HolderNeverEnds", "It cannot start until a Pod that never ends by itself is deleted."
       )
     }
-    return ("WaitingFor\(PodEventReporter.name(of: view.resource))", nil)
+    if entry.times.isRequeued {
+      let note =
+        "It ran no application within its start-timeout, so others go first. To restore its place, "
+        + "remove its annotation \(HookIdentity.requeuedAtAnnotation)."
+      return ("Requeued", note)
+    }
+    return (view.resource == .lock ? "WaitingForLock" : "WaitingForPermit", nil)
   }
 }

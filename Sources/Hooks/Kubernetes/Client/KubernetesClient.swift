@@ -10,8 +10,6 @@ import NIOHTTP1
 /// Every call has its own timeout, and throws ``KubernetesError`` if it fails or is cancelled.
 /// Objects are read in place from the response's JSON, so unused fields are never decoded.
 package final class KubernetesClient: Sendable {
-  /// The largest object that ``dryRunMerge(_:into:_:)`` returns, in bytes.
-  package static let dryRunLimit = 1 << 20
   /// How long a response may be idle before its connection counts as dead. Watches request a
   /// shorter server-side timeout.
   static let idleTimeout = Duration.seconds(30)
@@ -142,21 +140,6 @@ package final class KubernetesClient: Sendable {
       ))
   }
 
-  /// Returns an object as a JSON merge patch and admission would leave it. Nothing is stored
-  /// (https://kubernetes.io/docs/reference/using-api/api-concepts/#dry-run).
-  ///
-  /// - Throws: `KubernetesError` if the patch is refused or takes more than 12 seconds, or the object is
-  ///   gone or exceeds ``dryRunLimit``.
-  package func dryRunMerge(
-    _ patch: JSONValue, into kind: BuiltInKind, _ object: PodReference
-  ) async throws(KubernetesError) -> JSONNode {
-    let request = Request(
-      method: .PATCH, target: kind.path(of: object.name, in: object.namespace) + "?dryRun=All",
-      body: patch.encoded, contentType: "application/merge-patch+json",
-      maximumResponseBytes: Self.dryRunLimit, timeout: Self.mergeTimeout)
-    return try await JSONNode(response: perform(request))
-  }
-
   /// Sets the condition `DisruptionTarget` of the Pod with this UID, which tells its controller that
   /// it is not to blame for its end (https://kubernetes.io/docs/concepts/workloads/pods/disruptions/).
   /// Does nothing if the Pod is gone, and fails if its name was reused.
@@ -212,18 +195,26 @@ package final class KubernetesClient: Sendable {
 
   /// Returns the message of an object's last Warning Event, or nil if it has none.
   ///
-  /// - Parameter filter: A field selector for Events, such as `reason=FailedCreate`.
+  /// - Parameters:
+  ///   - filter: A field selector for Events, such as `reason=FailedCreate`.
+  ///   - since: Events with an earlier `lastTimestamp` are left out. In Unix milliseconds.
   /// - Throws: `KubernetesError` if the Events cannot be listed within 5 seconds.
   package func lastWarning(
-    about object: PodReference, filter: String
+    about object: PodReference, filter: String, since: Int
   ) async throws(KubernetesError) -> String? {
     let selector = ObjectSelector(
       path: "/api/v1/namespaces/\(PercentEncoding.encode(object.namespace))/events", label: "",
       fields: "involvedObject.uid=\(object.uid),type=Warning,\(filter)")
     return try await within(.seconds(5), .GET) {
       var message: String?
-      // The name of an Event ends in its time, and a list is sorted by name.
-      _ = try await self.list(selector) { message = try? $0.field("message")?.string }
+      // Text order is time order. A list is sorted by name, and that ends in the time of creation.
+      var latest = String(RFC3339Timestamp.text(unixMilliseconds: max(since, 0)).prefix(19))
+      _ = try await self.list(selector) { event in
+        let time = (try? event.field("lastTimestamp"))?.string ?? latest
+        guard time >= latest else { return }
+        latest = time
+        message = try? event.field("message")?.string
+      }
       return message?.truncated(toBytes: 512)
     }
   }

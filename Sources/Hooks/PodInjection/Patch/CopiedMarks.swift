@@ -50,18 +50,22 @@ package struct CopiedMarks {
   ) throws(JSONError) {
     let metadata = try object.field("metadata")
     let labels = try metadata?.field("labels")?.members.map(\.key) ?? []
-    guard labels.contains(where: ownLabels.contains) else { return }
+    let wasRequeued = try metadata?.field("annotations", HookIdentity.requeuedAtAnnotation) != nil
+    guard wasRequeued || labels.contains(where: ownLabels.contains) else { return }
     try remove(
       ownLabels + [identity.holderLabel], metadata: metadata, spec: object.field("spec"), at: path,
       in: &patch)
   }
 
-  /// Removes those of `labels` that are present, the time of queueing and the gate.
+  /// Removes those of `labels` that are present, the queue's times and the gate.
   private func remove(
     _ labels: [String], metadata: JSONNode?, spec: JSONNode?, at path: [String],
     in patch: inout JSONPatch
   ) throws(JSONError) {
-    let marks = labels.map { ("labels", $0) } + [("annotations", identity.queuedAtAnnotation)]
+    let times = [
+      identity.queuedAtAnnotation, identity.idleSinceAnnotation, HookIdentity.requeuedAtAnnotation,
+    ]
+    let marks = labels.map { ("labels", $0) } + times.map { ("annotations", $0) }
     for (field, name) in marks where try metadata?.field(field, name) != nil {
       patch.remove(JSONPointer(tokens: path + ["metadata", field, name]))
     }

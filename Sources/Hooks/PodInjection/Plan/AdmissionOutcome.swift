@@ -29,6 +29,8 @@ package enum AdmissionOutcome: String, CaseIterable, Sendable {
   case taken
   /// No permit is free.
   case exhausted
+  /// The Pod's Job has given way in the queue, and waits for its next turn.
+  case requeued
   /// The lock and semaphore webhooks use the same keys in the same store.
   case misconfigured
   /// The namespace has too many requests in progress, or stores as much as it may.

@@ -134,6 +134,14 @@ package struct PodAnnotations: Sendable, Hashable {
       throw PodRefusal(.invalidAnnotation, "force-delete must be \"true\" or \"false\"")
     }
     tolerance = try text(identity.toleranceAnnotation).map(Self.tolerance)
+    if let timeout = try text(identity.startTimeoutAnnotation),
+      Self.number(timeout, in: StartTimeout.range) == nil
+    {
+      throw PodRefusal(
+        .invalidAnnotation,
+        "start-timeout must be a number of seconds from 0 to \(StartTimeout.range.upperBound)"
+          + Self.mention(of: timeout))
+    }
     let stated = try Self.policy(text(identity.policyAnnotation), standby: standby)
     policy = stated ?? defaultPolicy
     forbidsWaiting = stated == .deny

@@ -18,7 +18,8 @@ import Testing
   private mutating func setNode(_ name: String, isUnreachable: Bool, was: Bool? = nil) {
     let old = was.map { KubernetesNode(name: name, isUnreachable: $0) }
     state.apply(
-      .updated(KubernetesNode(name: name, isUnreachable: isUnreachable), old: old), isWatched: true)
+      .updated(KubernetesNode(name: name, isUnreachable: isUnreachable), old: old), isWatched: true,
+      now: .zero)
   }
 
   private mutating func view(nodeCount: Int? = nil) -> KeyView {
@@ -67,12 +68,13 @@ import Testing
     #expect(view(nodeCount: nodeCount).unreadyNodes.count == 2)
   }
 
-  @Test mutating func aNodeIsReadyUntilItFailsOrIsDeleted() {
+  @Test mutating func aNodeIsUnreadyFromItsFailureUntilItIsDeleted() {
     state.setLeader(since: .zero)
     for name in ["healthy", "failed", "deleted"] { setNode(name, isUnreachable: false) }
-    setNode("failed", isUnreachable: true)
-    state.apply(.deleted(KubernetesNode(name: "deleted", isUnreachable: false)), isWatched: true)
-    #expect(view().readyNodes == ["healthy"])
+    for name in ["failed", "deleted"] { setNode(name, isUnreachable: true) }
+    state.apply(
+      .deleted(KubernetesNode(name: "deleted", isUnreachable: false)), isWatched: true, now: .zero)
+    #expect(view().unreadyNodes == ["failed"])
   }
 
   @Test func whatIsKeptOfAPodDoesNotGrowWithIt() throws {

@@ -78,8 +78,9 @@ struct RuleRunner<Rule: KeyRule> {
       view.answers.unguardedPods.updateValue(unguardedPods, forKey: owner)
     case .controller(let owner): view.answers.controllers.updateValue(controller, forKey: owner)
     case .rollout(let deployment): view.answers.rollouts.updateValue(rollout, forKey: deployment)
-    case .warning(let object, _): view.answers.warnings.updateValue(warning, forKey: object)
-    case .reachability(let job, _): view.answers.reachability[job] = .reachable
+    case .warning(let object, _, _): view.answers.warnings.updateValue(warning, forKey: object)
+    case .replicas(let workload): view.answers.replicas[workload] = 1
+    case .wasRefused: view.answers.wasRefused = false
     }
   }
 }
@@ -174,7 +175,9 @@ extension KeyAction {
     case .join(_, let holder): "place for \(holder.pod)"
     case .leave: "leave"
     case .setLength(let length): "length \(length)"
-    case .setState(let entry, let state): "\(entry.reference.name) is \(state.rawValue)"
+    case .setState(let entry, let state, _):
+      "\(entry.reference.name) is \(state?.rawValue ?? "timed")"
+    case .dequeue(let job): "dequeue \(job.reference.name)"
     case .clearStartTime(let job): "clear \(job.reference.name)"
     case .publish(let event): "\(event.pod.name) \(event.reason)"
     case .export(_, let values):

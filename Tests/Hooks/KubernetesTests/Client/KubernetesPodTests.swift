@@ -36,19 +36,6 @@ struct KubernetesPodTests {
     #expect(!pod.isBeingDeleted)
   }
 
-  @Test(arguments: [
-    (#""schedulingGates":[]"#, true),
-    (#""volumes":[{"name":"v","emptyDir":{}}]"#, true),
-    (#""nodeName":"n1""#, false),
-    (#""schedulingGates":[{"name":"g"}]"#, false),
-    (#""resourceClaims":[{"name":"gpu"}]"#, false),
-    (#""volumes":[{"name":"v","persistentVolumeClaim":{}}]"#, false),
-  ])
-  func aPodAwaitsTheSchedulerOnlyIfThatMustAnswer(member: String, awaits: Bool) throws {
-    let pod = Pods.pod("a", spec: #"{"schedulerName":"default-scheduler",\#(member)}"#)
-    #expect(try Pods.read(pod).awaitsScheduler() == awaits)
-  }
-
   @Test func anUnscheduledPodHasNoNode() throws {
     #expect(try Pods.read(Pods.pod("a", spec: #"{"nodeName":""}"#)).node == nil)
     #expect(try Pods.read(Pods.pod("a")).phase == .unknown)

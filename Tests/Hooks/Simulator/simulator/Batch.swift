@@ -6,7 +6,7 @@ struct Batch {
   /// What a Job may take besides its work, in a healthy cluster.
   private static let startTime = Duration.seconds(4)
   /// What a Job that cannot run may cost.
-  private static let stallTime = Duration.seconds(12)
+  private static let stallTime = JobController.startTimeout + .seconds(2)
 
   private let cluster: Cluster
   private let controller: JobController
@@ -31,7 +31,7 @@ struct Batch {
     defer { submissions.cancel() }
     try await injectFaults()
     submissions.cancel()
-    // An entry that was starting can keep its place for two minutes.
+    // A Job's Pod can wait for two minutes for a watch to resume, or for its bar to end.
     let expiry = max(scenario.lifetime, scenario.tolerance, scenario.claimTTL, .seconds(120))
     try await drain(allowing: expiry + .seconds(30))
     cluster.replicas = scenario.replicas

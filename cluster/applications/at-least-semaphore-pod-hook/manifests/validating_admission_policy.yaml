@@ -80,6 +80,8 @@ spec:
       expression: oldObject.metadata.?annotations.orValue({})
     - name: queue
       expression: "'at-least-semaphore-pod-hook.kaidotio.github.io/queue'"
+    - name: requeuedAt
+      expression: "'hippocampus.kaidotio.github.io/requeued-at'"
     - name: key
       expression: "'at-least-semaphore-pod-hook.kaidotio.github.io/key'"
     - name: isGuarded
@@ -116,10 +118,11 @@ spec:
         ((['managed', 'lock-id', 'queue', 'condition'].map(name, 'at-least-semaphore-pod-hook.kaidotio.github.io/' + name) + ['at-least-semaphore-pod-hook.kaidotio.github.io/holder']).all(name,
         variables.labels[?name] == variables.oldLabels[?name] ||
         (name == variables.queue && !(name in variables.labels))) &&
-        ['bypassed-proxies', 'fencing-token', 'queued-at', 'resolv-conf', 'resolved-commands']
+        ['bypassed-proxies', 'fencing-token', 'idle-since', 'queued-at', 'resolv-conf', 'resolved-commands']
         .map(name, 'at-least-semaphore-pod-hook.kaidotio.github.io/' + name).all(name,
         variables.annotations[?name] == variables.oldAnnotations[?name] ||
-        (name == 'at-least-semaphore-pod-hook.kaidotio.github.io/queued-at' && !(name in variables.annotations) && !(variables.queue in variables.labels))))
+        (name in ['at-least-semaphore-pod-hook.kaidotio.github.io/idle-since', 'at-least-semaphore-pod-hook.kaidotio.github.io/queued-at'] &&
+        !(name in variables.annotations) && !(variables.queue in variables.labels))))
       message: >-
         only at-least-semaphore-pod-hook may change the labels and annotations that it sets: of those, you can remove only the label
         at-least-semaphore-pod-hook.kaidotio.github.io/queue
@@ -133,6 +136,16 @@ spec:
       message: >-
         only at-least-semaphore-pod-hook may end the wait of a Pod or a Job: to take it out of the queue, remove its label
         at-least-semaphore-pod-hook.kaidotio.github.io/queue
+      reason: Forbidden
+    # Both hooks set this annotation. An old time would give a Job the hourly try, ahead of all others.
+    - expression: >-
+        request.operation == 'CREATE' || !(variables.queue in variables.labels) ||
+        !(variables.requeuedAt in variables.annotations) ||
+        variables.annotations[?variables.requeuedAt] == variables.oldAnnotations[?variables.requeuedAt] ||
+        (request.userInfo.username.matches('^system:serviceaccount:[^:]+:[a-z-]+-pod-hook$') &&
+        authorizer.group('admissionregistration.k8s.io').resource('mutatingwebhookconfigurations')
+        .name(request.userInfo.username.split(':')[3]).check('patch').allowed())
+      message: only the hooks may set the annotation hippocampus.kaidotio.github.io/requeued-at, but you can remove it
       reason: Forbidden
     # The webhook would no longer find the Job or the Pod in any queue, and it would wait forever.
     - expression: >-
@@ -310,6 +323,8 @@ spec:
       expression: "has(object.metadata.labels) ? object.metadata.labels : {}"
     - name: oldLabels
       expression: "has(oldObject.metadata.labels) ? oldObject.metadata.labels : {}"
+    - name: annotations
+      expression: "[object.metadata.?annotations.orValue({}), oldObject.metadata.?annotations.orValue({})]"
     - name: specs
       expression: "[dyn(object).spec, dyn(oldObject).spec]"
     - name: gates
@@ -329,15 +344,18 @@ spec:
     - expression: >-
         (object.spec == oldObject.spec || variables.removesGate) &&
         [variables.metadata, variables.oldMetadata].all(fields, fields.all(name,
-        name in ['labels', 'managedFields'] || (name == 'ownerReferences' && variables.leavesReplicaSet) ||
+        name in ['annotations', 'labels', 'managedFields'] || (name == 'ownerReferences' && variables.leavesReplicaSet) ||
         (name == 'generation' && variables.removesGate) ||
         (name in variables.metadata && name in variables.oldMetadata &&
         variables.metadata[name] == variables.oldMetadata[name]))) &&
         [variables.labels, variables.oldLabels].all(labels, labels.all(name,
         name in variables.allowed || (name == 'at-least-semaphore-pod-hook.kaidotio.github.io/queue' && variables.removesGate) ||
         (name in variables.labels && name in variables.oldLabels &&
-        variables.labels[name] == variables.oldLabels[name])))
-      message: at-least-semaphore-pod-hook may change only the labels holder and condition of at-least-semaphore-pod-hook.kaidotio.github.io, and remove its own scheduling gate
+        variables.labels[name] == variables.oldLabels[name]))) &&
+        variables.annotations.all(fields, fields.all(name, name in ['at-least-semaphore-pod-hook.kaidotio.github.io/idle-since', 'hippocampus.kaidotio.github.io/requeued-at'] ||
+        (name in variables.annotations[0] && name in variables.annotations[1] &&
+        variables.annotations[0][name] == variables.annotations[1][name])))
+      message: at-least-semaphore-pod-hook may change only the labels holder and condition of at-least-semaphore-pod-hook.kaidotio.github.io, note the queue's times, and remove its own scheduling gate
       reason: Forbidden
 ---
 # The webhook makes an update that removes or changes a Deployment's key stop the holders first. The API server
@@ -434,17 +452,23 @@ spec:
         variables.oldState in ['waiting', 'admitted'] && variables.state == 'waiting' && variables.isSuspended &&
         (!variables.wasSuspended || (variables.oldState == 'admitted' && variables.labels[1].exists(name,
         name.endsWith('-pod-hook.kaidotio.github.io/queue') && variables.labels[1][name] == 'waiting')))
+    - name: leavesToKueue
+      expression: variables.state == '' && 'kueue.x-k8s.io/queue-name' in variables.labels[1] && object.spec == oldObject.spec
     # A Job takes one of those steps in the webhook's own queue, and only its label and `suspend` change.
     - name: movesJob
       expression: >-
         request.resource.resource == 'jobs' && !variables.isStatus &&
-        (variables.admits || variables.marksStarted || variables.suspendsAgain) &&
+        (variables.admits || variables.marksStarted || variables.suspendsAgain || variables.leavesToKueue) &&
         variables.labels.all(fields, fields.all(name, name == variables.queue ||
         (name in variables.labels[0] && name in variables.labels[1] &&
         variables.labels[0][name] == variables.labels[1][name]))) &&
         variables.specs.all(fields, fields.all(name, name == 'suspend' ||
         (name in variables.specs[0] && name in variables.specs[1] &&
         variables.specs[0][name] == variables.specs[1][name])))
+    - name: ownAnnotations
+      expression: >-
+        ['hippocampus.kaidotio.github.io/woken-at'] + (request.resource.resource == 'jobs' && variables.oldState != ''
+        ? ['at-least-semaphore-pod-hook.kaidotio.github.io/idle-since', 'hippocampus.kaidotio.github.io/requeued-at'] : [])
     # The Deployment controller restores the replicas of a current revision, so this lasts only for an older one.
     - name: endsOldPod
       expression: >-
@@ -464,13 +488,13 @@ spec:
         (name in ['generation', 'labels'] && variables.movesJob) || (name == 'generation' && variables.endsOldPod) ||
         (name in variables.metadata[0] && name in variables.metadata[1] &&
         variables.metadata[0][name] == variables.metadata[1][name]))) &&
-        variables.annotations.all(fields, fields.all(name, name == 'hippocampus.kaidotio.github.io/woken-at' ||
+        variables.annotations.all(fields, fields.all(name, name in variables.ownAnnotations ||
         (name in variables.annotations[0] && name in variables.annotations[1] &&
         variables.annotations[0][name] == variables.annotations[1][name])))
       message: >-
         at-least-semaphore-pod-hook may change only the annotation hippocampus.kaidotio.github.io/woken-at, lower the replicas of a
-        Deployment's ReplicaSet by one, resume the Jobs that it has queued, and suspend them again until it has marked
-        them as started
+        Deployment's ReplicaSet by one, resume the Jobs that it has queued, note their times, leave them to Kueue, and
+        suspend them again until it has marked them as started
       reason: Forbidden
     - expression: >-
         !variables.isStatus ||

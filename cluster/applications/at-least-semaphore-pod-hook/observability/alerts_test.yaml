@@ -269,7 +269,7 @@ tests:
           - labels: '{alertname="AtLeastSemaphoreWebhookUnreachable",alertstate="firing",namespace="hippocampus",severity="critical"}'
             value: 1
 
-  - name: one update of a workload misses the webhooks, and later all dry runs of the queue do
+  - name: one update of a workload misses the webhooks, and later all do
     interval: 1m
     input_series:
       - series: hippocampus_build_info{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",component="at-least-semaphore-pod-hook",version="v1"}

@@ -103,6 +103,11 @@ webhooks:
           (oldObject == null && has(object.kind) && object.kind == 'Job' && has(object.metadata.labels) &&
           ['managed', 'lock-id', 'queue', 'condition'].map(name, 'exactly-one-pod-hook.kaidotio.github.io/' + name).exists(name,
           name in object.metadata.labels))
+      # The queue moves its Jobs without calling itself. The leader of revision cbb56f70 needs its dry runs.
+      - name: not-by-the-webhook
+        expression: >-
+          oldObject == null || !has(object.kind) || object.kind != 'Job' || (has(request.dryRun) && request.dryRun) ||
+          !request.userInfo.username.matches('^system:serviceaccount:[^:]+:exactly-one-pod-hook$')
       # Controllers update metadata, such as finalizers. That matters only if it adds our annotations.
       - name: changed
         expression: >-

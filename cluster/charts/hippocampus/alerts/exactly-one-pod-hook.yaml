@@ -23,7 +23,7 @@ groups:
           runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#no-webhook-is-ready
 
       - alert: ExactlyOneWebhookUnreachable
-        # The API server has refused Pods for lack of a response, or the queue's dry runs keep failing, and the
+        # The API server has refused Pods for lack of a response, or its calls for workloads keep failing, and the
         # ready webhooks have seen no Pod.
         expr: |
           count by (namespace) (process_ready == 1 and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
@@ -40,8 +40,7 @@ groups:
         annotations:
           summary: The API server cannot call the webhooks in {{ $labels.namespace }}, although they are ready
           description: >-
-            Holders keep running, but no guarded Pod can be created. Queued Jobs stay suspended. For other
-            workloads, Events have the API server's error. Run:
+            Holders keep running, but no guarded Pod can be created. Events have the API server's error. Run:
             kubectl get events --all-namespaces --field-selector reason=FailedCreate
           runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#the-api-server-reports-failed-calling-webhook
 

@@ -50,6 +50,8 @@ spec:
       expression: oldObject.metadata.?annotations.orValue({})
     - name: queue
       expression: "'{{ $domain }}/queue'"
+    - name: requeuedAt
+      expression: "'hippocampus.kaidotio.github.io/requeued-at'"
     - name: key
       expression: "'{{ $domain }}/key'"
     - name: isGuarded
@@ -86,10 +88,11 @@ spec:
         (({{ include "hippocampus.ownLabels" . }} + ['{{ $domain }}/holder']).all(name,
         variables.labels[?name] == variables.oldLabels[?name] ||
         (name == variables.queue && !(name in variables.labels))) &&
-        ['bypassed-proxies', 'fencing-token', 'queued-at', 'resolv-conf', 'resolved-commands']
+        ['bypassed-proxies', 'fencing-token', 'idle-since', 'queued-at', 'resolv-conf', 'resolved-commands']
         .map(name, '{{ $domain }}/' + name).all(name,
         variables.annotations[?name] == variables.oldAnnotations[?name] ||
-        (name == '{{ $domain }}/queued-at' && !(name in variables.annotations) && !(variables.queue in variables.labels))))
+        (name in ['{{ $domain }}/idle-since', '{{ $domain }}/queued-at'] &&
+        !(name in variables.annotations) && !(variables.queue in variables.labels))))
       message: >-
         only {{ .name }} may change the labels and annotations that it sets: of those, you can remove only the label
         {{ $domain }}/queue
@@ -103,6 +106,16 @@ spec:
       message: >-
         only {{ .name }} may end the wait of a Pod or a Job: to take it out of the queue, remove its label
         {{ $domain }}/queue
+      reason: Forbidden
+    # Both hooks set this annotation. An old time would give a Job the hourly try, ahead of all others.
+    - expression: >-
+        request.operation == 'CREATE' || !(variables.queue in variables.labels) ||
+        !(variables.requeuedAt in variables.annotations) ||
+        variables.annotations[?variables.requeuedAt] == variables.oldAnnotations[?variables.requeuedAt] ||
+        (request.userInfo.username.matches('^system:serviceaccount:[^:]+:[a-z-]+-pod-hook$') &&
+        authorizer.group('admissionregistration.k8s.io').resource('mutatingwebhookconfigurations')
+        .name(request.userInfo.username.split(':')[3]).check('patch').allowed())
+      message: only the hooks may set the annotation hippocampus.kaidotio.github.io/requeued-at, but you can remove it
       reason: Forbidden
     # The webhook would no longer find the Job or the Pod in any queue, and it would wait forever.
     - expression: >-

@@ -139,6 +139,8 @@ spec:
       expression: "has(object.metadata.labels) ? object.metadata.labels : {}"
     - name: oldLabels
       expression: "has(oldObject.metadata.labels) ? oldObject.metadata.labels : {}"
+    - name: annotations
+      expression: "[object.metadata.?annotations.orValue({}), oldObject.metadata.?annotations.orValue({})]"
     - name: specs
       expression: "[dyn(object).spec, dyn(oldObject).spec]"
     - name: gates
@@ -158,15 +160,18 @@ spec:
     - expression: >-
         (object.spec == oldObject.spec || variables.removesGate) &&
         [variables.metadata, variables.oldMetadata].all(fields, fields.all(name,
-        name in ['labels', 'managedFields'] || (name == 'ownerReferences' && variables.leavesReplicaSet) ||
+        name in ['annotations', 'labels', 'managedFields'] || (name == 'ownerReferences' && variables.leavesReplicaSet) ||
         (name == 'generation' && variables.removesGate) ||
         (name in variables.metadata && name in variables.oldMetadata &&
         variables.metadata[name] == variables.oldMetadata[name]))) &&
         [variables.labels, variables.oldLabels].all(labels, labels.all(name,
         name in variables.allowed || (name == '{{ .name }}.kaidotio.github.io/queue' && variables.removesGate) ||
         (name in variables.labels && name in variables.oldLabels &&
-        variables.labels[name] == variables.oldLabels[name])))
-      message: {{ .name }} may change only the labels holder and condition of {{ .name }}.kaidotio.github.io, and remove its own scheduling gate
+        variables.labels[name] == variables.oldLabels[name]))) &&
+        variables.annotations.all(fields, fields.all(name, name in {{ include "hippocampus.queueTimes" . }} ||
+        (name in variables.annotations[0] && name in variables.annotations[1] &&
+        variables.annotations[0][name] == variables.annotations[1][name])))
+      message: {{ .name }} may change only the labels holder and condition of {{ .name }}.kaidotio.github.io, note the queue's times, and remove its own scheduling gate
       reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1

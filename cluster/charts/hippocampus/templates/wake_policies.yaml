@@ -56,17 +56,23 @@ spec:
         variables.oldState in ['waiting', 'admitted'] && variables.state == 'waiting' && variables.isSuspended &&
         (!variables.wasSuspended || (variables.oldState == 'admitted' && variables.labels[1].exists(name,
         name.endsWith('-pod-hook.kaidotio.github.io/queue') && variables.labels[1][name] == 'waiting')))
+    - name: leavesToKueue
+      expression: variables.state == '' && 'kueue.x-k8s.io/queue-name' in variables.labels[1] && object.spec == oldObject.spec
     # A Job takes one of those steps in the webhook's own queue, and only its label and `suspend` change.
     - name: movesJob
       expression: >-
         request.resource.resource == 'jobs' && !variables.isStatus &&
-        (variables.admits || variables.marksStarted || variables.suspendsAgain) &&
+        (variables.admits || variables.marksStarted || variables.suspendsAgain || variables.leavesToKueue) &&
         variables.labels.all(fields, fields.all(name, name == variables.queue ||
         (name in variables.labels[0] && name in variables.labels[1] &&
         variables.labels[0][name] == variables.labels[1][name]))) &&
         variables.specs.all(fields, fields.all(name, name == 'suspend' ||
         (name in variables.specs[0] && name in variables.specs[1] &&
         variables.specs[0][name] == variables.specs[1][name])))
+    - name: ownAnnotations
+      expression: >-
+        ['hippocampus.kaidotio.github.io/woken-at'] + (request.resource.resource == 'jobs' && variables.oldState != ''
+        ? {{ include "hippocampus.queueTimes" . }} : [])
     # The Deployment controller restores the replicas of a current revision, so this lasts only for an older one.
     - name: endsOldPod
       expression: >-
@@ -86,13 +92,13 @@ spec:
         (name in ['generation', 'labels'] && variables.movesJob) || (name == 'generation' && variables.endsOldPod) ||
         (name in variables.metadata[0] && name in variables.metadata[1] &&
         variables.metadata[0][name] == variables.metadata[1][name]))) &&
-        variables.annotations.all(fields, fields.all(name, name == 'hippocampus.kaidotio.github.io/woken-at' ||
+        variables.annotations.all(fields, fields.all(name, name in variables.ownAnnotations ||
         (name in variables.annotations[0] && name in variables.annotations[1] &&
         variables.annotations[0][name] == variables.annotations[1][name])))
       message: >-
         {{ .name }} may change only the annotation hippocampus.kaidotio.github.io/woken-at, lower the replicas of a
-        Deployment's ReplicaSet by one, resume the Jobs that it has queued, and suspend them again until it has marked
-        them as started
+        Deployment's ReplicaSet by one, resume the Jobs that it has queued, note their times, leave them to Kueue, and
+        suspend them again until it has marked them as started
       reason: Forbidden
     - expression: >-
         !variables.isStatus ||
@@ -111,4 +117,9 @@ metadata:
 spec:
   policyName: {{ .name }}-wake
   validationActions: [Deny]
+{{- end }}
+
+{{/* A CEL list of the annotations in which the queue keeps its times, as in QueueTimes.swift. */}}
+{{- define "hippocampus.queueTimes" -}}
+['{{ .name }}.kaidotio.github.io/idle-since', 'hippocampus.kaidotio.github.io/requeued-at']
 {{- end }}

@@ -35,6 +35,12 @@ struct AnnotationCheck {
     switch value(identity.guardAnnotation, in: annotations) {
     case "false": break
     case "true":
+      let concurrency = (try? workload.field("spec", "concurrencyPolicy"))?.string ?? "Allow"
+      if kind == .cronJob, concurrency == "Allow" {
+        warnings.append(
+          "while the key is held, this CronJob's runs pile up, and each starts however late: set "
+            + "concurrencyPolicy: Forbid")
+      }
       // A workload's status omits terminating Pods, so it cannot show that none is left.
       if old != nil, oldKey != guardedKey(of: workload),
         oldKey == nil ? !canDefer : kind != .deployment

@@ -1,3 +1,5 @@
+import HookStatus
+import Kubernetes
 import PodContract
 
 /// Labels the Pods whose applications cannot run, so that their sidecars can give way.
@@ -13,18 +15,20 @@ struct ConditionRule: KeyRule {
     // On a dead node, the status is outdated, and `EvictionRule` needs the label.
     let mislabeled = view.pods.filter {
       ($0.stage == .starting || $0.stage == .started) && !$0.isBeingDeleted
-        && ![.deferred, .withdrawn, Self.condition(of: $0)].contains($0.condition)
+        && ![.deferred, .withdrawn, Self.condition(of: $0, view)].contains($0.condition)
         && !view.isOnDeadNode($0)
     }
     dueAt = mislabeled.isEmpty ? nil : dueAt ?? view.now + Self.delay
     guard let due = dueAt, decision.hasReached(due, now: view.now) else { return decision }
-    decision.actions = mislabeled.map { .setCondition($0.reference, Self.condition(of: $0)) }
+    decision.actions = mislabeled.map { .setCondition($0.reference, Self.condition(of: $0, view)) }
     dueAt = view.now + Self.delay
     decision.decideAgain(at: dueAt)
     return decision
   }
 
-  private static func condition(of pod: ManagedPod) -> PodCondition? {
-    pod.isFailing ? .failing : nil
+  private static func condition(of pod: ManagedPod, _ view: KeyView) -> PodCondition? {
+    // The queue decides when its own Pods give way, as long as they can run again.
+    let isExempt = view.queue?.entries[pod.reference.uid] != nil && pod.application < .failed
+    return pod.isFailing && !isExempt ? .failing : nil
   }
 }

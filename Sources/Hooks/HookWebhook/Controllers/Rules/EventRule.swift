@@ -55,7 +55,7 @@ struct EventRule: KeyRule {
       // A previous leader has reported anything that happened before the Pod was first seen.
       if last == nil { events = [] }
       if pod.stage == .starting, pod.isSidecarRunning, !pod.isBeingDeleted,
-        pod.condition != .deferred
+        pod.condition != .deferred, pod.condition != .withdrawn
       {
         if view.now >= history.dueAt {
           events += try Self.explainWait(of: pod, &history, &lookups, view)
@@ -73,7 +73,7 @@ struct EventRule: KeyRule {
   ) -> [PodEventReporter.Kind] {
     let oldStage = history.stage
     if pod.stage != oldStage || pod.isSidecarRunning != history.isSidecarRunning
-      || pod.condition == .deferred
+      || pod.condition == .deferred || pod.condition == .withdrawn
     {
       history = History(
         stage: pod.stage, isSidecarRunning: pod.isSidecarRunning, since: now,

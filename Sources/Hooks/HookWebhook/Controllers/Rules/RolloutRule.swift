@@ -129,9 +129,10 @@ struct RolloutRule: KeyRule {
     // A sidecar that has ended during an outage is still in the wait queue, until a roll call finds that out.
     let pods = Dictionary(view.pods.map { ($0.reference.uid, $0) }) { $1 }
     let hasRival = record.waiters[..<position].contains { waiter in
+      // The queue lets a successor go first.
+      if view.queue?.entries[waiter.podUID ?? ""] != nil { return false }
       guard let pod = pods[waiter.podUID ?? ""] else {
-        let isOfOtherCluster = view.issuer != nil && waiter.issuer != view.issuer
-        return isOfOtherCluster || view.queue?.entries[waiter.podUID ?? ""] != nil
+        return view.issuer != nil && waiter.issuer != view.issuer
       }
       return pod.controller?.workload != deployment.controller && !pod.isBeingDeleted
         && !pod.hasEnded

@@ -7,6 +7,8 @@ package struct PodController: Sendable {
   package let podAnnotations: JSONNode?
   /// Whether its status shows fewer Pods than it should create.
   package let lacksPods: Bool
+  /// Its `spec.replicas`, or 0 if it is being deleted.
+  package let replicas: Int
   /// The size of its JSON.
   package let byteCount: Int
   /// Its own controller, such as a Job's CronJob.
@@ -38,7 +40,9 @@ package struct PodController: Sendable {
       isShort = !isHalted && count("active") < min(field("spec", "parallelism")?.integer ?? 1, left)
     default: isShort = count("replicas") < field("spec", "replicas")?.integer ?? 1
     }
-    lacksPods = isShort && field("metadata", "deletionTimestamp")?.string == nil
+    let isBeingDeleted = field("metadata", "deletionTimestamp")?.string != nil
+    lacksPods = isShort && !isBeingDeleted
+    replicas = isBeingDeleted ? 0 : max(field("spec", "replicas")?.integer ?? 1, 0)
     owner = try? ControllerReference(ownerIn: node.field("metadata"))
     let selector = field("spec", "selector")
     workloadLabels =

@@ -77,6 +77,14 @@ struct AnnotationCheckTests {
     #expect(try warnings(deployment) == [])
   }
 
+  @Test(arguments: [(nil, true), ("Allow", true), ("Forbid", false), ("Replace", false)])
+  func aCronJobWhoseRunsCanPileUpIsWarned(policy: String?, isWarned: Bool) throws {
+    var cronJob: JSONValue = ["spec": ["jobTemplate": Self.workload(Self.guarded)]]
+    cronJob["spec"]?["concurrencyPolicy"] = policy.map(JSONValue.string)
+    let found = try warnings(cronJob, kind: .cronJob)
+    #expect(found.map { $0.contains("concurrencyPolicy: Forbid") } == (isWarned ? [true] : []))
+  }
+
   /// Terminating Pods are not in the status, so no status prevents the warning.
   @Test(arguments: [["replicas": 1], ["replicas": 0], [:]] as [JSONValue])
   func guardingOrRenamingAnExistingWorkload(status: JSONValue) throws {

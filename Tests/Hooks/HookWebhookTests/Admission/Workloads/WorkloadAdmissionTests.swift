@@ -126,7 +126,8 @@ struct WorkloadAdmissionTests {
     arguments: [WorkloadKind.deployment, .statefulSet, .daemonSet, .job, .cronJob])
   func refusedPods(kind: WorkloadKind) async throws {
     let spec = Self.spec(annotations: ["expiration": "soon"])
-    let response = try await review(kind, kind == .cronJob ? ["jobTemplate": ["spec": spec]] : spec)
+    let cronJob: JSONValue = ["jobTemplate": ["spec": spec], "concurrencyPolicy": "Forbid"]
+    let response = try await review(kind, kind == .cronJob ? cronJob : spec)
     #expect(response.denial == nil && response.patch == nil && response.warnings.count == 1)
     #expect(
       response.warnings.first?.contains("will refuse the Pods: valid expiration is not set")

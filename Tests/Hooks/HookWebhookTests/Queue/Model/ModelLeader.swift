@@ -12,19 +12,32 @@ import TestSupport
 struct ModelLeader {
   var dueAt: Duration? = .zero
   private var queue = QueueRule()
+  private var condition = ConditionRule()
   private var report = QueueReportRule()
+  private var cannotStart = CannotStartRule()
 
-  mutating func reconcile(_ view: KeyView, in cluster: ModelCluster) async throws {
+  /// Whether admission refuses a Job's Pods.
+  static func refusesPods(of job: ModelJob, _ hook: ModelHook) -> Bool {
+    hook.state.queue.isRequeued(job.name)
+  }
+
+  mutating func reconcile(_ view: KeyView, of hook: ModelHook, in cluster: ModelCluster)
+    async throws
+  {
     var view = view
-    view.unixMilliseconds = cluster.time.unixMilliseconds
-    let first = try await Self.apply(&queue, &view, cluster)
-    view.queueDelays = queue.tracker.delays
-    view.isWebhookUnreachable = queue.reachability.isOutage
-    dueAt = [first, try await Self.apply(&report, &view, cluster)].compactMap(\.self).min()
+    hook.state.expireLostHolders(now: view.now)
+    view.jobsOverQuota = cannotStart.jobsOverQuota
+    var due = [try await Self.apply(&queue, &view, hook, cluster)]
+    due.append(try await Self.apply(&condition, &view, hook, cluster))
+    view.turns = queue.turns
+    view.refusedEntries = queue.refusals.reasons
+    due.append(try await Self.apply(&report, &view, hook, cluster))
+    due.append(try await Self.apply(&cannotStart, &view, hook, cluster))
+    dueAt = due.compactMap(\.self).min()
   }
 
   private static func apply(
-    _ rule: inout some KeyRule, _ view: inout KeyView, _ cluster: ModelCluster
+    _ rule: inout some KeyRule, _ view: inout KeyView, _ hook: ModelHook, _ cluster: ModelCluster
   ) async throws -> Duration? {
     var decision: Decision?
     while decision == nil {
@@ -32,13 +45,15 @@ struct ModelLeader {
       do {
         decision = try attempt.decide(view)
         rule = attempt
-      } catch .warning(let object, _) {
-        view.answers.warnings.updateValue(cluster.warning(about: object.name), forKey: object)
-      } catch .reachability(let job, let version) {
-        view.answers.reachability[job] = cluster.reachability(with: job.name, version: version)
+      } catch .warning(let object, _, let since) {
+        view.answers.warnings.updateValue(
+          cluster.warning(about: object.name, since: since), forKey: object)
+      } catch .replicas(let workload) {
+        view.answers.replicas[workload] = cluster.replicas
+      } catch .wasRefused {
+        view.answers.wasRefused = cluster.isPodRefused
       } catch .record(let allowsCached) {
-        view.answers.records[allowsCached] = try await cluster.store.read(
-          view.key, allowsCached: allowsCached, time: cluster.time)
+        view.answers.records[allowsCached] = try await hook.read(cluster.time)
       } catch {
         preconditionFailure("the model cannot answer \(error)")
       }
@@ -46,7 +61,7 @@ struct ModelLeader {
     for action in decision?.actions ?? [] {
       if action.server != nil { try await cluster.interleave() }
       do {
-        try await perform(action, cluster)
+        try await perform(action, hook, cluster)
         rule.didPerform(action, now: view.now)
       } catch let error as KubernetesError {
         guard error.isRefusal else { continue }
@@ -56,30 +71,35 @@ struct ModelLeader {
     return decision?.dueAt
   }
 
-  private static func perform(_ action: KeyAction, _ cluster: ModelCluster) async throws {
-    let (key, store) = (ModelCluster.key, cluster.store)
+  private static func perform(_ action: KeyAction, _ hook: ModelHook, _ cluster: ModelCluster)
+    async throws
+  {
+    let (key, store, identity) = (ModelCluster.key, hook.store, hook.identity)
     switch action {
     case .join(var waiter, let holder):
-      if cluster.ignoresArrivals { waiter.arrival = nil }
+      if cluster.ignoresArrivals, identity.isLock { waiter.arrival = nil }
       try await store.joinWaitQueue(key, waiter, as: holder, deadline: .zero)
     case .leave(let waiter): try await store.waitQueue.leaveWaitQueue(key, waiter, deadline: .zero)
     case .setLength(let length): try await store.setLength(length, of: key, deadline: .zero)
-    case .setState(let entry, let state):
-      try cluster.merge(entry.patch(to: state, of: cluster.identity), into: entry.reference.name)
+    case .setState(let entry, let state, let times):
+      try cluster.merge(
+        entry.patch(to: state, times, of: identity), into: entry.reference.name, by: hook)
+    case .dequeue(let job):
+      let patch: JSONValue = ["metadata": ["labels": [identity.queueLabel: .null]]]
+      try cluster.merge(patch, into: job.reference.name, by: hook)
     case .clearStartTime(let job):
       try cluster.merge(
         ["metadata": ["resourceVersion": .string(job.version)], "status": ["startTime": .null]],
-        into: job.reference.name)
+        into: job.reference.name, by: hook)
     case .setCondition(let pod, let condition):
       let label = condition.map { JSONValue.string($0.rawValue) } ?? .null
       try cluster.merge(
-        ["metadata": ["labels": [cluster.identity.conditionLabel: label]]], into: pod.name)
+        ["metadata": ["labels": [identity.conditionLabel: label]]], into: pod.name, by: hook)
     case .post(let notice):
-      cluster.pods.first { $0.name == notice.podUID }?.barredUntil =
+      cluster.pods.first { $0.name == notice.podUID }?[hook].barredUntil =
         cluster.now + Notice.lifetime.inSeconds
-    case .wake(let controller): cluster.jobs.first { $0.name == controller.name }?.retryAt = 0
     case .publish(let event): cluster.events.append(event)
-    case .export(let name, let values): cluster.gauges[name.rawValue] = values.values.first
+    case .export(let name, let values): hook.gauges[name.rawValue] = values.values.first
     default: preconditionFailure("the model cannot perform \(action)")
     }
   }

@@ -49,7 +49,6 @@ final class Cluster: @unchecked Sendable {
     silence = nodes.map { _ in 0 }
     invariants = Invariants(scenario, in: world)
     api.onPodChange = { [unowned self] name in pods.first { $0.name == name }?.sync() }
-    api.admitUpdate = { [unowned webhooks] in await webhooks.admit($1, kind: .job, replacing: $0) }
     api.onEviction = invariants.didEvict
     api.onLockEnd = invariants.didEndLock
     for node in nodes { register(node.name) }

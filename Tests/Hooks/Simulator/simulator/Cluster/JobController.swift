@@ -29,11 +29,13 @@ final class JobController: @unchecked Sendable {
     var hasHadTurn = false
   }
 
+  /// The annotation `start-timeout` of every Job.
+  static let startTimeout = Duration.seconds(20)
   private static let interval = Duration.milliseconds(250)
 
   /// Those that have neither completed nor been deleted, in the order of submission.
   private(set) var jobs: [Job] = []
-  /// Otherwise a stale cache may not know a new urgent Job, and slow Jobs are passed over.
+  /// Otherwise a stale cache may not know a new urgent Job, and slow Jobs are requeued.
   var isClusterHealthy = true
   private let cluster: Cluster
   private var lastJob = 0
@@ -62,6 +64,8 @@ final class JobController: @unchecked Sendable {
     let namespace = template[path: "metadata", "namespace"] ?? ""
     template[path: "metadata", "ownerReferences"] = nil
     template[path: "metadata", "annotations", cluster.scenario.identity.policyAnnotation] = nil
+    template[path: "metadata", "annotations", cluster.scenario.identity.startTimeoutAnnotation] =
+      .string(String(Self.startTimeout.components.seconds))
     template[path: "spec", "restartPolicy"] = "OnFailure"
     template[path: "spec", "priorityClassName"] = isUrgent ? "urgent" : nil
     template[path: "spec", "priority"] = isUrgent ? 10 : 0

@@ -62,6 +62,7 @@ struct WebhookReplica: Sendable {
       identity: identity, template: template, claims: FairClaimProvider(base: claims, share: share),
       claimCollector: control.claimCollector, controller: control.controller,
       queuedCount: { control.cache.waitingCount(in: $0) },
+      isRequeued: control.cache.isRequeued,
       time: process)
     var services: [any Service] = claims.stores + [nodes, control.cache, control.controller]
     if let leases = store.directAccess {

@@ -71,13 +71,13 @@ final class Webhooks: HTTPService, @unchecked Sendable {
   /// Calls the webhook as the API server does. Returns the patched Pod or Job, or nil if it is
   /// refused or no replica responds.
   func admit(
-    _ object: JSONValue, kind: BuiltInKind = .pod, replacing old: JSONValue? = nil
+    _ object: JSONValue, kind: BuiltInKind = .pod
   ) async -> JSONValue? {
     let review: JSONValue = [
       "apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview",
       "request": [
         "uid": "review", "kind": ["version": "v1", "kind": .string(kind.rawValue)],
-        "operation": old == nil ? "CREATE" : "UPDATE", "oldObject": old ?? .null,
+        "operation": "CREATE",
         "namespace": object[path: "metadata", "namespace"] ?? "", "object": object,
       ],
     ]

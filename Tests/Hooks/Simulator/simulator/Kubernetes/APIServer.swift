@@ -41,8 +41,6 @@ final class APIServer: HTTPService, @unchecked Sendable {
   var onEviction: (String) -> Void = { _ in }
   /// Called with a Job's name just after the webhook has resumed it.
   var onResume: (String) -> Void = { _ in }
-  /// Calls the webhook for a Job's update. Returns the patched Job, or nil if no replica responds.
-  var admitUpdate: (_ old: JSONValue, _ new: JSONValue) async -> JSONValue? = { $1 }
   /// Called with a lock's token just before a write takes it from its Lease.
   var onLockEnd: (Token) -> Void = { _ in }
   /// Until then, it refuses some requests, and reports a timeout for some that it has applied.
@@ -122,10 +120,6 @@ final class APIServer: HTTPService, @unchecked Sendable {
     if let version = target.query["resourceVersion"].flatMap(Int.init) {
       let seconds = target.query["timeoutSeconds"].flatMap(Int.init) ?? 60
       return collection.watch(selector, after: version, for: .seconds(seconds), responder)
-    }
-    if target.resource == "jobs", target.isDryRun, let name = target.name {
-      host.process.spawn { [self] in responder.send(await dryRunPatchJob(name, body)) }
-      return
     }
     let response: Response =
       switch (request.method, target.resource, target.name) {
@@ -323,15 +317,6 @@ final class APIServer: HTTPService, @unchecked Sendable {
     jobs.update(name) { $0.merge(patch) }
     if patch[path: "spec", "suspend"] == false { onResume(name) }
     return Self.ok([:])
-  }
-
-  /// As in the chart, the webhook sees only changes of the spec, and a failed call is ignored.
-  private func dryRunPatchJob(_ name: String, _ patch: JSONValue) async -> Response {
-    guard let old = jobs[name]?.object else { return Self.notFound }
-    guard isCurrent(patch, for: old) else { return Self.conflict }
-    var new = old
-    new.merge(patch)
-    return Self.ok(new["spec"] == old["spec"] ? new : await admitUpdate(old, new) ?? new)
   }
 
   private func isCurrent(_ patch: JSONValue, for object: JSONValue) -> Bool {

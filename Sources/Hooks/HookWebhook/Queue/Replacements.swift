@@ -1,0 +1,42 @@
+import Kubernetes
+
+/// Counts the permits that the successors of a key's ``LostHolders`` need.
+struct Replacements {
+  /// How long the replicas of a workload are remembered.
+  private static let interval = Duration.seconds(2)
+
+  /// Whether a successor is expected.
+  private(set) var isPending = false
+  /// How many permits are kept for successors, beyond those that the lost Pods still hold.
+  private(set) var reservedCount = 0
+  private var replicas: [ControllerReference: (count: Int?, readAt: Duration)] = [:]
+
+  mutating func update(_ record: KeyRecord, _ view: KeyView) throws(KeyView.Query) {
+    let known = replicas
+    self = Replacements()
+    var losses = Dictionary(view.lostHolders.map { ($0.podUID, $0.workload) }) { $1 }
+    for pod in view.pods where !pod.isBeingDeleted {
+      // The store can show a loss before the Pod does.
+      if pod.stage == .started, !view.isStranded(pod), record.role(of: pod) != .holder {
+        losses[pod.reference.uid] = pod.replacingWorkload
+      }
+      // A holder that crashes is not replaced. It gives way.
+      if pod.isFailing { losses[pod.reference.uid] = nil }
+    }
+    for (workload, losses) in Dictionary(grouping: losses, by: \.value) {
+      replicas[workload] = known[workload]
+      if known[workload].map({ view.now >= $0.readAt + Self.interval }) ?? true {
+        replicas[workload] = (try view.replicas(of: workload), view.now)
+      }
+      let lost = Set(losses.map(\.key))
+      let holders = view.pods.filter {
+        $0.controller?.workload == workload && [.holder, .claimant].contains(record.role(of: $0))
+      }
+      let staying = holders.count { !lost.contains($0.reference.uid) }
+      // A workload that cannot be read may still want its Pods.
+      let expected = min(losses.count, (replicas[workload]?.count ?? .max) - staying)
+      if expected > 0 { isPending = true }
+      reservedCount += max(expected - (holders.count - staying), 0)
+    }
+  }
+}

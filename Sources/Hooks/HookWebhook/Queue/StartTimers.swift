@@ -1,0 +1,75 @@
+import HookStatus
+import Kubernetes
+
+/// Runs the start timeouts of one key's entries, and says which of them give way. Times are in Unix
+/// milliseconds, because they outlive the leader in the entries' annotations.
+struct StartTimers {
+  private struct Turn {
+    let beganAt: Int
+    var idleSince: Int?
+  }
+
+  /// The entries that have their turn and want permits, by UID.
+  private var turns: [String: Turn] = [:]
+  /// The UIDs of the entries that are paused. Their annotations are outdated when they return.
+  private var paused: Set<String> = []
+
+  /// Sorts entries by the beginning of their turns, so that none loses a permit to a later one. Those that a
+  /// new leader finds go by what they lack, so that no two wait for each other's permits.
+  func sorted(_ entries: [AdmittedEntry], now: Int) -> [AdmittedEntry] {
+    func rank(_ turn: AdmittedEntry) -> (Int, Int, String) {
+      let lacking = turn.heldCount > 0 ? turn.size - turn.heldCount : .max
+      return (turns[turn.uid]?.beganAt ?? now, lacking, turn.uid)
+    }
+    return entries.sorted { rank($0) < rank($1) }
+  }
+
+  /// Sets ``AdmittedEntry/idleSince`` of each entry that could run, and does not.
+  mutating func update(_ entries: inout [AdmittedEntry], shares: [String: Int], now: Int) {
+    let known = exchange(&turns, with: [:])
+    let returned = exchange(&paused, with: Set(entries.filter { $0.demand == 0 }.map(\.uid)))
+    for (index, turn) in entries.enumerated() where turn.demand > 0 {
+      // A Job that has given way may not keep its lock for ever while it waits for its permit.
+      let hasOtherKeys = turn.entry.obstacle == nil || turn.isRetry
+      if turn.runningCount == 0, hasOtherKeys, turn.heldCount + shares[turn.uid, default: 0] > 0 {
+        let isNew = known[turn.uid] == nil && !returned.contains(turn.uid)
+        let since = (isNew ? turn.entry.idleSince : known[turn.uid]?.idleSince) ?? now
+        entries[index].idleSince = min(
+          max(since, turn.entry.idleSince ?? 0, turn.ranUntil ?? 0), now)
+      }
+      turns[turn.uid] = Turn(
+        beganAt: known[turn.uid]?.beganAt ?? now, idleSince: entries[index].idleSince)
+    }
+  }
+
+  /// Returns the entries that give way now.
+  ///
+  /// If a Job lacks its Pod because another has the quota, that one gives way first, and the Job gets a
+  /// new timeout unless it has run.
+  ///
+  /// - Parameters:
+  ///   - delaysNewEntries: Whether an entry waits that has not given way. No retry then gets more time.
+  ///   - isAwaited: Whether a Pod or Job other than this one waits, or was refused.
+  mutating func expire(
+    _ entries: [AdmittedEntry], now: Int, delaysNewEntries: Bool,
+    isAwaited: (AdmittedEntry) throws(KeyView.Query) -> Bool
+  ) throws(KeyView.Query) -> [AdmittedEntry] {
+    let overQuota = entries.filter { $0.overQuotaCount > 0 }
+    var expired: [AdmittedEntry] = []
+    var restarted: Set<String> = []
+    for turn in entries where turn.givesWayAt ?? .max <= now {
+      let keepsQuota = turn.entry.kind == .job && !turn.pods.isEmpty && !turn.hasRun
+      let namespace = turn.entry.reference.namespace
+      let blocked = overQuota.filter {
+        keepsQuota && $0.uid != turn.uid && $0.entry.reference.namespace == namespace
+      }
+      guard try blocked.isEmpty ? isAwaited(turn) : true else { continue }
+      expired.append(turn)
+      restarted.formUnion(
+        blocked.filter { $0.lacksPod && !$0.hasRun && !($0.isRetry && delaysNewEntries) }.map(\.uid)
+      )
+    }
+    for uid in restarted { turns[uid]?.idleSince = now }
+    return expired.filter { !restarted.contains($0.uid) }
+  }
+}
