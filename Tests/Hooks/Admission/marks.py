@@ -6,7 +6,8 @@ from manifests import LOCK, SEMAPHORE, guards, job, pod
 
 RBAC = "/apis/rbac.authorization.k8s.io/v1"
 LABELS = {"managed": "true", "lock-id": "stale", "queue": "waiting", "condition": "unreachable", "holder": "true"}
-ANNOTATIONS = ("bypassed-proxies", "fencing-token", "queued-at", "resolv-conf", "resolved-commands")
+ANNOTATIONS = ("bypassed-proxies", "fencing-token", "idle-since", "queued-at", "resolv-conf", "resolved-commands")
+REQUEUED_AT = "hippocampus.kaidotio.github.io/requeued-at"
 UNSCHEDULED = {"nodeName": "", "schedulerName": "none"}
 
 
@@ -97,6 +98,13 @@ class Marks(ChartCase):
             self.assertIn("remove its label", self.patch(found, {"spec": spec}).text)
             self.assertEqual(self.patch(found, leave).status, 200)
             self.assertEqual(self.patch(found, leave | {"spec": spec}).status, 200)
+
+    def test_an_owner_can_give_a_requeued_job_its_place_back(self):
+        name = self.create(job(self.unique("requeued"), self.taken_key(LOCK)))["metadata"]["name"]
+        for value, token in (("1", self.cluster.token(LOCK, LOCK)), (None, self.tenant)):
+            response = self.api.send("PATCH", path("jobs", self.namespace_a, name),
+                                     {"metadata": {"annotations": {REQUEUED_AT: value}}}, token)
+            self.assertEqual(response.status, 200, response.text)
 
     def test_a_queued_job_keeps_a_key(self):
         for hook in (LOCK, SEMAPHORE):

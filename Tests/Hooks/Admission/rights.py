@@ -340,6 +340,8 @@ class Evictions(RightsCase):
 
 class QueuedJobs(RightsCase):
     QUEUE = f"{DOMAIN}/queue"
+    TIMES = ("hippocampus.kaidotio.github.io/requeued-at", f"{DOMAIN}/idle-since")
+    KUEUE = {"kueue.x-k8s.io/queue-name": "default"}
 
     def setUp(self):
         super().setUp()
@@ -347,11 +349,11 @@ class QueuedJobs(RightsCase):
         # A running webhook would change these Jobs itself.
         self.enterContext(self.outage())
 
-    def stored_job(self, state, is_suspended, other_state="admitted"):
+    def stored_job(self, state, is_suspended, other_state="admitted", labels=None):
         """Creates a Job that has no Pods, and returns the path for a dry run."""
         content = job(self.unique("job"), hook_annotations(LOCK, "queued"))
         content["metadata"]["labels"] = {f"{SEMAPHORE}.kaidotio.github.io/queue": other_state} | (
-            {self.QUEUE: state} if state else {})
+            {self.QUEUE: state} if state else {}) | (labels or {})
         content["spec"] |= {"suspend": is_suspended, "parallelism": 0}
         return f"{path('jobs', self.namespace_a, self.create(content)['metadata']['name'])}?dryRun=All"
 
@@ -382,6 +384,38 @@ class QueuedJobs(RightsCase):
             with self.subTest(old=old, new=new):
                 self.assertEqual(self.move(target, *new, parallelism=1), 403)
                 self.assertEqual(self.move(target, *new, labels={"team": "a"}), 403)
+
+    def annotate(self, target, name, value):
+        return self.status(self.token, "PATCH", target, {"metadata": {"annotations": {name: value}}})
+
+    def test_the_webhook_can_set_and_remove_only_two_annotations_of_queued_jobs_and_managed_pods(self):
+        def stored_pod(labels):
+            content = pod(self.unique("pod"), hook_annotations(LOCK, "queued"))
+            content["metadata"]["labels"] = labels
+            return f"{path('pods', self.namespace_a, self.create(content)['metadata']['name'])}?dryRun=All"
+
+        targets = {"waiting Job": (self.stored_job("waiting", True), 200), "other Job": (self.stored_job(None, True), 403),
+                   "admitted Job": (self.stored_job("admitted", False), 200),
+                   "started Job": (self.stored_job("started", False), 200),
+                   "managed Pod": (stored_pod({f"{DOMAIN}/managed": "true"}), 200), "other Pod": (stored_pod({}), 403)}
+        others = ("team", f"{DOMAIN}/start-timeout", f"{DOMAIN}/queued-at", f"{SEMAPHORE}.kaidotio.github.io/idle-since")
+        for (kind, (target, status)), name in itertools.product(targets.items(), (*self.TIMES, *others)):
+            with self.subTest(kind, annotation=name):
+                added = self.annotate(target, name, "1")
+                stored = self.api.request("PATCH", target.removesuffix("?dryRun=All"), {"metadata": {"annotations": {name: "1"}}})
+                self.assertEqual(stored[0], 200, stored)
+                self.assertEqual([added, self.annotate(target, name, "2"), self.annotate(target, name, None)],
+                                 [status if name in self.TIMES else 403] * 3)
+
+    def test_the_webhook_can_remove_its_label_only_from_a_job_of_kueue(self):
+        for state, is_suspended in (("waiting", True), ("waiting", False), ("admitted", False), ("started", False)):
+            with self.subTest(state=state, is_suspended=is_suspended):
+                own, target = self.stored_job(state, is_suspended), self.stored_job(state, is_suspended, labels=self.KUEUE)
+                self.assertEqual(self.move(target, None, is_suspended), 200)
+                self.assertEqual(self.move(target, None, not is_suspended), 403)
+                self.assertEqual(self.move(target, None, is_suspended, labels=dict.fromkeys(self.KUEUE)), 403)
+                self.assertEqual(self.move(own, None, is_suspended), 403)
+                self.assertEqual(self.move(own, None, is_suspended, labels=self.KUEUE), 403)
 
     def test_the_webhook_can_change_only_the_start_time_in_the_status_of_a_waiting_job(self):
         started, reset = {"status": {"startTime": "2026-11-21T09:00:00Z"}}, {"status": {"startTime": None}}

@@ -7,7 +7,7 @@ import tempfile
 
 from cluster import path, poll
 from fixture import ChartCase
-from manifests import LOCK, SEMAPHORE, cron_job, hook_annotations, job, workload
+from manifests import LOCK, SEMAPHORE, cron_job, guards, hook_annotations, job, pod, workload
 from testbed import ROOT, TIMEOUT
 
 STOP_FIRST = {"maxSurge": 0, "maxUnavailable": 1}
@@ -110,6 +110,25 @@ class Rollouts(WorkloadCase):
                         cron_job("backup", annotations)):
             with self.subTest(content["kind"]):
                 self.assertIn("will refuse the Pods: valid expiration is not set", self.dry_run(content)[1])
+
+    def test_a_start_timeout_must_be_at_most_a_day(self):
+        for hook in (LOCK, SEMAPHORE):
+            for value, is_valid in (("0", True), ("86400", True), ("86401", False), ("-1", False), ("5m", False)):
+                with self.subTest(hook=hook, value=value):
+                    annotations = guards([hook], self.unique("key"), **{"start-timeout": value})
+                    self.assertRegex(self.dry_run(job("import", annotations))[1],
+                                     "^$" if is_valid else "will refuse the Pods: .*start-timeout")
+                    if not is_valid:
+                        self.assertIn("start-timeout", self.refusal(pod("import", annotations), dry_run=True))
+
+    def test_a_guarded_cron_job_whose_runs_can_pile_up_gets_a_warning(self):
+        for hook in (LOCK, SEMAPHORE):
+            for policy, is_warned in ((None, True), ("Allow", True), ("Forbid", False), ("Replace", False)):
+                with self.subTest(hook=hook, policy=policy):
+                    content = cron_job("backup", guards([hook], "key"))
+                    content["spec"]["concurrencyPolicy"] = policy
+                    self.assertEqual("concurrencyPolicy: Forbid" in self.dry_run(content)[1], is_warned)
+        self.assertEqual(self.dry_run(cron_job("backup", {}))[1], "")
 
     def test_annotations_that_guard_nothing_get_a_warning(self):
         annotations = hook_annotations(LOCK, "key")

@@ -24,10 +24,10 @@ def lock(key=KEY, policy="wait", expiration=EXPIRATION, **annotations):
                         **annotations)
 
 
-def permit(length, key=KEY, policy="wait"):
+def permit(length, key=KEY, policy="wait", **annotations):
     """Returns the annotations of at-least-semaphore-pod-hook."""
     return _annotations(SEMAPHORE_DOMAIN, at_least_semaphore_pod="true", key=key, length=length, expiration=10,
-                        policy=policy)
+                        policy=policy, **annotations)
 
 
 def _annotations(domain, **values):
@@ -85,8 +85,8 @@ def job(template, **fields):
     return _object("batch/v1", "Job", template=template, **fields)
 
 
-def cron_job(template):
-    return _object("batch/v1", "CronJob", schedule="* * * * *", jobTemplate={"spec": {"template": template}})
+def cron_job(template, **fields):
+    return _object("batch/v1", "CronJob", schedule="* * * * *", jobTemplate={"spec": {"template": template}}, **fields)
 
 
 def service(selector):

@@ -147,7 +147,7 @@ def instant(text):
 
 
 def correct_cron_job(case, annotations):
-    """Three runs have a missing image, and their Pods stay."""
+    """Three runs have a missing image. Together they may delay a later run by one start timeout."""
     def apply(**fields):
         run = container(command=shell(f"timeout 3 {beat_script('app')}; exit 0"), **fields)
         case.apply(cron_job(case.template(run, annotations=annotations, restartPolicy="Never")))
@@ -164,9 +164,9 @@ def correct_cron_job(case, annotations):
 
 @scenario(limit=480)
 def cron_job_with_a_lock(case):
-    return correct_cron_job(case, lock(policy=None, expiration=EXPIRATION))
+    return correct_cron_job(case, lock(policy=None, expiration=EXPIRATION, start_timeout=25))
 
 
 @scenario(limit=480)
 def cron_job_with_a_permit(case):
-    return correct_cron_job(case, permit(1, policy=None))
+    return correct_cron_job(case, permit(1, policy=None, start_timeout=25))
