@@ -103,6 +103,17 @@ package struct SupervisorDirectory: Sendable {
   /// Whether any supervisor waits for a grant. `true` if that cannot be determined.
   package var hasWaitingApplication: Bool { mayHaveContainer(in: .waiting) }
 
+  /// Like ``hasRunningApplication``, for all but the containers with these names.
+  package func hasRunningApplication(besides containers: [String]) -> Bool {
+    var start = State.running.rawValue * Self.rangeLength
+    for end in containers.map({ Self.offset(.running, $0) }).sorted() + [start + Self.rangeLength] {
+      // A length of 0 would mean all further bytes.
+      if end > start, (try? isLocked(start: start, length: end - start)) ?? true { return true }
+      start = end + 1
+    }
+    return false
+  }
+
   private func mayHaveContainer(in state: State) -> Bool {
     (try? isLocked(start: state.rawValue * Self.rangeLength, length: Self.rangeLength)) ?? true
   }

@@ -56,6 +56,9 @@ struct FailureDetector: Sendable {
   /// The Pod's condition, as its kubelet shows it.
   var label: PodCondition? { effects.readPodInfo(.condition).flatMap(PodCondition.init) }
 
+  /// Whether the Pod has given way in the queue, and no application keeps it from releasing.
+  var mustWithdraw: Bool { label == .withdrawn && effects.supervisors.runsOnlyHelpers }
+
   /// Returns when the Pod should give way.
   func waitForFailure() async throws -> Failure {
     var heldSince = time.now
@@ -79,7 +82,7 @@ struct FailureDetector: Sendable {
       if !isHeld { heldSince = now }
       let isRunning = effects.supervisors.hasRunningApplication
       if isRunning { wasStranded.update { $0 = false } }
-      if !isRunning, !isOverdue, label == .withdrawn { return .cannotRun(turn: now - heldSince) }
+      if !isOverdue, mustWithdraw { return .cannotRun(turn: now - heldSince) }
       if isHeld, !isRunning { steadySince = now }
       // After a long sleep, the application may have stopped only just now.
       if !isHeld || isRunning || wasSteady { idleSince = now }

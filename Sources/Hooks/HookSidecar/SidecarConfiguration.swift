@@ -20,6 +20,8 @@ struct SidecarConfiguration: Sendable {
   var prerequisiteDirectories: [String] = []
   /// Whether the webhook may bar the Pod from starting, to suspend its Job again.
   var isWithdrawable = false
+  /// The guarded native sidecars, which do not keep the Pod's turn in the queue.
+  var helperContainers: [String] = []
   /// This Pod, including its UID.
   let holder: Holder
 

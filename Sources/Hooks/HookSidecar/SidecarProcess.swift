@@ -51,7 +51,7 @@ struct SidecarProcess {
     let supervisors = SupervisorFiles(
       directory: directory,
       prerequisites: configuration.prerequisiteDirectories.map(SupervisorDirectory.init(path:)),
-      time: SystemTime(), logger: logger)
+      helpers: configuration.helperContainers, time: SystemTime(), logger: logger)
     let sidecar = makeSidecar(
       SidecarEffects(
         supervisors: supervisors, notices: notices,

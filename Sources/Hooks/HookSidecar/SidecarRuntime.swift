@@ -173,11 +173,11 @@ struct SidecarRuntime: Sendable {
       }
       guard case .cannotRun(let turn) = failure else { return try await retire(release: attempt) }
       // An application can start while the renewals end.
-      if effects.supervisors.hasRunningApplication { continue }
-      if detector.label == .withdrawn {
+      if detector.mustWithdraw {
         try await waitWhileWithdrawn(release: attempt)
         continue
       }
+      if effects.supervisors.hasRunningApplication { continue }
       if turn >= FailureDetector.backoffResetTime { backoff.reset() }
       let pause = backoff.next()
       timesGivenWay.increment()

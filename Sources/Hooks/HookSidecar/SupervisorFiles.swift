@@ -8,6 +8,8 @@ import Logging
 struct SupervisorFiles: SupervisorLink {
   let directory: SupervisorDirectory
   var prerequisites: [SupervisorDirectory] = []
+  /// The names of the guarded native sidecars.
+  var helpers: [String] = []
   let time: any TimeSource
   let logger: Logger
 
@@ -23,6 +25,7 @@ struct SupervisorFiles: SupervisorLink {
   }
 
   var hasRunningApplication: Bool { directory.hasRunningApplication }
+  var runsOnlyHelpers: Bool { !directory.hasRunningApplication(besides: helpers) }
   var hasWaitingApplication: Bool { directory.hasWaitingApplication }
   var isTerminating: Bool { directory.isTerminating }
   var hasPrerequisites: Bool {

@@ -11,6 +11,8 @@ protocol SupervisorLink: Sendable {
   var history: GrantHistory { get }
   /// Whether any application may be running.
   var hasRunningApplication: Bool { get }
+  /// Whether nothing runs, apart from guarded native sidecars.
+  var runsOnlyHelpers: Bool { get }
   /// Whether any supervisor waits for a grant.
   var hasWaitingApplication: Bool { get }
   /// Whether the Pod is known to be terminating. This can precede the sidecar's SIGTERM.
@@ -29,4 +31,8 @@ protocol SupervisorLink: Sendable {
   /// - Returns: `false` if the grant may still be in force, or be resumed.
   @discardableResult
   func revoke() -> Bool
+}
+
+extension SupervisorLink {
+  var runsOnlyHelpers: Bool { !hasRunningApplication }
 }

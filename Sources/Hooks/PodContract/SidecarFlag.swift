@@ -11,5 +11,6 @@ enum SidecarFlag: String, CaseIterable {
   case sharedDirectory = "--shared-directory"
   case prerequisiteDirectory = "--prerequisite-directory"
   case issuer = "--issuer"
+  case helperContainer = "--helper-container"
   case withdrawable = "--withdrawable"
 }

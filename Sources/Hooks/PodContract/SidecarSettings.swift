@@ -40,6 +40,8 @@ package struct SidecarSettings: Sendable, Hashable {
   package var issuer: String?
   /// Whether the sidecar asks the store for a bar before the application starts, as that of a Job does.
   package var isWithdrawable = false
+  /// The guarded native sidecars of a Pod that can complete. They do not keep its turn in the queue.
+  package var helperContainers: [String] = []
   /// The arguments that say how to reach the store. They contain no secrets.
   package var storeArguments: [String] = []
 
@@ -73,6 +75,7 @@ package struct SidecarSettings: Sendable, Hashable {
     add(.sharedDirectory, sharedDirectory)
     for directory in prerequisiteDirectories { add(.prerequisiteDirectory, directory) }
     if let issuer { add(.issuer, issuer) }
+    for name in helperContainers { add(.helperContainer, name) }
     if isWithdrawable { add(.withdrawable, true) }
     return (list + storeArguments).map(\.escapingDollars)
   }
@@ -131,6 +134,7 @@ package struct SidecarSettings: Sendable, Hashable {
         probeAddress = address
       case (.sharedDirectory, _): sharedDirectory = value
       case (.prerequisiteDirectory, _): prerequisiteDirectories.append(value)
+      case (.helperContainer, _): helperContainers.append(value)
       case (.issuer, _): issuer = value
       case (.withdrawable, _): isWithdrawable = value == "true"
       case (_, nil): return nil

@@ -40,6 +40,18 @@ import Testing
     #expect(!directory.hasRunningApplication)
   }
 
+  @Test(arguments: [[], ["a"], ["b", "a"], ["a", "a", "c"], ["c", "b", "a"]])
+  func containersCanBeLeftOut(names: [String]) throws {
+    try directory.createStateFile()
+    let waiting = try directory.report(.waiting, container: "d")
+    defer { close(waiting) }
+    for name in ["a", "b", "c"] {
+      let running = try directory.report(.running, container: name)
+      #expect(directory.hasRunningApplication(besides: names) == !names.contains(name))
+      close(running)
+    }
+  }
+
   @Test func nothingRunsWithoutAStateFile() {
     #expect(throws: GrantFileError.self) { try self.directory.report(.running, container: "a") }
     #expect(!directory.hasRunningApplication)

@@ -37,6 +37,12 @@ struct SidecarOptions: ParsableArguments, Sendable {
   private var prerequisiteDirectories: [String] = []
 
   @Option(
+    name: .customLong("helper-container"),
+    help:
+      "A guarded native sidecar, which is stopped if the Pod gives way in the queue. Repeatable.")
+  private var helperContainers: [String] = []
+
+  @Option(
     "issuer", .string,
     help: "With Redis or etcd, the installation that admitted the Pod and may tell it to stop.")
   private var issuer: String?
@@ -82,6 +88,7 @@ struct SidecarOptions: ParsableArguments, Sendable {
     return SidecarConfiguration(
       key: key, token: Token(token), gracePeriod: gracePeriod, sharedDirectory: sharedDirectory,
       prerequisiteDirectories: prerequisiteDirectories, isWithdrawable: isWithdrawable,
+      helperContainers: helperContainers,
       holder: holder)
   }
 }

@@ -30,6 +30,8 @@ package struct QueueEntry: Sendable, Equatable {
   package let idleSince: Int?
   /// In seconds, and nil if it is never overtaken. Of several hooks' annotations, the longest applies.
   package let startTimeout: Int?
+  /// Whether another hook has admitted it since this one last did, so that it keeps that hook's key.
+  package var hasOtherKey: Bool { idleSince ?? 0 > times.idleSince ?? 0 }
   /// Whether it waits, or has given way without being suspended.
   package var needsTurn: Bool { isWaiting || times.isRequeued }
   /// The number of permits that an administrator has set for its key.

@@ -143,7 +143,8 @@ struct KeyView: Sendable {
   /// What the scheduler or, once the Pod has a node, Kubernetes has last said against starting it.
   func warning(about pod: ManagedPod) throws(Query) -> String? {
     // The sidecar's own probe fails whenever it waits.
-    let onNode = ["FailedScheduling", "CannotStart", "HolderNeverEnds", "Requeued", "Unhealthy"]
+    let own = ["CannotStart", "HolderNeverEnds", "Requeued", "LockGivenUp", "PermitGivenUp"]
+    let onNode = (own + ["FailedScheduling", "Unhealthy"])
       .map { "reason!=\($0)" }.joined(separator: ",")
     return try warning(
       about: pod.reference, filter: pod.node == nil ? "reason=FailedScheduling" : onNode)

@@ -79,8 +79,7 @@ struct ManagedPod: Sendable, Hashable {
   let application: KubernetesPod.Application
   /// Whether its application runs, provided that it holds its key.
   let mayRunApplication: Bool
-  /// When its application last ended, in Unix milliseconds by its node's clock.
-  let ranUntil: Int?
+  let runs: KubernetesPod.Runs
   /// Whether no container runs ahead of its sidecar, which obeys the condition `withdrawn`.
   let isWithdrawable: Bool
   /// The value of its condition label.
@@ -147,11 +146,10 @@ struct ManagedPod: Sendable, Hashable {
     canComplete = !pod.restartsAlways
     isPermanent = pod.restartsAlways && !pod.isBeingDeleted && !pod.hasStopped && !isFailing
     condition = try pod.label(identity.conditionLabel).flatMap(PodCondition.init)
-    let runs = try pod.runs(under: identity.supervisorPath)
+    runs = try pod.runs(under: identity.supervisorPath)
     // A barred sidecar can hold for a moment without starting anything.
     let isBarred = condition == .withdrawn && !isHolding
     mayRunApplication = runs.isRunning && !lacksOtherKey && !isBarred
-    ranUntil = runs.endedAt
     eviction = try Self.eviction(of: pod, identity)
   }
 

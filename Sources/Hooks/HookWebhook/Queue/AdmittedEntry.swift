@@ -21,6 +21,8 @@ struct AdmittedEntry: Sendable {
   let runningCount: Int
   /// Whether it has its lock or permits. An application that started as the entry gave way keeps them.
   let hasTurn: Bool
+  /// Whether a main container has run, or an init container has failed. One that has succeeded can run again.
+  let hasRun: Bool
   /// When an application last ended in one of its Pods, in Unix milliseconds.
   let ranUntil: Int?
   /// How many of its Pods cannot be created, because a ResourceQuota has no room for them.
@@ -32,7 +34,6 @@ struct AdmittedEntry: Sendable {
 
   var uid: String { entry.reference.uid }
   var pods: [ManagedPod] { holders + waitingPods.map(\.state) }
-  var hasRun: Bool { runningCount > 0 || ranUntil != nil || entry.job?.hasRun == true }
   /// Whether it has given way before, and has not run since.
   var isRetry: Bool { runningCount == 0 && entry.times.requeuedAt ?? -1 >= ranUntil ?? 0 }
   /// Whether it is a Job that has been resumed, and has no Pod that can run.
@@ -69,7 +70,10 @@ struct AdmittedEntry: Sendable {
       .sorted { rank($0) < rank($1) }
     runningCount = all.count { holds($0) && $0.mayRunApplication }
     hasTurn = !hasGivenWay || runningCount > 0
-    ranUntil = kept.compactMap(\.ranUntil).max()
+    ranUntil = kept.compactMap(\.runs.endedAt).max()
+    let haveRun =
+      all.filter { holds($0) && $0.mayRunApplication } + kept.filter { $0.runs.endedAt != nil }
+    hasRun = entry.job?.hasRun == true || haveRun.contains { !$0.runs.isInitializing }
     var wanted = live.count
     if let job = entry.job {
       // The Job's status counts a Pod about a second later.

@@ -28,11 +28,13 @@ struct CannotStartRule: KeyRule {
     var decision = Decision()
     let known = exchange(&stalled, with: [:])
     var lookups = 0
-    for turn in view.turns where turn.runningCount < turn.demand && turn.entry.obstacle == nil {
+    for turn in view.turns where turn.entry.obstacle == nil {
+      guard turn.runningCount < turn.demand || turn.holders.contains(where: \.runs.lacksContainer)
+      else { continue }
       var progress = known[turn.uid] ?? Progress(dueAt: view.now + Self.delay)
       if view.now >= progress.dueAt, lookups < Self.lookupsPerDecision {
         lookups += 1
-        let note = try Self.trouble(of: turn, view).map { "\($0) \(Self.outlook(of: turn))" }
+        let note = try Self.trouble(of: turn, view).map { "\($0) \(Self.outlook(of: turn, view))" }
         let isRecent = progress.reported.map { view.now - $0.at < PodEventReporter.repeatInterval }
         if let note, note != progress.reported?.note || isRecent != true {
           progress.reported = (note, view.now)
@@ -55,7 +57,7 @@ struct CannotStartRule: KeyRule {
     -> String?
   {
     let pods = turn.holders + turn.waitingPods.filter { !$0.entry.isWaiting }.map(\.state)
-    if let pod = pods.first(where: { !$0.mayRunApplication }) {
+    if let pod = pods.first(where: { !$0.mayRunApplication || $0.runs.lacksContainer }) {
       let name = "Pod \(pod.reference.name)"
       if view.isStranded(pod) { return "The node of \(name) is not ready." }
       let warning = try view.warning(about: pod) ?? (pod.isFailing ? "a container has failed" : nil)
@@ -72,11 +74,12 @@ struct CannotStartRule: KeyRule {
 
   private static func sentence(_ text: String) -> String { text.hasSuffix(".") ? text : text + "." }
 
-  private static func outlook(of turn: AdmittedEntry) -> String {
+  private static func outlook(of turn: AdmittedEntry, _ view: KeyView) -> String {
     if turn.entry.startTimeout == nil {
       return "It never gives way, because its start-timeout is 0."
     }
     guard let time = turn.givesWayAt else { return "It keeps its turn for now." }
+    if time <= view.unixMilliseconds { return "It gives way as soon as another waits." }
     let second = RFC3339Timestamp.text(unixMilliseconds: time).dropLast(".000Z".count)
     return "It gives way at \(second)Z if others wait."
   }

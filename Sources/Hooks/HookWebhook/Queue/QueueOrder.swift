@@ -87,7 +87,11 @@ struct QueueOrder {
       let isHourly = turn.uid == hourlyUID && !turn.hasRun
       return turn.demand > 0 && (turn.isRetry || isHourly)
     }
-    retriedAt = isRetrying ? now : candidates.queue.lastRequeuedAt.map { retriedAt ?? min($0, now) }
+    // To a new leader, any old Job that has yet to run may be in its hourly try.
+    let old = candidates.turns.filter { !$0.hasRun && $0.entry.queuedAt < now - Self.retryInterval }
+    let begun = old.compactMap(\.idleSince).max() ?? 0
+    let known = candidates.queue.lastRequeuedAt.map { retriedAt ?? min(max($0, begun), now) }
+    retriedAt = isRetrying ? now : known
     let head = candidates.queue.firstRequeued(where: candidates.contains)
     hasRequeued = head != nil
     guard let head, let since = isBusy ? retriedAt : head.times.requeuedAt else { return }
@@ -117,8 +121,11 @@ struct QueueOrder {
       !$0.hasEnded && $0.reference.namespace == lender.entry.reference.namespace
     }
     let owners = Set(pods.flatMap { [$0.reference.uid, $0.jobUID] })
+    let hasRequeuedPod = candidates.queue.firstRequeued { owners.contains($0.reference.uid) } != nil
     func canBorrow(_ entry: QueueEntry) -> Bool {
-      owners.contains(entry.reference.uid) && candidates.contains(entry)
+      // The Pod with the quota may in turn wait for a lock that this entry keeps.
+      let keepsLock = lender.runningCount > 0 && hasRequeuedPod && entry.hasOtherKey
+      return (keepsLock || owners.contains(entry.reference.uid)) && candidates.contains(entry)
     }
     let requeued = lender.runningCount > 0 ? candidates.queue.firstRequeued(where: canBorrow) : nil
     guard let borrower = candidates.queue.fronts(where: canBorrow).first ?? requeued else { return }

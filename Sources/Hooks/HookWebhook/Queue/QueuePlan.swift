@@ -61,8 +61,9 @@ struct QueuePlan {
       if turn.entry.job?.isSuspended != true { chosen += ready.prefix(share) }
       let placed =
         min(share, ready.count) + ready.dropFirst(share).count(where: \.state.isSidecarRunning)
-      hold(
-        (replacements.isPending ? share : turn.demand - turn.heldCount) - placed, for: turn.entry)
+      // A Pod on a node may have the quota that a running Job lacks, or the lock of the Pod that has it.
+      let wanted = turn.demand - turn.heldCount - (turn.runningCount > 0 ? turn.overQuotaCount : 0)
+      hold((replacements.isPending ? min(share, wanted) : wanted) - placed, for: turn.entry)
     }
     admissions = chosen.map(\.entry).filter(\.isWaiting)
   }
@@ -92,7 +93,8 @@ struct QueuePlan {
     guard isAdmitted || !replacements.isPending else { return }
     if isAdmitted {
       admissions.append(entry)
-      used += entry.size - size
+      let pods = min(entry.job?.parallelism ?? 1, entry.job?.completions ?? .max, entry.length)
+      used += max(pods - size, 0)
     }
     let id = entry.waiterID ?? Self.placeID(0, of: entry)
     let first = entry.kind == .pod ? Self.podArrival : Self.turnArrival

@@ -135,7 +135,7 @@ struct QueueRule: KeyRule {
     // Nor does it for a Job whose permits can never be free.
     return ended.map(\.entry)
       + candidates.queue.fronts {
-        $0.idleSince ?? 0 > $0.times.idleSince ?? 0
+        $0.hasOtherKey
           && $0.size + candidates.permanentCount > $0.length
       }
   }

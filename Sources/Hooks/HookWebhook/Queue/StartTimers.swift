@@ -7,6 +7,7 @@ struct StartTimers {
   private struct Turn {
     let beganAt: Int
     var idleSince: Int?
+    let isRetry: Bool
   }
 
   /// The entries that have their turn and want permits, by UID.
@@ -33,12 +34,16 @@ struct StartTimers {
       let hasOtherKeys = turn.entry.obstacle == nil || turn.isRetry
       if turn.runningCount == 0, hasOtherKeys, turn.heldCount + shares[turn.uid, default: 0] > 0 {
         let isNew = known[turn.uid] == nil && !returned.contains(turn.uid)
-        let since = (isNew ? turn.entry.idleSince : known[turn.uid]?.idleSince) ?? now
+        // An owner who restores a Job's place during its try has repaired it.
+        let isRestored = known[turn.uid]?.isRetry == true && !turn.isRetry
+        let last = isNew ? turn.entry.idleSince : known[turn.uid]?.idleSince
+        let since = isRestored ? now : last ?? now
         entries[index].idleSince = min(
           max(since, turn.entry.idleSince ?? 0, turn.ranUntil ?? 0), now)
       }
       turns[turn.uid] = Turn(
-        beganAt: known[turn.uid]?.beganAt ?? now, idleSince: entries[index].idleSince)
+        beganAt: known[turn.uid]?.beganAt ?? now, idleSince: entries[index].idleSince,
+        isRetry: turn.isRetry)
     }
   }
 

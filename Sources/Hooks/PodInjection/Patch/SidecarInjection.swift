@@ -97,10 +97,17 @@ package struct SidecarInjection {
   }
 
   private func sidecar(_ grant: Grant, port: Int?) throws(JSONError) -> SidecarContainer {
-    SidecarContainer(
+    var helpers: [String] = []
+    for each in plan.containers where each.isSupervised && each.container.list == .initContainers {
+      guard try pod.restartPolicy() != "Always", try !each.container.runsToCompletion() else {
+        continue
+      }
+      helpers.append(each.container.name)
+    }
+    return SidecarContainer(
       identity: identity, template: template, plan: plan, grant: grant,
       lockID: grant.token.publicID, port: port, gracePeriod: try gracePeriod(),
-      isOfJob: try pod.owner()?.hasPrefix("Job/") == true)
+      isOfJob: try pod.owner()?.hasPrefix("Job/") == true, helperContainers: helpers)
   }
 
   /// Returns the patch for a Pod that this hook has just admitted and other webhooks have changed

@@ -540,13 +540,13 @@ def first_seen(event):
 # Jobs that give way
 
 
-def expect_quota_to_be_freed(case, guard):
+def expect_quota_to_be_freed(case, guard, **spec):
     """The namespace may use one GPU. A Job with a wrong image has it, and a good Job needs it."""
     resource, gpu = own_gpu(case)
     add_gpus(case, case.holder_node, 2, resource)
     case.kubectl("create", "quota", "gpu", f"--hard=requests.{resource}=1")
     case.wait("the quota to be enforced", lambda: case.get("quota", "gpu")["status"].get("used"))
-    case.apply(job_with(case, "broken", application(image=MISSING_IMAGE, **gpu), guard(start_timeout=TIMEOUT)))
+    case.apply(job_with(case, "broken", application(image=MISSING_IMAGE, **gpu), guard(start_timeout=TIMEOUT), **spec))
     resumed = resumed_at(case, "broken")
     case.wait("the broken Job to take the quota", lambda: jobs_with_pods(case))
     case.apply(lasting_job(case, "good", guard(), **gpu))
@@ -564,6 +564,14 @@ def expect_quota_to_be_freed(case, guard):
 @scenario(limit=240)
 def broken_job_frees_its_quota(case):
     return expect_quota_to_be_freed(case, lock)
+
+
+@scenario(limit=240)
+def broken_job_with_a_native_sidecar_and_an_init_container_frees_its_quota(case):
+    proxy = container(command=shell("exec sleep 9999")) | {"name": "proxy", "restartPolicy": "Always"}
+    figures = expect_quota_to_be_freed(case, lock, initContainers=[proxy, container(command=shell("sleep 3")) | {"name": "setup"}])
+    wait_for_warnings(case, "CannotStart", {"broken": "gives way"})
+    return figures
 
 
 @scenario(limit=240)

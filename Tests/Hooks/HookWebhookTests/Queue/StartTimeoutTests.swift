@@ -251,6 +251,18 @@ struct StartTimeoutTests {
     #expect(cluster.starts == ["long", "first", "last"])
   }
 
+  @Test func restoringAJobsPlaceDuringItsTryRestartsItsTimeout() async throws {
+    let cluster = try ModelCluster(limit: nil)
+    cluster.submit("first", defect: .noServiceAccount, timeout: 20)
+    cluster.submit("second")
+    try await cluster.run(seconds: 100)
+    cluster.jobs[0].metadata.annotations[ModelMetadata.requeuedAt] = nil
+    cluster.repair(cluster.jobs[0])
+    cluster.submit("third")
+    try await cluster.run(seconds: 20)
+    #expect(cluster.starts == ["second", "first", "third"])
+  }
+
   // MARK: Both hooks
 
   @Test func aJobKeepsItsLockWithoutATimeoutWhileItWaitsForItsPermit() async throws {

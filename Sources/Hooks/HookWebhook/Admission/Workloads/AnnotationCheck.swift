@@ -35,6 +35,11 @@ struct AnnotationCheck {
     switch value(identity.guardAnnotation, in: annotations) {
     case "false": break
     case "true":
+      let timeout = identity.startTimeoutAnnotation
+      let outer = try? workload.field("metadata", "annotations")
+      if value(timeout, in: outer) != nil, value(timeout, in: annotations) == nil {
+        warnings.append("\(timeout) is ignored here: move it to the Pod template")
+      }
       let concurrency = (try? workload.field("spec", "concurrencyPolicy"))?.string ?? "Allow"
       if kind == .cronJob, concurrency == "Allow" {
         warnings.append(

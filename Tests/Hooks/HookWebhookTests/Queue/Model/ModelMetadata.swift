@@ -5,6 +5,7 @@ struct ModelMetadata {
   static let requeuedAt = "hippocampus.kaidotio.github.io/requeued-at"
 
   var version = 0
+  var creationTimestamp = ""
   var labels: [String: String] = [:]
   var annotations: [String: String] = [:]
 
@@ -21,6 +22,7 @@ struct ModelMetadata {
       "name": .string(name), "uid": .string(name), "namespace": .string(namespace),
       "resourceVersion": .string(String(version)), "labels": [:], "annotations": others,
     ]
+    json["creationTimestamp"] = .string(creationTimestamp)
     for (name, value) in labels { json["labels"]?[name] = .string(value) }
     for (name, value) in annotations { json["annotations"]?[name] = .string(value) }
     return json

@@ -102,10 +102,11 @@ struct QueueChecker {
     let others = cluster.jobs.filter { $0 !== job && $0.hooks.contains { $0 === hook } }
     let owners = others.filter { hasTurn($0, in: hook) && idleTime(of: $0) ?? 0 < $0.timeout - 1 }
     // A Job that runs cannot use the permits of Pods for which another Job's Pod has the quota.
+    let keepsSomething = !cluster.pods(of: job).isEmpty || !self[job].turns.isEmpty
     let used = owners.map { owner in
       let pods = cluster.pods(of: owner)
       let lends =
-        cluster.exceedsQuota(owner) && !cluster.pods(of: job).isEmpty
+        cluster.exceedsQuota(owner) && keepsSomething
         && pods.contains(where: \.isRunning)
       return lends ? pods.count : Self.demand(of: owner, in: hook)
     }
@@ -120,7 +121,7 @@ struct QueueChecker {
       let isKnown = now - max(other.submittedAt, self[other].admittedAt) > 3
       guard isKnown, fitsBesideOtherPods(other, in: hook, cluster) else { continue }
       if self[job].gaveWayAt != nil {
-        let hasQuota = cluster.exceedsQuota(other) && !cluster.pods(of: job).isEmpty
+        let hasQuota = cluster.exceedsQuota(other) && keepsSomething
         if !hasQuota, now < triedAt[hook.identity.hookName, default: now] + 3600 {
           fail("\(job.name) is tried again before \(other.name)")
         }
@@ -137,14 +138,22 @@ struct QueueChecker {
     if self[job].turns.count == job.hooks.count { self[job].resumedAt = now }
   }
 
-  /// Checks that a Pod from outside the queue has not taken what a Job has. Only a leader keeps places.
+  /// Checks that a Pod that has been waiting on its node has not taken what a Job has. Only a leader keeps
+  /// places, and only a holder's successor goes first.
   mutating func checkAcquisition(by pod: ModelPod, in hook: ModelHook, _ cluster: ModelCluster) {
     now = cluster.now
-    guard !pod.wasGated, cluster.electedAt == 0 || now > cluster.electedAt + 5 else { return }
+    let hasWaited = !pod.wasGated && now > pod.since + 2
+    guard hasWaited, cluster.electedAt == 0 || now > cluster.electedAt + 5 else { return }
+    if cluster.isExpectingSuccessor, pod.owner != nil { return }
     let owners = cluster.jobs.filter {
       hasTurn($0, in: hook) && idleTime(of: $0) ?? 0 < $0.timeout - 1
     }
-    let needed = owners.map { min(Self.size(of: $0, in: hook), Self.demand(of: $0, in: hook)) }
+    let needed = owners.map { owner in
+      let pods = cluster.pods(of: owner)
+      let lends = cluster.exceedsQuota(owner) && pods.contains(where: \.isRunning)
+      return min(
+        Self.size(of: owner, in: hook), Self.demand(of: owner, in: hook), lends ? pods.count : .max)
+    }
     if needed.reduce(0, +) >= hook.limit {
       fail("\(pod.name) acquires during the turn of \(owners.map(\.name))")
     }
@@ -161,6 +170,11 @@ struct QueueChecker {
     now = cluster.now
     let jobs = cluster.jobs.filter { !$0.hasEnded }
     for job in jobs where job.ranAt == now && cluster.pods(of: job).contains(where: \.isRunning) {
+      // A try that succeeds has cost nobody a timeout.
+      if self[job].gaveWayAt != nil {
+        let admittedAt = self[job].admittedAt
+        triedAt = triedAt.mapValues { $0 == admittedAt ? -.infinity : $0 }
+      }
       self[job].gaveWayAt = nil
       self[job].turns = Set(job.hooks.map(\.identity.hookName))
       self[job].resumedAt = self[job].resumedAt ?? now

@@ -182,6 +182,8 @@ final class QueueHistory {
     guard let chosen = broken.filter({ $0.deadline == nil }).randomElement(using: &random) else {
       return
     }
+    // A Job is not repaired as long as the Jobs that run leave no quota for its permit.
+    cluster.quota = max(cluster.quota, cluster.hooks.map(\.limit).reduce(0, +))
     let length = Double.random(in: 200...700, using: &random)
     let end =
       cluster.now + Double(cluster.jobs.count + 1) * (3600 + 2 * length + Double(Self.timeout))
@@ -193,7 +195,8 @@ final class QueueHistory {
         busy.append(ModelJob("busy\(cluster.now)-\(busy.count)") { $0.seconds = length })
         cluster.submit(busy[busy.count - 1])
       }
-      if chosen.resumptions > 0, chosen.isSuspended, chosen.defect != nil { cluster.repair(chosen) }
+      let hasBeenTried = chosen.resumptions > 0 && (chosen.isSuspended || cluster.now > 3000)
+      if hasBeenTried, chosen.defect != nil { cluster.repair(chosen) }
       try await cluster.run(seconds: 60)
       if chance(.leaderChanges, oneIn: 20) { cluster.changeLeader(taking: 5) }
     }
