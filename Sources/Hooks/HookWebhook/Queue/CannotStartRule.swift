@@ -7,6 +7,7 @@ struct CannotStartRule: KeyRule {
   private struct Progress {
     var dueAt: Duration
     var reported: (note: String, at: Duration)?
+    var isOverdue = false
   }
 
   /// The time until the first look at an entry's Events, between two looks, and after a warning.
@@ -32,6 +33,10 @@ struct CannotStartRule: KeyRule {
       guard turn.runningCount < turn.demand || turn.holders.contains(where: \.runs.lacksContainer)
       else { continue }
       var progress = known[turn.uid] ?? Progress(dueAt: view.now + Self.delay)
+      // Its Pods may be deleted next, and the cause would be hard to find.
+      let isOverdue = turn.givesWayAt ?? .max <= view.unixMilliseconds
+      if isOverdue, !progress.isOverdue, progress.reported == nil { progress.dueAt = view.now }
+      progress.isOverdue = isOverdue
       if view.now >= progress.dueAt, lookups < Self.lookupsPerDecision {
         lookups += 1
         let note = try Self.trouble(of: turn, view).map { "\($0) \(Self.outlook(of: turn, view))" }

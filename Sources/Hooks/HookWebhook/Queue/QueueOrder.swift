@@ -84,7 +84,7 @@ struct QueueOrder {
   ) throws(KeyView.Query) {
     let now = candidates.view.unixMilliseconds
     let isRetrying = candidates.turns.contains { turn in
-      let isHourly = turn.uid == hourlyUID && !turn.hasRun
+      let isHourly = turn.uid == hourlyUID && turn.runningCount == 0
       return turn.demand > 0 && (turn.isRetry || isHourly)
     }
     // To a new leader, any old Job that has yet to run may be in its hourly try.
@@ -121,7 +121,10 @@ struct QueueOrder {
       !$0.hasEnded && $0.reference.namespace == lender.entry.reference.namespace
     }
     let owners = Set(pods.flatMap { [$0.reference.uid, $0.jobUID] })
-    let hasRequeuedPod = candidates.queue.firstRequeued { owners.contains($0.reference.uid) } != nil
+    let hasRequeuedPod =
+      candidates.queue.firstRequeued {
+        owners.contains($0.reference.uid) && $0.job?.hasRun != false
+      } != nil
     func canBorrow(_ entry: QueueEntry) -> Bool {
       // The Pod with the quota may in turn wait for a lock that this entry keeps.
       let keepsLock = lender.runningCount > 0 && hasRequeuedPod && entry.hasOtherKey

@@ -113,8 +113,9 @@ struct QueuePlan {
   /// Keeps the permits of running Jobs from the Pods that wait on nodes, for when one of theirs ends. While
   /// a permit is free for those Pods, that would keep it from them too. Call this before adding anything.
   mutating func protect(_ turns: [AdmittedEntry]) {
-    for turn in turns
-    where turn.entry.kind == .job && used - replacements.reservedCount >= turn.entry.length {
+    let lent = turns.filter { $0.runningCount > 0 }.map(\.overQuotaCount).reduce(
+      replacements.reservedCount, +)
+    for turn in turns where turn.entry.kind == .job && used - lent >= turn.entry.length {
       let count = min(turn.heldCount, turn.demand)
       hold(count, for: turn.entry, from: turn.demand - count)
     }

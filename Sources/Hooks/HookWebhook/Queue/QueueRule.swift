@@ -129,7 +129,10 @@ struct QueueRule: KeyRule {
       return order.hasRequeued && turn.lacksPod ? true : try view.wasRefused() == true
     }
     // A lock does not stay free for a requeued Job that still lacks its permit.
-    ended += turns.filter { order.isBusy && $0.isRetry && $0.entry.obstacle == .laterQueue }
+    for turn in turns where turn.isRetry && turn.entry.obstacle == .laterQueue {
+      let isAwaited = order.isBusy || plan.unserved.contains { $0 == order.hourlyUID }
+      if try isAwaited ? true : view.wasRefused() == true { ended.append(turn) }
+    }
     ended += admitted.filter { !$0.hasTurn && !$0.entry.times.isRequeued }
     guard candidates.permanentCount > 0 else { return ended.map(\.entry) }
     // Nor does it for a Job whose permits can never be free.

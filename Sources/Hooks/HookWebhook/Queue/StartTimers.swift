@@ -7,7 +7,9 @@ struct StartTimers {
   private struct Turn {
     let beganAt: Int
     var idleSince: Int?
-    let isRetry: Bool
+    /// How much of its timeout it had used when another Pod got its permit.
+    var spent = 0
+    var isRetry = false
   }
 
   /// The entries that have their turn and want permits, by UID.
@@ -30,20 +32,23 @@ struct StartTimers {
     let known = exchange(&turns, with: [:])
     let returned = exchange(&paused, with: Set(entries.filter { $0.demand == 0 }.map(\.uid)))
     for (index, turn) in entries.enumerated() where turn.demand > 0 {
-      // A Job that has given way may not keep its lock for ever while it waits for its permit.
-      let hasOtherKeys = turn.entry.obstacle == nil || turn.isRetry
-      if turn.runningCount == 0, hasOtherKeys, turn.heldCount + shares[turn.uid, default: 0] > 0 {
-        let isNew = known[turn.uid] == nil && !returned.contains(turn.uid)
-        // An owner who restores a Job's place during its try has repaired it.
-        let isRestored = known[turn.uid]?.isRetry == true && !turn.isRetry
-        let last = isNew ? turn.entry.idleSince : known[turn.uid]?.idleSince
-        let since = isRestored ? now : last ?? now
-        entries[index].idleSince = min(
-          max(since, turn.entry.idleSince ?? 0, turn.ranUntil ?? 0), now)
+      let isNew = known[turn.uid] == nil && !returned.contains(turn.uid)
+      var next =
+        known[turn.uid] ?? Turn(beganAt: now, idleSince: isNew ? turn.entry.idleSince : nil)
+      // An owner who restores a Job's place during its try has repaired it.
+      if turn.runningCount > 0 || turn.entry.obstacle != nil || next.isRetry && !turn.isRetry {
+        next = Turn(beganAt: next.beganAt)
       }
-      turns[turn.uid] = Turn(
-        beganAt: known[turn.uid]?.beganAt ?? now, idleSince: entries[index].idleSince,
-        isRetry: turn.isRetry)
+      next.isRetry = turn.isRetry
+      if turn.heldCount + shares[turn.uid, default: 0] == 0 {
+        next.spent = next.idleSince.map { now - $0 } ?? next.spent
+        next.idleSince = nil
+      } else if turn.runningCount == 0, turn.entry.obstacle == nil {
+        let since = next.idleSince ?? now - next.spent
+        next.idleSince = min(max(since, turn.entry.idleSince ?? 0, turn.ranUntil ?? 0), now)
+      }
+      entries[index].idleSince = next.idleSince
+      turns[turn.uid] = next
     }
   }
 
