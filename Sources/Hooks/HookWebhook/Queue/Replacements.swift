@@ -10,9 +10,12 @@ struct Replacements {
   /// How many permits are kept for successors, beyond those that the lost Pods still hold.
   private(set) var reservedCount = 0
   private var replicas: [ControllerReference: (count: Int?, readAt: Duration)] = [:]
+  /// The UIDs of the lost Pods that their workloads did not want replaced. Scaling up again is no release.
+  private var unwanted: Set<String> = []
 
   mutating func update(_ record: KeyRecord, _ view: KeyView) throws(KeyView.Query) {
     let known = replicas
+    let dropped = unwanted
     self = Replacements()
     var losses = Dictionary(view.lostHolders.map { ($0.podUID, $0.workload) }) { $1 }
     for pod in view.pods where !pod.isBeingDeleted {
@@ -23,6 +26,8 @@ struct Replacements {
       // A holder that crashes is not replaced. It gives way.
       if pod.isFailing { losses[pod.reference.uid] = nil }
     }
+    unwanted = dropped.filter { losses[$0] != nil }
+    for uid in unwanted { losses[uid] = nil }
     for (workload, losses) in Dictionary(grouping: losses, by: \.value) {
       replicas[workload] = known[workload]
       if known[workload].map({ view.now >= $0.readAt + Self.interval }) ?? true {
@@ -35,7 +40,7 @@ struct Replacements {
       let staying = holders.count { !lost.contains($0.reference.uid) }
       // A workload that cannot be read may still want its Pods.
       let expected = min(losses.count, (replicas[workload]?.count ?? .max) - staying)
-      if expected > 0 { isPending = true }
+      if expected > 0 { isPending = true } else { unwanted.formUnion(lost) }
       reservedCount += max(expected - (holders.count - staying), 0)
     }
   }

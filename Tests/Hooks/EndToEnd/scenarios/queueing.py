@@ -569,7 +569,8 @@ def broken_job_frees_its_quota(case):
 @scenario(limit=240)
 def broken_job_with_a_native_sidecar_and_an_init_container_frees_its_quota(case):
     proxy = container(command=shell("exec sleep 9999")) | {"name": "proxy", "restartPolicy": "Always"}
-    figures = expect_quota_to_be_freed(case, lock, initContainers=[proxy, container(command=shell("sleep 3")) | {"name": "setup"}])
+    setup = container(command=shell("sleep 3")) | {"name": "setup"}
+    figures = expect_quota_to_be_freed(case, lock, initContainers=[proxy, setup])
     wait_for_warnings(case, "CannotStart", {"broken": "gives way"})
     return figures
 

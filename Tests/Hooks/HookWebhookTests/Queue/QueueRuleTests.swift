@@ -243,6 +243,19 @@ struct QueueRuleTests {
     try await cluster.expect(["old", "new", "job"], within: 5)
   }
 
+  @Test func aWorkloadThatIsScaledUpAgainWaitsForTheJobsTurn() async throws {
+    let cluster = try ModelCluster(limit: nil)
+    let old = cluster.deploy("old", of: ("StatefulSet", "db"))
+    try await cluster.run(seconds: 2)
+    cluster.submit(ModelJob("job") { $0.startSeconds = 20 })
+    cluster.replicas = 0
+    try await cluster.delete(old)
+    try await cluster.run(seconds: 5)
+    cluster.replicas = 1
+    cluster.deploy("new", of: ("StatefulSet", "db"))
+    try await cluster.expect(["old", "job", "new"], within: 40)
+  }
+
   @Test func aSuccessorThatNeverComesCostsOneTimeout() async throws {
     let cluster = try ModelCluster(limit: nil)
     let old = cluster.deploy("old", of: ("StatefulSet", "db"))
