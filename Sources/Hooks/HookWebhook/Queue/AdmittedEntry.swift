@@ -15,6 +15,8 @@ struct AdmittedEntry: Sendable {
   let heldCount: Int
   /// How many permits it can use now.
   let demand: Int
+  /// Whether it is a Job that will need those again, for Pods that do not exist yet.
+  let hasFurtherPods: Bool
   /// How many of those permits it needs together.
   let size: Int
   /// How many of its Pods run their application.
@@ -75,13 +77,15 @@ struct AdmittedEntry: Sendable {
       all.filter { holds($0) && $0.mayRunApplication } + kept.filter { $0.runs.endedAt != nil }
     hasRun = entry.job?.hasRun == true || haveRun.contains { !$0.runs.isInitializing }
     var wanted = live.count
+    var left = live.count
     if let job = entry.job {
       // The Job's status counts a Pod about a second later.
       let finished = max(job.finishedCount, kept.count { $0.application == .succeeded })
-      let left = job.completions.map { $0 - finished } ?? (finished > 0 ? 0 : job.parallelism)
+      left = job.completions.map { $0 - finished } ?? (finished > 0 ? 0 : job.parallelism)
       wanted = min(max(left, live.count), job.parallelism, entry.length)
     }
     demand = entry.obstacle == .earlierQueue ? 0 : wanted
+    hasFurtherPods = left > wanted
     let lacking = demand - holders.count - waitingPods.count { !$0.entry.isWaiting }
     heldCount = holders.count + max(min(all.count(where: holds) - holders.count, lacking), 0)
     let isOverQuota = view.jobsOverQuota.contains(entry.reference.uid)

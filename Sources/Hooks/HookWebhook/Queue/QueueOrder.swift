@@ -62,7 +62,9 @@ struct QueueOrder {
     }
     fronts += unplaced.sorted { $0.value.queuedAt < $1.value.queuedAt }.map { ($0, $1) }
     isBusy = !fronts.isEmpty
-    if fronts.contains(where: { $0.entry == nil }) { plan.protect(candidates.turns) }
+    // A Pod can begin to wait just before a Job's Pod ends, so a planned gap is protected in advance.
+    let hasRivals = fronts.contains { $0.entry == nil }
+    plan.protect(candidates.turns.filter { hasRivals || $0.hasFurtherPods })
     Self.lend(to: candidates, in: &plan)
     // This is what Redis would assign, and in a Lease it is behind all others too.
     let last = UInt64(clamping: candidates.view.unixMilliseconds * 1000)
