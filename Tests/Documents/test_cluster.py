@@ -108,6 +108,7 @@ class Operations(unittest.TestCase):
             "docs/how-to/install.md": "",
             "docs/how-to/private-images.md": "",
             "docs/how-to/upgrade.md": INSTALLED,
+            "docs/concepts/queue.md": "",
             "docs/how-to/monitoring.md": "",
         }, OPERATIONS, substitutions={
             # `make e2e ONLY=recovery` runs this on a release.
