@@ -15,15 +15,15 @@ struct AdmittedEntry: Sendable {
   let heldCount: Int
   /// How many permits it can use now.
   let demand: Int
-  /// Whether it is a Job that will need those again, for Pods that do not exist yet.
+  /// Whether it is a Job that will need its permits again, for Pods that do not exist yet.
   let hasFurtherPods: Bool
-  /// How many of those permits it needs together.
+  /// How many permits it needs together.
   let size: Int
   /// How many of its Pods run their application.
   let runningCount: Int
   /// Whether it has its lock or permits. An application that started as the entry gave way keeps them.
   let hasTurn: Bool
-  /// Whether a main container has run, or an init container has failed. One that has succeeded can run again.
+  /// Whether a main container has run, or an init container has failed. A successful init container may repeat.
   let hasRun: Bool
   /// When an application last ended in one of its Pods, in Unix milliseconds.
   let ranUntil: Int?
@@ -90,7 +90,7 @@ struct AdmittedEntry: Sendable {
     heldCount = holders.count + max(min(all.count(where: holds) - holders.count, lacking), 0)
     let isOverQuota = view.jobsOverQuota.contains(entry.reference.uid)
     overQuotaCount = isOverQuota ? max(demand - max(live.count, heldCount), 0) : 0
-    // No permit stays free for an entry that has given way, so that starts with what there is.
+    // No permit stays free for an entry that has given way, so it starts with the free ones.
     size = min(demand, entry.size <= room && entry.times.requeuedAt == nil ? entry.size : 1)
 
     let known = holders + waitingPods.map(\.state)

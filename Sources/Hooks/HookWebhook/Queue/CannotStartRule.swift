@@ -39,7 +39,7 @@ struct CannotStartRule: KeyRule {
       progress.isOverdue = isOverdue
       if view.now >= progress.dueAt, lookups < Self.lookupsPerDecision {
         lookups += 1
-        let note = try Self.trouble(of: turn, view).map { "\($0) \(Self.outlook(of: turn, view))" }
+        let note = try Self.cause(of: turn, view).map { "\($0) \(Self.outlook(of: turn, view))" }
         let isRecent = progress.reported.map { view.now - $0.at < PodEventReporter.repeatInterval }
         if let note, note != progress.reported?.note || isRecent != true {
           progress.reported = (note, view.now)
@@ -58,7 +58,7 @@ struct CannotStartRule: KeyRule {
   }
 
   /// Returns nil if Kubernetes has reported nothing.
-  private static func trouble(of turn: AdmittedEntry, _ view: KeyView) throws(KeyView.Query)
+  private static func cause(of turn: AdmittedEntry, _ view: KeyView) throws(KeyView.Query)
     -> String?
   {
     let pods = turn.holders + turn.waitingPods.filter { !$0.entry.isWaiting }.map(\.state)

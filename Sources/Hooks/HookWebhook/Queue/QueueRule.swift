@@ -177,7 +177,7 @@ struct QueueRule: KeyRule {
     if view.queue?.job(of: entry) == nil {
       times.idleSince = max(view.unixMilliseconds, (times.requeuedAt ?? 0) + 1)
     }
-    // In its hourly try, a Job keeps its lock like any other, and is first in line for its permit.
+    // In its hourly try, a Job keeps its lock like any other, and queues for its permit by submission.
     if entry.reference.uid == order.hourlyUID, entry.obstacle == .laterQueue {
       times.requeuedAt = nil
     }

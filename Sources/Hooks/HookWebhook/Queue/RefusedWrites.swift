@@ -11,7 +11,7 @@ struct RefusedWrites {
   }
 
   /// For how long the first refusal is taken for a passing error, which must not change the order.
-  private static let patience = Duration.seconds(2)
+  private static let gracePeriod = Duration.seconds(2)
   private static let interval = Duration.seconds(10)
 
   /// By the UID of the entry.
@@ -46,7 +46,7 @@ struct RefusedWrites {
     guard let uid = action.entryUID else { return false }
     let since = refusedAt[uid] ?? now
     refusedAt[uid] = since
-    guard !refusals.isEmpty || now >= since + Self.patience else { return false }
+    guard !refusals.isEmpty || now >= since + Self.gracePeriod else { return false }
     var endsTurn = endsTurn(of: uid)
     if case .setState(let entry, _, let times) = action, times.isRequeued, !entry.needsTurn {
       endsTurn = true

@@ -10,7 +10,7 @@ struct Replacements {
   /// How many permits are kept for successors, beyond those that the lost Pods still hold.
   private(set) var reservedCount = 0
   private var replicas: [ControllerReference: (count: Int?, readAt: Duration)] = [:]
-  /// The UIDs of the lost Pods that their workloads did not want replaced. Scaling up again is no release.
+  /// The UIDs of the lost Pods that their workloads did not want replaced. A later scale-up does not go first.
   private var unwanted: Set<String> = []
 
   mutating func update(_ record: KeyRecord, _ view: KeyView) throws(KeyView.Query) {

@@ -179,7 +179,7 @@ struct QueueChecker {
       self[job].turns = Set(job.hooks.map(\.identity.hookName))
       self[job].resumedAt = self[job].resumedAt ?? now
     }
-    // Nobody can act while Kubernetes or the leader is away, whichever Jobs there are.
+    // Nobody can act while Kubernetes or the leader is unavailable, whichever Jobs there are.
     guard !cluster.isLagging else { return }
     for job in jobs { checkWarning(of: job, cluster) }
     checkDelays(of: jobs, by: tick, cluster)
