@@ -6,7 +6,8 @@ package struct Waiter: Sendable, Hashable, Codable {
   /// An alphanumeric ID that is unique in the queue. It is stable across restarts, so a restarted
   /// waiter keeps its position.
   package let id: String
-  /// The ``QueuePosition/arrival`` that the store last returned, or nil before that.
+  /// The ``QueuePosition/arrival`` that the store last returned, or nil before that. An earlier one
+  /// moves the waiter forward, except in etcd.
   package var arrival: UInt64?
   /// True in a request that follows a wakeup, which an older cache must not answer. Otherwise nil.
   package var wasWoken: Bool?

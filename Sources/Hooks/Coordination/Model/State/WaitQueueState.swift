@@ -25,10 +25,11 @@ struct WaitQueueState: Sendable, Equatable, Codable {
     entries.filter { expiry(of: $0) > now }.map(\.pod)
   }
 
-  /// Adds the waiter or renews its entry, and returns its position. If the queue is full, the
-  /// waiter ranks behind all others and is not stored.
+  /// Adds the waiter or renews its entry, and returns its position. An earlier arrival moves the entry
+  /// forward. If the queue is full, the waiter ranks behind all others and is not stored.
   mutating func join(_ waiter: Waiter, _ pod: Holder, _ context: ChangeContext) -> QueuePosition {
     removeExpired(now: context.now)
+    entries.removeAll { $0.id == waiter.id && waiter.arrival ?? .max < $0.arrival }
     let renewal = Renewal(ttl: context.waiterLifetime, context)
     if let index = entries.firstIndex(where: { $0.id == waiter.id }) {
       let lifetime = rollCall?.ttl ?? context.waiterLifetime

@@ -31,6 +31,17 @@ extension StoreContractTests {
       #expect(try await store.pop(key, 4, ahead: 0) != nil)
     }
 
+    @Test(arguments: SemaphoreKind.allCases)
+    func anEarlierArrivalMovesAPlaceForward(kind: SemaphoreKind) async throws {
+      let store = try store(kind)
+      let key = NamespacedKey(namespace: "team", key: "forward")
+      _ = try await store.join(key, "a1", expecting: 0)
+      _ = try await store.join(key, "b1", expecting: 1)
+      _ = try await store.joinWaitQueue(
+        key, Waiter(id: "b1", arrival: 1), as: .pod("b1", uid: "b1"), deadline: later)
+      #expect(try await store.waiters(key, deadline: later).map(\.pod) == ["b1", "a1"])
+    }
+
     @Test(arguments: SemaphoreKind.allCases, ReleaseOrder.allCases)
     func aFreePermitWakesAWaiter(kind: SemaphoreKind, order: ReleaseOrder) async throws {
       let store = try store(kind)

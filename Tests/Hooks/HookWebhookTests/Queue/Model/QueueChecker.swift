@@ -10,6 +10,8 @@ struct QueueChecker {
     var resumedAt: Double?
     /// When it last got a turn from any hook.
     var admittedAt = 0.0
+    /// When it was last tried again, by the name of the hook, unless it has run since.
+    var retriedAt: [String: Double] = [:]
     /// When it gave way, unless it has run since.
     var gaveWayAt: Double?
     /// For how long it has waited although, but for the Jobs that cannot start, the next would have fitted.
@@ -132,7 +134,10 @@ struct QueueChecker {
     countHandover(for: others)
     self[job].turns.insert(hook.identity.hookName)
     self[job].admittedAt = now
-    if self[job].gaveWayAt != nil { triedAt[hook.identity.hookName] = now }
+    if self[job].gaveWayAt != nil {
+      triedAt[hook.identity.hookName] = now
+      self[job].retriedAt[hook.identity.hookName] = now
+    }
     // The lock's hourly try is the Job's first in the semaphore's queue again.
     if job.metadata.annotations[ModelMetadata.requeuedAt] == nil { self[job].gaveWayAt = nil }
     if self[job].turns.count == job.hooks.count { self[job].resumedAt = now }
@@ -171,10 +176,10 @@ struct QueueChecker {
     let jobs = cluster.jobs.filter { !$0.hasEnded }
     for job in jobs where job.ranAt == now && cluster.pods(of: job).contains(where: \.isRunning) {
       // A try that succeeds has cost nobody a timeout.
-      if self[job].gaveWayAt != nil {
-        let admittedAt = self[job].admittedAt
-        triedAt = triedAt.mapValues { $0 == admittedAt ? -.infinity : $0 }
+      for (hook, time) in self[job].retriedAt where triedAt[hook] == time {
+        triedAt[hook] = -.infinity
       }
+      self[job].retriedAt = [:]
       self[job].gaveWayAt = nil
       self[job].turns = Set(job.hooks.map(\.identity.hookName))
       self[job].resumedAt = self[job].resumedAt ?? now
