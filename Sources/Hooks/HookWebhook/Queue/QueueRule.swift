@@ -48,6 +48,7 @@ struct QueueRule: KeyRule {
     let permanentCount = view.permanentCount(in: record)
     let admitted = admitted(of: queue, permanentCount: permanentCount, record, view)
     let now = view.unixMilliseconds
+    timers.followClock(of: view)
     turns = timers.sorted(admitted.filter { $0.hasTurn && canUngate($0, view) }, now: now)
     try replacements.update(record, view)
     var plan = QueuePlan(turns, record, replacements)

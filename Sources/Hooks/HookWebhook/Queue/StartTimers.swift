@@ -1,3 +1,4 @@
+import Core
 import HookStatus
 import Kubernetes
 
@@ -5,7 +6,7 @@ import Kubernetes
 /// milliseconds, because they outlive the leader in the entries' annotations.
 struct StartTimers {
   private struct Turn {
-    let beganAt: Int
+    var beganAt: Int
     var idleSince: Int?
     /// How much of its timeout it had used when another Pod got its permit.
     var spent = 0
@@ -16,6 +17,19 @@ struct StartTimers {
   private var turns: [String: Turn] = [:]
   /// The UIDs of the entries that are paused. Their annotations are outdated when they return.
   private var paused: Set<String> = []
+  /// The difference between Unix time and the monotonic clock, in milliseconds.
+  private var clockOffset: Int?
+
+  /// Moves the timers with the wall clock if that has been set, so that no timeout ends early.
+  mutating func followClock(of view: KeyView) {
+    let offset = view.unixMilliseconds - Int(view.now.inMilliseconds)
+    let jump = offset - (exchange(&clockOffset, with: offset) ?? offset)
+    guard abs(jump) >= 1000 else { return }
+    for (uid, turn) in turns {
+      turns[uid]?.beganAt += jump
+      turns[uid]?.idleSince = turn.idleSince.map { $0 + jump }
+    }
+  }
 
   /// Sorts entries by the beginning of their turns, so that none loses a permit to a later one. Those that a
   /// new leader finds go by what they lack, so that no two wait for each other's permits.

@@ -30,6 +30,20 @@ struct StartTimeoutTests {
     try await cluster.expect(["1", "2", "3"], within: 30)
   }
 
+  @Test(arguments: [2.0, 20], [250.0, 86_400, -20])
+  func aJumpOfTheLeadersClockDoesNotShortenATimeout(after: Double, jump: Double) async throws {
+    let cluster = try ModelCluster(limit: nil)
+    cluster.submit("broken", defect: .noVolume)
+    cluster.submit("next")
+    try await cluster.run(seconds: after)
+    cluster.clockSkew = jump
+    try await cluster.run(seconds: 100)
+    cluster.changeLeader()
+    try await cluster.run(seconds: 195 - after)
+    #expect(cluster.starts.isEmpty)
+    #expect(try await cluster.run(within: 40) { cluster.starts == ["next"] })
+  }
+
   @Test func brokenJobsFailByTheirDeadlines() async throws {
     let cluster = try ModelCluster(limit: nil)
     cluster.submit("1", "2", "3", defect: .noServiceAccount)

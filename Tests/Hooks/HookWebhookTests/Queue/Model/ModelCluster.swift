@@ -38,6 +38,8 @@ final class ModelCluster {
   /// Whether the lock's store orders its waiters as etcd does.
   var ignoresArrivals = false
   var isNodeReady = true
+  /// How far the webhooks' wall clocks are ahead of all others.
+  var clockSkew = 0.0
   /// The replicas of each Deployment and StatefulSet.
   var replicas = 1
   /// Whether a holder has been deleted, and its workload is about to replace it.

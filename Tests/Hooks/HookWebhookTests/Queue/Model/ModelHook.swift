@@ -61,7 +61,7 @@ final class ModelHook {
       var view = state.takeView(
         of: ModelCluster.key, resource: store.resource, nodeCount: 2, now: cluster.time.now)
       view.leaderSince = cluster.time.now - .seconds(cluster.now - cluster.electedAt)
-      view.unixMilliseconds = cluster.time.unixMilliseconds
+      view.unixMilliseconds = cluster.time.unixMilliseconds + Int(cluster.clockSkew * 1000)
       view.pods.sort { $0.reference.name < $1.reference.name }
       if !cluster.isNodeReady { view.unreadyNodes = ["node"] }
       var next = leader
