@@ -25,6 +25,8 @@ package struct LockReport: StatusReport {
     waiters = snapshot.waiters
   }
 
+  package var holders: [Holder] { snapshot.owner?.record.holder.map { [$0] } ?? [] }
+
   /// A number that increases with each acquisition; `nil` if none has been issued.
   var fencingToken: UInt64? { snapshot.fencingToken == 0 ? nil : snapshot.fencingToken }
 

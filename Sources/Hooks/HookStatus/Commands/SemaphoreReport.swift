@@ -21,9 +21,20 @@ package struct SemaphoreReport: StatusReport {
   let counts: SemaphoreCounts
   /// The permits in flight, oldest heartbeat first.
   let permits: [Permit]
-  package var waiters: [Holder] = []
+  package var waiters: [Holder]
+  /// How many waiters in the store have not been read.
+  private let unlistedCount: Int
 
-  var waitingCount: Int { max(counts.waiting, waiters.count) }
+  init(key: NamespacedKey, counts: SemaphoreCounts, permits: [Permit], waiters: [Holder] = []) {
+    self.key = key
+    self.counts = counts
+    self.permits = permits
+    self.waiters = waiters
+    unlistedCount = max(counts.waiting - waiters.count, 0)
+  }
+
+  package var holders: [Holder] { permits.compactMap(\.holder) }
+  var waitingCount: Int { waiters.count + unlistedCount }
 
   package var state: State {
     State(

@@ -10,6 +10,7 @@ package protocol StatusReport: Sendable {
 
   var key: NamespacedKey { get }
   var state: State { get }
+  var holders: [Holder] { get }
   /// The waiting Pods and Jobs, in queue order. A long queue in the store is truncated.
   var waiters: [Holder] { get set }
 

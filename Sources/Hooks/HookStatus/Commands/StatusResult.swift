@@ -70,7 +70,7 @@ extension StatusResult where Report: StatusReport {
     var result = self
     for (index, report) in reports.enumerated() {
       result.reports[index].waiters = queue[report.key].waiters(
-        for: report.key, after: report.waiters)
+        for: report.key, after: report.waiters, holders: report.holders)
     }
     return result
   }

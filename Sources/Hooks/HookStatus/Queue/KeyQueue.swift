@@ -35,7 +35,9 @@ package struct KeyQueue: Sendable {
   }
 
   /// Those who wait in the store, followed by the other entries that wait. Namespaces take turns.
-  func waiters(for key: NamespacedKey, after stored: [Holder]) -> [Holder] {
+  ///
+  /// A Job whose Pod is among the `holders` does not wait, although it keeps places for its next Pods.
+  func waiters(for key: NamespacedKey, after stored: [Holder], holders: [Holder]) -> [Holder] {
     // The first entry has places in the store too, and a Job's places stand for its gated Pods.
     let placed = Set(stored.compactMap(\.podUID))
     var queued: [(rank: (Int, Int, Int, String), holder: Holder)] = []
@@ -48,7 +50,7 @@ package struct KeyQueue: Sendable {
         queued.append(((group, index, turn, namespace ?? ""), entry.holder))
       }
     }
-    var seen: Set<String> = []
+    var seen = Set(holders.compactMap { entries[$0.podUID ?? ""]?.ownerUID })
     return stored.filter { $0.podUID.map { seen.insert($0).inserted } ?? true }
       + queued.sorted { $0.rank < $1.rank }.map(\.holder)
   }

@@ -13,6 +13,18 @@ struct QueueRuleTests {
   // MARK: Order
 
   @Test(arguments: [nil, 1])
+  func statusDoesNotListARunningJobAsAWaiter(limit: Int?) async throws {
+    let cluster = try ModelCluster(limit: limit)
+    cluster.submit(ModelJob("first") { $0.completions = 3 }, ModelJob("next"))
+    try await cluster.run(within: 10) { !cluster.starts.isEmpty }
+    let record = try await cluster.hooks[0].read(cluster.time)
+    #expect(record.waiters.map(\.pod).contains("job/first"))
+    let waiters = cluster.hooks[0].state.queue[ModelCluster.key]
+      .waiters(for: ModelCluster.key, after: record.waiters, holders: record.holders)
+    #expect(waiters.map(\.pod) == ["job/next"])
+  }
+
+  @Test(arguments: [nil, 1])
   func jobsRunInOrderOfPriorityAndSubmission(limit: Int?) async throws {
     let cluster = try ModelCluster(limit: limit)
     cluster.submit("d", "c", "b")
@@ -47,7 +59,7 @@ struct QueueRuleTests {
     let stored = try await cluster.hooks[0].read(cluster.time)
     #expect(
       cluster.hooks[0].state.queue[ModelCluster.key].waiters(
-        for: ModelCluster.key, after: stored.waiters
+        for: ModelCluster.key, after: stored.waiters, holders: stored.holders
       ).map(\.podUID) == order)
     #expect(cluster.hooks[0].state.queue.waitingCount(in: "lab") == 2)
     #expect(
