@@ -25,7 +25,7 @@ package final class HookIdentity: Sendable {
   package let installerName: String
   /// With a number, the name of an init container that only makes the kubelet fetch an image and its
   /// variables.
-  package let preparerPrefix: String
+  package let prePullPrefix: String
   /// Where the sidecar and the supervised containers mount the grant volume.
   package let grantDirectory: String
   /// The supervisor's path in a supervised container.
@@ -112,7 +112,7 @@ package final class HookIdentity: Sendable {
     idleSinceAnnotation = prefix + "idle-since"
     containerName = variant.map { "\(sidecarName)-\($0)" } ?? sidecarName
     installerName = "\(guardName)-install" + (variant.map { "-\($0)" } ?? "")
-    preparerPrefix = "\(guardName)-prepare-" + (variant.map { "\($0)-" } ?? "")
+    prePullPrefix = "\(guardName)-prepare-" + (variant.map { "\($0)-" } ?? "")
     grantDirectory = Self.grantRoot + containerName
     supervisorPath = Self.supervisorPath(ofSidecar: containerName)
   }
@@ -192,8 +192,8 @@ package final class HookIdentity: Sendable {
     hooks.contains { name == $0.installerName || name.hasPrefix($0.installerName + "-") }
   }
 
-  /// Whether a container has the name of either hook's preparers, in any variant.
-  package static func isPreparerName(_ name: String) -> Bool {
-    hooks.contains { name.hasPrefix($0.preparerPrefix) }
+  /// Whether a container has the name of either hook's image pre-pull containers, in any variant.
+  package static func isPrePullName(_ name: String) -> Bool {
+    hooks.contains { name.hasPrefix($0.prePullPrefix) }
   }
 }

@@ -4,7 +4,7 @@ package import PodContract
 
 /// The authenticated client of the store API: a Pod that the hook has admitted.
 package struct AdmittedPod: Sendable, Hashable {
-  let reference: PodReference
+  let reference: ObjectReference
   /// The only key that the Pod may use.
   let key: NamespacedKey
   /// The longest TTL that it may request for a lock.
@@ -20,7 +20,7 @@ package struct AdmittedPod: Sendable, Hashable {
   ///   - reference: The Pod.
   ///   - key: The key that it was admitted with.
   ///   - expiration: The expiration that it was admitted with, in seconds, if that is known.
-  package init(_ reference: PodReference, key: NamespacedKey, expiration: Int? = nil) {
+  package init(_ reference: ObjectReference, key: NamespacedKey, expiration: Int? = nil) {
     self.reference = reference
     self.key = key
     let seconds = min(max(expiration ?? .max, 1), LeaseStoreConfiguration.maximumExpiration)

@@ -112,7 +112,7 @@ package final class SidecarTokens: TokenAuthority {
     guard user.namespace == settings.namespace, parts.count == 3,
       user.serviceAccount == account(for: parts[0])
     else { return nil }
-    let reference = PodReference(namespace: parts[0], name: parts[1], uid: parts[2])
+    let reference = ObjectReference(namespace: parts[0], name: parts[1], uid: parts[2])
     guard let pod = try await client.pod(reference) else {
       var gone = AdmittedPod(reference, key: .init(namespace: reference.namespace, key: ""))
       gone.isGone = true
@@ -173,7 +173,7 @@ package final class SidecarTokens: TokenAuthority {
 
   /// Limits the load that one Pod can cause at the API server.
   private func newToken(
-    for pod: PodReference, apiAudiences: [String], deadline: Duration
+    for pod: ObjectReference, apiAudiences: [String], deadline: Duration
   ) async -> ServiceAccountToken? {
     let now = time.now
     let recent = recentTokens.withLock { tokens -> ServiceAccountToken? in
@@ -192,7 +192,7 @@ package final class SidecarTokens: TokenAuthority {
   }
 
   private func issue(
-    for pod: PodReference, apiAudiences: [String]
+    for pod: ObjectReference, apiAudiences: [String]
   ) async throws(KubernetesError) -> ServiceAccountToken? {
     let audience = "\(settings.serverName)/\(pod.namespace)/\(pod.name)/\(pod.uid)"
     let token = try await client.requestToken(

@@ -69,10 +69,10 @@ package final class StoreAPIClient: NoticeReader {
   private static let reconnectInterval = Duration.seconds(2)
   /// A dead replica causes up to this many slow failures in a row, most of the time.
   private static let slowFailuresBeforeBackoff = 3
-  /// A longer maximum would make most waiters that back off miss a roll call.
+  /// A longer maximum would make most waiters that back off miss a liveness check.
   private static let backoff = Backoff(.seconds(2) ... .seconds(8), jitter: 0.5...1)
   /// How long a watch may be silent before its replica counts as dead. The waiter can then still
-  /// answer a roll call.
+  /// answer a liveness check.
   private static let silenceTimeout = StoreRequest.keepaliveInterval + .seconds(2)
 
   let time: any TimeSource

@@ -42,7 +42,7 @@ struct StoreAPIHandler: Sendable {
     guard let ticket = endpoint.witness?.verify(ticket: token) else {
       throw StoreAPIError(.unauthenticated, "a ticket of this replica is needed")
     }
-    let reference = PodReference(namespace: ticket.key.namespace, name: "", uid: ticket.podUID)
+    let reference = ObjectReference(namespace: ticket.key.namespace, name: "", uid: ticket.podUID)
     var pod = AdmittedPod(reference, key: ticket.key)
     pod.ticket = ticket
     return pod
@@ -110,7 +110,7 @@ struct StoreAPIHandler: Sendable {
       deadline: time.now + StoreRequest.minimumTimeout)
   }
 
-  /// Also removes the Pod from the wait queue, so that the next one need not wait for a roll call.
+  /// Also removes the Pod from the wait queue, so that the next one need not wait for a liveness check.
   private func refuse(
     _ operation: StoreOperation, _ request: StoreRequest, ofOverdue pod: AdmittedPod,
     _ deadline: Duration

@@ -155,7 +155,8 @@ package enum StoreEndpoint: Sendable {
 
   /// A Pod whose namespace no longer shares a limit keeps the permit that it has, which still counts.
   private func allows(
-    _ operation: StoreOperation, on key: NamespacedKey, from pod: PodReference, deadline: Duration
+    _ operation: StoreOperation, on key: NamespacedKey, from pod: ObjectReference,
+    deadline: Duration
   ) async throws(StoreError) -> Bool {
     if pod.namespace == key.namespace { return true }
     guard case .permits(let store as any SemaphoreStore, let limits) = self else { return false }

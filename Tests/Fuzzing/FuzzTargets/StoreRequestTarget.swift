@@ -13,9 +13,9 @@ enum StoreRequestTarget {
   private static let maximumRequests = 32
   private static let key = NamespacedKey(namespace: "demo", key: "k")
   private static let caller = AdmittedPod(
-    PodReference(namespace: "demo", name: "app-0", uid: "uid-0"), key: key)
+    ObjectReference(namespace: "demo", name: "app-0", uid: "uid-0"), key: key)
   private static let rival = AdmittedPod(
-    PodReference(namespace: "demo", name: "app-1", uid: "uid-1"), key: key)
+    ObjectReference(namespace: "demo", name: "app-1", uid: "uid-1"), key: key)
 
   private struct Call {
     let operation: StoreOperation

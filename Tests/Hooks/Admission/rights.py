@@ -236,7 +236,7 @@ class Tenants(RightsCase):
         # The controller learns of this only if it has read both the list and the event.
         self.force_delete(holder)
         self.wait_for_revocation(holder, "large")
-        self.assertEqual(self.hook.metric("reaper_watch_failures_total"), 0)
+        self.assertEqual(self.hook.metric("controller_watch_failures_total"), 0)
 
     def test_a_pod_that_floods_is_throttled_and_others_are_not(self):
         flooder, other = self.client(self.new_namespace()), self.client(self.new_namespace())

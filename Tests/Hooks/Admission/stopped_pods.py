@@ -11,10 +11,10 @@ from manifests import LOCK, hook_annotations, pod
 from testbed import SOAK
 
 # In seconds: the documented delay of the controller.
-REAPER_DELAY = 2
+RELEASE_DELAY = 2
 
 
-class Reaper(Case):
+class Releases(Case):
     """The tests for both stores. `is_stored` returns whether the store has a lock or a claim for a key."""
 
     def is_free(self, key):
@@ -31,7 +31,7 @@ class Reaper(Case):
         # The controller never learns of a Pod that came and went before its first list.
         hook = self.hooks[LOCK]
         found = self.create(pod(self.unique("holder"), hook_annotations(LOCK, key), **spec))
-        poll(lambda: hook.metric("reaper_pods"), "the controller watches Pods")
+        poll(lambda: hook.metric("controller_pods"), "the controller watches Pods")
         self.assertFalse(self.is_free(key))
         return found
 
@@ -40,7 +40,7 @@ class Reaper(Case):
         poll(lambda: not self.is_stored(key), f"the lock {key} is released")
         self.assertTrue(self.is_free(key))
         if SOAK:
-            self.assertLess(time.monotonic() - start, REAPER_DELAY)
+            self.assertLess(time.monotonic() - start, RELEASE_DELAY)
 
     def kill(self, running):
         """Kills all containers, including the sidecar, and reports that in the Pod's status."""
@@ -85,12 +85,12 @@ class Reaper(Case):
         self.assertNotIn("LockReleased", self.event_reasons(tidy))
 
 
-class StoppedWithRedis(Reaper, OverlayCase):
+class StoppedWithRedis(Releases, OverlayCase):
     def is_stored(self, key):
         return any(server("EXISTS", f"{self.namespace_a}/{key}") for server in self.hooks[LOCK].redis)
 
 
-class Stopped(Reaper, ChartCase):
+class Stopped(Releases, ChartCase):
     def is_stored(self, key):
         return any(lease["spec"].get("holderIdentity") for lease in self.cluster.leases(LOCK, self.namespace_a, key))
 

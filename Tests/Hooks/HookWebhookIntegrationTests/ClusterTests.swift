@@ -15,7 +15,7 @@ struct ClusterTests {
       let label = HookIdentity.exactlyOne(variant: nil).holderLabel
       let pod = try await cluster.create("app")
       try await client.setLabel(label, to: "true", of: pod)
-      let namesake = PodReference(namespace: pod.namespace, name: pod.name, uid: "earlier")
+      let namesake = ObjectReference(namespace: pod.namespace, name: pod.name, uid: "earlier")
       await #expect(throws: KubernetesError.self) {
         try await client.setLabel(label, to: nil, of: namesake)
       }
@@ -23,7 +23,7 @@ struct ClusterTests {
       try await client.setLabel(label, to: nil, of: pod)
       #expect(try await cluster.label(label, of: pod) == nil)
       try await client.setLabel(
-        label, to: nil, of: PodReference(namespace: pod.namespace, name: "gone", uid: "gone"))
+        label, to: nil, of: ObjectReference(namespace: pod.namespace, name: "gone", uid: "gone"))
     }
   }
 }

@@ -29,7 +29,7 @@ struct LabelCluster {
     }
   }
 
-  func create(_ name: String) async throws -> PodReference {
+  func create(_ name: String) async throws -> ObjectReference {
     var pod: JSONValue = ["apiVersion": "v1", "kind": "Pod"]
     pod["metadata"] = ["name": .string(name)]
     pod["spec"] = ["containers": [["name": "app", "image": "app:1"]]]
@@ -39,7 +39,7 @@ struct LabelCluster {
     return try KubernetesPod(JSONDocument(parsing: response).root).reference
   }
 
-  func label(_ name: String, of pod: PodReference) async throws -> String? {
+  func label(_ name: String, of pod: ObjectReference) async throws -> String? {
     let response = try await client.perform(.init(target: "\(Self.podsPath)/\(pod.name)"))
     return try JSONValue(parsing: response)["metadata"]?["labels"]?[name]?.string
   }

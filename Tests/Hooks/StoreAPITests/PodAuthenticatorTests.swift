@@ -32,7 +32,7 @@ import Testing
       guard token.hasPrefix("good"), !state.isRevoked else { return nil }
       let namespace = Self.namespace(of: token) ?? "demo"
       return AdmittedPod(
-        PodReference(namespace: namespace, name: "app-0", uid: "uid-0"),
+        ObjectReference(namespace: namespace, name: "app-0", uid: "uid-0"),
         key: NamespacedKey(namespace: namespace, key: "k"))
     }
   }

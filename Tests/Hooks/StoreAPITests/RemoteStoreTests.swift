@@ -37,7 +37,7 @@ import Testing
 
     func review(_ token: String) -> AdmittedPod? {
       guard valid.current.contains(token) else { return nil }
-      return AdmittedPod(PodReference(namespace: "demo", name: "app-0", uid: "uid-0"), key: key)
+      return AdmittedPod(ObjectReference(namespace: "demo", name: "app-0", uid: "uid-0"), key: key)
     }
 
     func namespace(of token: String) -> String? { nil }

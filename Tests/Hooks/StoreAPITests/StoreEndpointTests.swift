@@ -10,7 +10,7 @@ import Testing
 
 @Suite struct StoreEndpointTests {
   private static let pod = AdmittedPod(
-    PodReference(namespace: "demo", name: "app-0", uid: "uid-0"), key: request.key)
+    ObjectReference(namespace: "demo", name: "app-0", uid: "uid-0"), key: request.key)
   private static let holder = Holder(pod: "app-0", podUID: "uid-0", since: 1)
   /// Has every field, so that it is valid for every operation.
   private static let request = StoreRequest(
@@ -63,7 +63,8 @@ import Testing
   @Test(arguments: StoreOperation.allCases)
   func aKeyOfAnotherNamespaceMustBeShared(operation: StoreOperation) async throws {
     let key = Self.request.key
-    let guest = AdmittedPod(PodReference(namespace: "lab", name: "app-0", uid: "uid-0"), key: key)
+    let guest = AdmittedPod(
+      ObjectReference(namespace: "lab", name: "app-0", uid: "uid-0"), key: key)
     func isForbidden(at endpoint: StoreEndpoint) async -> Bool {
       do {
         _ = try await endpoint.respond(to: operation, Self.request, from: guest, deadline: .zero)

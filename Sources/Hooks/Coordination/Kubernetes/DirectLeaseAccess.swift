@@ -91,11 +91,11 @@ extension LeaseLockStore {
 
   /// The holder, if it may keep its lock without the store API's renewals, as the watch last showed
   /// it: it has tokens for the API server, or a witness. This sends no request.
-  package func directRenewer(of key: NamespacedKey) -> PodReference? {
+  package func directRenewer(of key: NamespacedKey) -> ObjectReference? {
     guard let owner = storage.cache[key]?.state.owner, let uid = owner.holder.podUID,
       owner.credentialIDs != nil || owner.witness != nil && owner.isRevoked != true
     else { return nil }
-    return PodReference(namespace: key.namespace, name: owner.holder.pod, uid: uid)
+    return ObjectReference(namespace: key.namespace, name: owner.holder.pod, uid: uid)
   }
 
   /// Ends the direct renewals and the promises of this Pod's lock. It stays until it expires.

@@ -21,8 +21,8 @@ package protocol LeaseState: KeyState {
   mutating func observeRelease(of tokenID: String, by credentialID: String)
   /// Drops everything that has expired, and returns whether the rest can be deleted.
   mutating func cleanUp(_ context: ChangeContext) -> Bool
-  /// Begins or ends the wait queue's roll call. Every change ends with this.
-  mutating func updateRollCall(_ context: ChangeContext)
+  /// Begins or ends the wait queue's liveness check. Every change ends with this.
+  mutating func updateLivenessCheck(_ context: ChangeContext)
   /// Whether a holder is late whose expiry an outage of the API server would postpone.
   func hasLateHeartbeat(now: Duration) -> Bool
   /// Whether nothing is free and the holders are those of `old`. The change is then worth less than
@@ -81,8 +81,8 @@ extension LockState: LeaseState {
     return isEmpty
   }
 
-  package mutating func updateRollCall(_ context: ChangeContext) {
-    waitQueue.updateRollCall(isFree: ownership(now: context.now) == nil, context)
+  package mutating func updateLivenessCheck(_ context: ChangeContext) {
+    waitQueue.updateLivenessCheck(isFree: ownership(now: context.now) == nil, context)
   }
 
   package func hasLateHeartbeat(now: Duration) -> Bool { false }
@@ -133,8 +133,8 @@ extension SemaphoreState: LeaseState {
     return inFlight.isEmpty && waitQueue.ids.isEmpty
   }
 
-  package mutating func updateRollCall(_ context: ChangeContext) {
-    waitQueue.updateRollCall(isFree: hasFreePermit(now: context.now), context)
+  package mutating func updateLivenessCheck(_ context: ChangeContext) {
+    waitQueue.updateLivenessCheck(isFree: hasFreePermit(now: context.now), context)
   }
 
   package func hasLateHeartbeat(now: Duration) -> Bool {

@@ -219,7 +219,7 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
     var state = entry?.state ?? State()
     let context = context
     let result = change(&state, context)
-    state.updateRollCall(context)
+    state.updateLivenessCheck(context)
     return (state, result)
   }
 
@@ -227,7 +227,7 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
     ChangeContext(
       now: time.now, unixMilliseconds: time.unixMilliseconds, version: cache.highestVersion,
       waiterLifetime: configuration.waiterLifetime,
-      rollCallTimeout: configuration.rollCallTimeout,
+      livenessCheckTimeout: configuration.livenessCheckTimeout,
       maximumWaiters: LeaseStoreConfiguration.maximumWaiters,
       maximumPermits: LeaseStoreConfiguration.maximumPermits,
       maximumTombstones: LeaseStoreConfiguration.maximumPermits,
@@ -285,7 +285,7 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
   }
 
   /// Also wakes the waiter when a holder expires, and then every second until nothing is free. So
-  /// waiters answer a roll call, although they do not poll.
+  /// waiters answer a liveness check, although they do not poll.
   package func watch(
     _ key: NamespacedKey, _ waiter: Waiter, onWakeup: @escaping @Sendable () -> Void
   ) async {

@@ -25,7 +25,7 @@ package struct LeaseStoreConfiguration: Sendable {
   /// How long a waiter stays queued without polling. Its entry is rewritten after a third of this.
   var waiterLifetime = Duration.seconds(360)
   /// The same while the lock or a permit is free. Dead waiters delay a handover by this long.
-  var rollCallTimeout = Duration.seconds(10)
+  var livenessCheckTimeout = Duration.seconds(10)
   /// How long a Lease must be unchanged and unused before it is deleted.
   package var idleTimeout = Duration.seconds(600)
   /// Whether the process is too short-lived to observe renewals. It then neither watches nor cleans

@@ -18,7 +18,7 @@ package struct QueueEntry: Sendable, Equatable {
 
   /// A Job or a Pod.
   package let kind: BuiltInKind
-  package let reference: PodReference
+  package let reference: ObjectReference
   package private(set) var key: NamespacedKey
   /// False for a Pod that was admitted with a key of its own namespace, which it then keeps.
   private let mayShare: Bool
@@ -85,7 +85,7 @@ package struct QueueEntry: Sendable, Equatable {
     else { return nil }
     func text(_ name: String) throws(JSONError) -> String { try metadata.field(name)?.string ?? "" }
     self.kind = kind
-    reference = PodReference(
+    reference = ObjectReference(
       namespace: try text("namespace"), name: try text("name"), uid: try text("uid"))
     self.key = NamespacedKey(namespace: reference.namespace, key: key)
     version = try text("resourceVersion")

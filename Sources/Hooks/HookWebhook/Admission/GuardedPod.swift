@@ -41,7 +41,7 @@ struct GuardedPod {
     guard let owner, (try? object.field("metadata", "labels", "pod-template-hash")) != nil else {
       return false
     }
-    let replicaSet = ControllerReference(owner, in: namespace)
+    let replicaSet = WorkloadReference(owner, in: namespace)
     return Set(others.filter { !$0.hasEnded }.compactMap(\.controller))
       .contains { $0 != replicaSet && $0.workload == replicaSet.workload }
   }

@@ -61,8 +61,7 @@ struct PodAdmission: Sendable {
   var resourcePolicies: @Sendable (_ namespace: String) -> [ResourcePolicy] = { _ in [] }
   /// Whether a controller's workload has Pods without the sidecar; `nil` without the controller. It throws
   /// if the API server does not tell in time.
-  var hasUnguardedPods:
-    (@Sendable (ControllerReference, _ deadline: Duration) async throws -> Bool)?
+  var hasUnguardedPods: (@Sendable (WorkloadReference, _ deadline: Duration) async throws -> Bool)?
   /// The clock of the deadlines.
   var time: any TimeSource = SystemTime()
 
@@ -74,7 +73,7 @@ struct PodAdmission: Sendable {
     let verdict = await decide(request, owner: &owner, deadline: deadline)
     // The queue looks after a Job that has given way.
     if !request.isDryRun, verdict.outcome != .requeued {
-      let reference = ControllerReference(owner ?? "", in: request.namespace)
+      let reference = WorkloadReference(owner ?? "", in: request.namespace)
       controller?.record(verdict.outcome, for: verdict.key, of: reference)
     }
     return verdict
@@ -161,7 +160,7 @@ struct PodAdmission: Sendable {
     async -> Bool
   {
     guard let owner = pod.owner, let hasUnguardedPods else { return false }
-    let controller = ControllerReference(owner, in: namespace)
+    let controller = WorkloadReference(owner, in: namespace)
     return (try? await hasUnguardedPods(controller, deadline - Self.storeReserve / 2)) ?? true
   }
 

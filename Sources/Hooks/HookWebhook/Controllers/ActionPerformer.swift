@@ -64,12 +64,12 @@ struct ActionPerformer: Sendable {
     case .evict(let pod, let isForced): try await evict(pod, isForced: isForced, key)
     case .orphan(let pod): try await client.orphan(pod)
     case .scaleDown(let revision):
-      try await ControllerClient(client).scaleDown(revision)
+      try await WorkloadClient(client).scaleDown(revision)
       logger.notice(
         "ended an old Pod for its successor",
         metadata: ["key": "\(key)", "replicaSet": "\(revision.reference.name)"])
     case .wake(let controller):
-      try await ControllerClient(client).wake(controller, at: time.unixMilliseconds)
+      try await WorkloadClient(client).wake(controller, at: time.unixMilliseconds)
       metrics.wakes.increment()
     case .forget(let controller, let seenAt):
       cache.updateSuspects(of: key) { $0.remove(controller, for: key, seenUntil: seenAt) }
@@ -105,7 +105,7 @@ struct ActionPerformer: Sendable {
   }
 
   private func release(
-    _ grant: KeyRecord.Grant, of pod: PodReference, _ cause: KeyAction.ReleaseCause,
+    _ grant: KeyRecord.Grant, of pod: ObjectReference, _ cause: KeyAction.ReleaseCause,
     _ key: NamespacedKey
   ) async throws {
     guard try await store.release(grant, of: key, deadline: deadline) else { return }
@@ -118,7 +118,7 @@ struct ActionPerformer: Sendable {
     events.report(.released, pod, key: key)
   }
 
-  private func evict(_ pod: PodReference, isForced: Bool, _ key: NamespacedKey) async throws {
+  private func evict(_ pod: ObjectReference, isForced: Bool, _ key: NamespacedKey) async throws {
     // The admission policy requires this label.
     try await perform(.setCondition(pod, .unreachable), key)
     try await client.markAsDisrupted(
@@ -157,7 +157,7 @@ struct ActionPerformer: Sendable {
     logger.warning(message, metadata: ["key": "\(key)", "name": "\(name)", "reason": "\(error)"])
   }
 
-  private static func metadata(_ key: NamespacedKey, _ pod: PodReference) -> Logger.Metadata {
+  private static func metadata(_ key: NamespacedKey, _ pod: ObjectReference) -> Logger.Metadata {
     ["key": "\(key)", "pod": "\(pod.name)"]
   }
 }

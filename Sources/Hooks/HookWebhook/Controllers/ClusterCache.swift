@@ -140,7 +140,7 @@ final class ClusterCache: Service {
   }
 
   /// The controllers that this replica has refused because nothing was free.
-  var refusedControllers: [ControllerReference] { state.withLock { $0.suspects.refused } }
+  var refusedControllers: [WorkloadReference] { state.withLock { $0.suspects.refused } }
 
   func run() async throws {
     try? await cancelWhenGracefulShutdown { [self] in

@@ -17,7 +17,7 @@ struct ClusterServices: Sendable {
   let issuer: String?
   let claimCollector: OrphanedClaimCollector
   /// Whether a controller's workload has Pods without the sidecar.
-  let hasUnguardedPods: @Sendable (ControllerReference, _ deadline: Duration) async throws -> Bool
+  let hasUnguardedPods: @Sendable (WorkloadReference, _ deadline: Duration) async throws -> Bool
   let cache: ClusterCache
   let controller: KeyController
   private let policies: [Informer<ResourcePolicy>]
@@ -62,7 +62,7 @@ struct ClusterServices: Sendable {
     hasUnguardedPods = { controller, deadline in
       try await share.run(for: controller.namespace, deadline: deadline) {
         try await time.withDeadline(deadline) {
-          try await ControllerClient(admissionClient)
+          try await WorkloadClient(admissionClient)
             .pods(ofWorkload: controller, lacking: identity.managedLabel).count > 0
         }
       }

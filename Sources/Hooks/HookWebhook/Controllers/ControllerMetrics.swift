@@ -22,27 +22,29 @@ struct ControllerMetrics: Sendable {
     }
   }
 
-  let leading = Gauge(label: "reaper_leading")
-  let pods = Gauge(label: "reaper_pods")
-  let watchFailures = Counter(label: "reaper_watch_failures_total")
-  let labelFailures = Counter(label: "reaper_label_failures_total")
-  let evicted = Counter(label: "reaper_evicted_total")
+  let leader = Gauge(label: "controller_leader")
+  let pods = Gauge(label: "controller_pods")
+  let watchFailures = Counter(label: "controller_watch_failures_total")
+  let labelFailures = Counter(label: "controller_label_failures_total")
+  let evicted = Counter(label: "controller_evicted_total")
   let wakes = Counter(label: "controller_wakes_total")
   let keys = KeyGauges()
   private let released = Dictionary(
     uniqueKeysWithValues: Cause.allCases.map {
-      ($0, Counter(label: "reaper_released_total", dimensions: [("cause", $0.rawValue)]))
+      ($0, Counter(label: "controller_released_total", dimensions: [("cause", $0.rawValue)]))
     })
 
   func released(_ cause: Cause) { released[cause]?.increment() }
 
   static let helpTexts = [
-    "reaper_leading": "1 while this replica is the controller's leader.",
-    "reaper_pods": "Pods with the sidecar that this replica tracks.",
-    "reaper_watch_failures_total": "Failed requests to list or watch Pods, Jobs and Nodes.",
-    "reaper_label_failures_total": "Failed requests to change a Pod's holder or condition label.",
-    "reaper_evicted_total": "Pods deleted from unreachable nodes after their locks had expired.",
-    "reaper_released_total":
+    "controller_leader": "1 while this replica is the controller's leader.",
+    "controller_pods": "Pods with the sidecar that this replica tracks.",
+    "controller_watch_failures_total": "Failed requests to list or watch Pods, Jobs and Nodes.",
+    "controller_label_failures_total":
+      "Failed requests to change a Pod's holder or condition label.",
+    "controller_evicted_total":
+      "Pods deleted from unreachable nodes after their locks had expired.",
+    "controller_released_total":
       "Locks and permits that the controller released before expiry, by cause.",
   ]
 }

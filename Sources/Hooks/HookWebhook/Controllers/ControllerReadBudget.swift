@@ -17,7 +17,7 @@ final class ControllerReadBudget: Sendable {
 
   private struct State {
     /// The large controllers.
-    var entries: [ControllerReference: Entry] = [:]
+    var entries: [WorkloadReference: Entry] = [:]
     /// When each namespace's earlier and reserved reads will be paid for.
     var paidAt: [String: Duration] = [:]
     var prunedAt = Duration.zero
@@ -34,7 +34,7 @@ final class ControllerReadBudget: Sendable {
   private let state = Mutex(State())
 
   /// Remembers the size of a controller that has been read or listed. That is 0 if it is gone.
-  func record(byteCount: Int, of controller: ControllerReference, now: Duration) {
+  func record(byteCount: Int, of controller: WorkloadReference, now: Duration) {
     state.withLock { state in
       let entry = Entry(
         byteCount: byteCount, usedAt: now, turnAt: state.entries[controller]?.turnAt)
@@ -48,7 +48,7 @@ final class ControllerReadBudget: Sendable {
 
   /// Returns whether a controller may be read now. If not, a later turn is reserved for it. A controller of
   /// unknown size may always be read.
-  func allowRead(of controller: ControllerReference, now: Duration) -> Bool {
+  func allowRead(of controller: WorkloadReference, now: Duration) -> Bool {
     state.withLock { state in
       guard let entry = state.entries[controller] else { return true }
       let turnAt = entry.turnAt ?? max(state.paidAt[controller.namespace] ?? now, now)

@@ -58,7 +58,7 @@ struct ControllerSearch: Sendable {
   }
 
   private func search(wakes: Bool) async throws(KubernetesError) {
-    try await ControllerClient(queries.client).list { controller in
+    try await WorkloadClient(queries.client).list { controller in
       guard case .lacksPods(let key, _?) = queries.state(of: controller) else { return }
       queries.controllerReads.record(
         byteCount: controller.byteCount, of: controller.reference, now: time.now)

@@ -4,7 +4,7 @@ import PodContract
 
 /// What the controller keeps about a Deployment whose Pod template has the guard.
 struct GuardedDeployment: Sendable, Equatable {
-  let reference: PodReference
+  let reference: ObjectReference
   /// The key in its own namespace.
   let key: NamespacedKey
   /// Whether it wants a Pod and has none.
@@ -15,8 +15,8 @@ struct GuardedDeployment: Sendable, Equatable {
   /// Changes with each step of a rollout.
   private let version: String
 
-  var controller: ControllerReference {
-    ControllerReference(kind: "Deployment", namespace: reference.namespace, name: reference.name)
+  var controller: WorkloadReference {
+    WorkloadReference(kind: "Deployment", namespace: reference.namespace, name: reference.name)
   }
 
   /// Returns nil unless the Deployment has opted in.
@@ -28,7 +28,7 @@ struct GuardedDeployment: Sendable, Equatable {
     func text(_ name: String) throws(JSONError) -> String {
       try object.field("metadata", name)?.string ?? ""
     }
-    reference = PodReference(
+    reference = ObjectReference(
       namespace: try text("namespace"), name: try text("name"), uid: try text("uid"))
     key = NamespacedKey(namespace: reference.namespace, key: name)
     version = try text("resourceVersion")

@@ -6,22 +6,22 @@ import PodContract
 /// Something that a ``KeyRule`` wants done. ``ActionPerformer`` does it.
 enum KeyAction: Sendable, Equatable {
   /// Frees a lock or permit, unless it has been bound to another UID since it was read.
-  case release(KeyRecord.Grant, of: PodReference, ReleaseCause)
+  case release(KeyRecord.Grant, of: ObjectReference, ReleaseCause)
   case post(Notice)
   /// Keeps a holder from renewing its lock at the API server, where it would not see its notice.
-  case revokeCredentials(PodReference)
-  case setHolderLabel(PodReference, isHolder: Bool)
-  case setCondition(PodReference, PodCondition?)
+  case revokeCredentials(ObjectReference)
+  case setHolderLabel(ObjectReference, isHolder: Bool)
+  case setCondition(ObjectReference, PodCondition?)
   /// Deletes a Pod of an unreachable node.
-  case evict(PodReference, isForced: Bool)
+  case evict(ObjectReference, isForced: Bool)
   /// Removes a terminating Pod from its ReplicaSet.
-  case orphan(PodReference)
+  case orphan(ObjectReference)
   /// Lowers the replicas of an older ReplicaSet by one, unless that has changed.
   case scaleDown(Rollout.Revision)
   /// Makes a controller try at once to create its Pods.
-  case wake(ControllerReference)
+  case wake(WorkloadReference)
   /// Stops following a controller, unless there has been news of it since `seenAt`.
-  case forget(ControllerReference, seenAt: Duration)
+  case forget(WorkloadReference, seenAt: Duration)
   /// Takes or renews a place in the store's wait queue.
   case join(Waiter, as: Holder)
   case leave(Waiter)
@@ -35,7 +35,7 @@ enum KeyAction: Sendable, Equatable {
   /// Makes the deadline of a suspended Job start over, unless the Job has changed.
   case clearStartTime(QueueEntry)
   /// Publishes a Kubernetes Event.
-  case report(PodReference, PodEventReporter.Kind)
+  case report(ObjectReference, PodEventReporter.Kind)
   /// Publishes an Event of the queue or a rollout. This fails while too many are pending.
   case publish(PodEvent)
   /// Replaces the key's series of a gauge.

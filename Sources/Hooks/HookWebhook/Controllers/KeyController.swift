@@ -28,7 +28,7 @@ struct KeyController: Service {
   ///   - key: Nil if the annotations are invalid.
   ///   - controller: Has an empty kind for a bare Pod.
   func record(
-    _ outcome: AdmissionOutcome, for key: NamespacedKey?, of controller: ControllerReference
+    _ outcome: AdmissionOutcome, for key: NamespacedKey?, of controller: WorkloadReference
   ) {
     let key = key ?? NamespacedKey(namespace: controller.namespace, key: "")
     cache.updateSuspects(of: key) {
@@ -39,7 +39,7 @@ struct KeyController: Service {
   func run() async throws {
     let reconciler = KeyReconciler(cache: cache, queries: queries, actions: actions, time: time)
     let search = ControllerSearch(queries: queries, cache: cache, time: time, logger: logger)
-    actions.metrics.leading.record(0)
+    actions.metrics.leader.record(0)
     try? await cancelWhenGracefulShutdown {
       try await withThrowingDiscardingTaskGroup { group in
         group.addTask { try await actions.events.recorder.run() }
@@ -58,8 +58,8 @@ struct KeyController: Service {
   }
 
   private func lead() async throws {
-    actions.metrics.leading.record(1)
-    defer { actions.metrics.leading.record(0) }
+    actions.metrics.leader.record(1)
+    defer { actions.metrics.leader.record(0) }
     var sweptAt = cache.gaps.current
     try await withThrowingDiscardingTaskGroup { group in
       group.addTask { try await cache.lead() }

@@ -13,13 +13,13 @@ struct KeyView: Sendable {
   enum Query: Error, Equatable {
     /// - Parameter allowsCached: Whether the answer may be a few seconds old.
     case record(allowsCached: Bool)
-    case isGone(PodReference)
-    case hasObsoleteCA(PodReference)
-    case unguardedPods(ControllerReference)
-    case controller(ControllerReference)
-    case rollout(ControllerReference)
-    case warning(PodReference, filter: String, since: Int)
-    case replicas(ControllerReference)
+    case isGone(ObjectReference)
+    case hasObsoleteCA(ObjectReference)
+    case unguardedPods(WorkloadReference)
+    case controller(WorkloadReference)
+    case rollout(WorkloadReference)
+    case warning(ObjectReference, filter: String, since: Int)
+    case replicas(WorkloadReference)
     case wasRefused
   }
 
@@ -47,13 +47,13 @@ struct KeyView: Sendable {
     var records: [Bool: KeyRecord?] = [:]
     /// When the oldest of those was requested.
     var readAt: Duration?
-    var isGone: [PodReference: Bool?] = [:]
-    var hasObsoleteCA: [PodReference: Bool?] = [:]
-    var unguardedPods: [ControllerReference: UnguardedPods?] = [:]
-    var controllers: [ControllerReference: ControllerState?] = [:]
-    var rollouts: [ControllerReference: Rollout?] = [:]
-    var warnings: [PodReference: String?] = [:]
-    var replicas: [ControllerReference: Int?] = [:]
+    var isGone: [ObjectReference: Bool?] = [:]
+    var hasObsoleteCA: [ObjectReference: Bool?] = [:]
+    var unguardedPods: [WorkloadReference: UnguardedPods?] = [:]
+    var controllers: [WorkloadReference: ControllerState?] = [:]
+    var rollouts: [WorkloadReference: Rollout?] = [:]
+    var warnings: [ObjectReference: String?] = [:]
+    var replicas: [WorkloadReference: Int?] = [:]
     var wasRefused: Bool??
     /// Whether a request to the API server has timed out. No further one is sent for this view, so that
     /// an outage does not hold up what needs only the store.
@@ -88,14 +88,14 @@ struct KeyView: Sendable {
   /// The suspended Jobs and gated Pods. Nil until they have been listed.
   var queue: KeyQueue?
   var lostHolders: [LostHolders.Loss] = []
-  var suspects: [ControllerReference: Suspect] = [:]
+  var suspects: [WorkloadReference: Suspect] = [:]
 
   /// Whether each change in the store leads to a new view. Otherwise rules must poll.
   var isStoreWatched = false
   /// Marks this installation's Pods, if other clusters can share the store.
   var issuer: String?
   /// The holder, if it can renew its lock in a Lease without the webhook.
-  var directRenewer: PodReference?
+  var directRenewer: ObjectReference?
   /// Whether ``DeferralRule`` has found the application running in an unguarded Pod.
   var isServedUnguarded = false
   /// The entries to which ``QueueRule`` has given their turn.
@@ -117,26 +117,26 @@ struct KeyView: Sendable {
   }
 
   /// Whether the API server confirms that a Pod does not exist.
-  func isGone(_ pod: PodReference) throws(Query) -> Bool? {
+  func isGone(_ pod: ObjectReference) throws(Query) -> Bool? {
     try require(answers.isGone[pod], .isGone(pod))
   }
 
   /// Whether a Pod's sidecar trusts none of the webhook's present CAs.
-  func hasObsoleteCA(_ pod: PodReference) throws(Query) -> Bool? {
+  func hasObsoleteCA(_ pod: ObjectReference) throws(Query) -> Bool? {
     try require(answers.hasObsoleteCA[pod], .hasObsoleteCA(pod))
   }
 
-  func unguardedPods(of controller: ControllerReference) throws(Query) -> UnguardedPods? {
+  func unguardedPods(of controller: WorkloadReference) throws(Query) -> UnguardedPods? {
     try require(answers.unguardedPods[controller], .unguardedPods(controller))
   }
 
   /// Nil also if ``ControllerReadBudget`` puts the request off.
-  func state(of controller: ControllerReference) throws(Query) -> ControllerState? {
+  func state(of controller: WorkloadReference) throws(Query) -> ControllerState? {
     try require(answers.controllers[controller], .controller(controller))
   }
 
   /// Nil also if the Deployment is gone.
-  func rollout(of deployment: ControllerReference) throws(Query) -> Rollout? {
+  func rollout(of deployment: WorkloadReference) throws(Query) -> Rollout? {
     try require(answers.rollouts[deployment], .rollout(deployment))
   }
 
@@ -153,13 +153,14 @@ struct KeyView: Sendable {
   /// The message of the last Warning Event about an object that matches a field selector, if any.
   ///
   /// - Parameter since: Earlier Events are left out. In Unix milliseconds.
-  func warning(about object: PodReference, filter: String, since: Int = 0) throws(Query) -> String?
+  func warning(about object: ObjectReference, filter: String, since: Int = 0) throws(Query)
+    -> String?
   {
     try require(answers.warnings[object], .warning(object, filter: filter, since: since))
   }
 
   /// How many Pods of this key a Deployment or a StatefulSet wants.
-  func replicas(of workload: ControllerReference) throws(Query) -> Int? {
+  func replicas(of workload: WorkloadReference) throws(Query) -> Int? {
     try require(answers.replicas[workload], .replicas(workload))
   }
 

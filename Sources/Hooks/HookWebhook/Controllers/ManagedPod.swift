@@ -40,7 +40,7 @@ struct ManagedPod: Sendable, Hashable {
   /// What the API server gives a Pod that sets no toleration for an unreachable node.
   private static let defaultTolerationSeconds = 300
 
-  let reference: PodReference
+  let reference: ObjectReference
   let node: String?
   private(set) var key: NamespacedKey
   /// Whether its sidecar asks for a key of another namespace.
@@ -59,7 +59,7 @@ struct ManagedPod: Sendable, Hashable {
   let isPermanent: Bool
   /// How long its kubelet may take to stop it after its deletion.
   let gracePeriod: Duration
-  let controller: ControllerReference?
+  let controller: WorkloadReference?
   let jobUID: String?
   let fencedRuns: [FencedRun]
   /// Whether a kubelet has reported its containers.
@@ -156,7 +156,7 @@ struct ManagedPod: Sendable, Hashable {
   var hasEnded: Bool { stage == .stopped || stage == .rejected }
 
   /// The Deployment or StatefulSet that would replace it.
-  var replacingWorkload: ControllerReference? {
+  var replacingWorkload: WorkloadReference? {
     (controller?.workload).flatMap { ["Deployment", "StatefulSet"].contains($0.kind) ? $0 : nil }
   }
 

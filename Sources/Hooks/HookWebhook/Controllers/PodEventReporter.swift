@@ -46,7 +46,7 @@ struct PodEventReporter: Sendable {
   /// A sentence that names a few holders in the reader's namespace, with a space before it. Empty if
   /// there are no holders.
   static func describe(
-    _ holders: [Holder], of key: NamespacedKey, to reader: PodReference
+    _ holders: [Holder], of key: NamespacedKey, to reader: ObjectReference
   ) -> String {
     if holders.isEmpty { return "" }
     let own = holders.filter { $0.namespace ?? key.namespace == reader.namespace }
@@ -62,7 +62,7 @@ struct PodEventReporter: Sendable {
     return shown.joined(separator: ", ") + more
   }
 
-  func report(_ kind: Kind, _ pod: PodReference, key: NamespacedKey) {
+  func report(_ kind: Kind, _ pod: ObjectReference, key: NamespacedKey) {
     let noun = resource.rawValue
     let name = Self.name(of: resource)
     let subject = "\(noun) for \(key)"

@@ -58,7 +58,7 @@ struct QueryResolver: Sendable {
     case .rollout(let deployment):
       let rollout = await attempt("a rollout", &view) {
         try await time.withDeadline(time.now + Self.listTimeout) {
-          try await ControllerClient(client).rollout(of: deployment, key: identity.guardedKey)
+          try await WorkloadClient(client).rollout(of: deployment, key: identity.guardedKey)
         }
       }
       view.answers.rollouts.updateValue(rollout ?? nil, forKey: deployment)
@@ -98,18 +98,18 @@ struct QueryResolver: Sendable {
 
   /// Returns nil if the controller is large, and its namespace has used up its budget.
   private func read<Answer>(
-    _ reference: ControllerReference, _ answer: (PodController?) -> Answer
+    _ reference: WorkloadReference, _ answer: (PodController?) -> Answer
   ) async throws -> Answer? {
     guard controllerReads.allowRead(of: reference, now: time.now) else { return nil }
-    let controller = try await ControllerClient(client).get(reference)
+    let controller = try await WorkloadClient(client).get(reference)
     controllerReads.record(byteCount: controller?.byteCount ?? 0, of: reference, now: time.now)
     return answer(controller)
   }
 
-  private func unguardedPods(of controller: ControllerReference) async throws
+  private func unguardedPods(of controller: WorkloadReference) async throws
     -> KeyView.UnguardedPods
   {
-    let (count, first) = try await ControllerClient(client)
+    let (count, first) = try await WorkloadClient(client)
       .pods(ofWorkload: controller, lacking: identity.managedLabel)
     var pods = KeyView.UnguardedPods(count: count, names: first.map(\.name))
     for reference in first where !pods.isServing {

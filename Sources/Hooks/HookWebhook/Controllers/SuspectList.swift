@@ -37,17 +37,17 @@ struct SuspectList: Sendable {
   private static let maximumPerNamespace = 2000
   private static let maximumWithoutWait = 200
 
-  private(set) var byKey: [NamespacedKey: [ControllerReference: Suspect]] = [:]
+  private(set) var byKey: [NamespacedKey: [WorkloadReference: Suspect]] = [:]
   private var countsByNamespace: [String: Int] = [:]
 
   /// The controllers that were refused because nothing was free.
-  var refused: [ControllerReference] {
+  var refused: [WorkloadReference] {
     byKey.values.joined().filter { $0.value.wait?.wantsKey == true }.map(\.key)
   }
 
   /// Takes note of an admission that was no dry run.
   mutating func record(
-    _ outcome: AdmissionOutcome, of controller: ControllerReference, for key: NamespacedKey,
+    _ outcome: AdmissionOutcome, of controller: WorkloadReference, for key: NamespacedKey,
     now: Duration
   ) {
     // Jobs come and go too fast to be read for nothing.
@@ -70,7 +70,7 @@ struct SuspectList: Sendable {
   /// - Parameter delay: The time that the controller needs to update its status. Nil if waking it would
   ///   not help.
   mutating func add(
-    _ controller: ControllerReference, for key: NamespacedKey, waitingFor delay: Duration? = nil,
+    _ controller: WorkloadReference, for key: NamespacedKey, waitingFor delay: Duration? = nil,
     isReported: Bool = true, now: Duration
   ) {
     let known = byKey[key]?[controller]
@@ -93,7 +93,7 @@ struct SuspectList: Sendable {
 
   /// Removes a suspect, unless there has been news of it after `seenUntil`.
   mutating func remove(
-    _ controller: ControllerReference, for key: NamespacedKey, seenUntil: Duration
+    _ controller: WorkloadReference, for key: NamespacedKey, seenUntil: Duration
   ) {
     guard let suspect = byKey[key]?[controller], suspect.seenAt <= seenUntil else { return }
     byKey[key]?[controller] = nil

@@ -10,7 +10,7 @@ final class KeyGauges: Sendable {
     case runningPods = "key_running_pods"
     case unguardedPods = "key_unguarded_pods"
     case guardOff = "key_guard_off"
-    case controllersLackingPods = "key_controllers_lacking_pods"
+    case workloadsMissingPods = "key_workloads_missing_pods"
     case waitingEntries = "key_waiting_entries"
     case oldestWait = "key_oldest_waiting_seconds"
   }

@@ -20,7 +20,7 @@ extension MetricCatalog {
     "locks_with_delayed_failover": "Locks whose holder and witness are both silent.",
     "controller_wakes_total": "Times that a controller was made to create its missing Pods again.",
     "key_running_pods": "Running applications of a key that a Pod, a Job or a Deployment wants.",
-    "key_controllers_lacking_pods":
+    "key_workloads_missing_pods":
       "Controllers that lack Pods, by their last admission's outcome.",
     "key_waiting_entries": "Jobs and Pods in the queue of a key that have not started yet.",
     "key_oldest_waiting_seconds": "Time since the oldest of those joined the queue.",

@@ -76,7 +76,8 @@ struct StoreAPIServices: Sendable {
             token: "startup-check", audience: serverName, timeout: $0 - time.now)
         }
         // Sidecars are authenticated by reading their Pods.
-        _ = try await client.pod(PodReference(namespace: namespace, name: "startup-check", uid: ""))
+        _ = try await client.pod(
+          ObjectReference(namespace: namespace, name: "startup-check", uid: ""))
       }, probeTokens: { await tokens.probe() },
       findAddress: {
         if let address = options.storeAddress { return address }

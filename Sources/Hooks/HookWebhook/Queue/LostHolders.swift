@@ -6,7 +6,7 @@ import PodContract
 struct LostHolders: Sendable {
   struct Loss: Sendable {
     let podUID: String
-    let workload: ControllerReference
+    let workload: WorkloadReference
     var expiresAt: Duration
   }
 

@@ -9,7 +9,7 @@ struct Replacements {
   private(set) var isPending = false
   /// How many permits are kept for successors, beyond those that the lost Pods still hold.
   private(set) var reservedCount = 0
-  private var replicas: [ControllerReference: (count: Int?, readAt: Duration)] = [:]
+  private var replicas: [WorkloadReference: (count: Int?, readAt: Duration)] = [:]
   /// The UIDs of the lost Pods that their workloads did not want replaced. A later scale-up does not go first.
   private var unwanted: Set<String> = []
 

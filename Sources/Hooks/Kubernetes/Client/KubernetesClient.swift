@@ -74,7 +74,7 @@ package final class KubernetesClient: Sendable {
   /// Returns the Pod with this UID, or nil if it does not exist.
   ///
   /// - Throws: `KubernetesError` if the request is refused or takes more than 5 seconds.
-  package func pod(_ pod: PodReference) async throws(KubernetesError) -> KubernetesPod? {
+  package func pod(_ pod: ObjectReference) async throws(KubernetesError) -> KubernetesPod? {
     let found = try await object(at: Self.path("pods", pod.name, in: pod.namespace))
       .map(KubernetesPod.init(decoding:))
     return found?.reference == pod ? found : nil
@@ -83,7 +83,7 @@ package final class KubernetesClient: Sendable {
   /// Deletes the Pod with this UID. Does nothing if it is gone, and fails if its name was reused.
   ///
   /// - Parameter isForced: Removes the Pod without waiting for its kubelet to confirm.
-  package func delete(_ pod: PodReference, isForced: Bool) async throws(KubernetesError) {
+  package func delete(_ pod: ObjectReference, isForced: Bool) async throws(KubernetesError) {
     var options: JSONValue = ["preconditions": ["uid": .string(pod.uid)]]
     if isForced { options["gracePeriodSeconds"] = 0 }
     try await change(
@@ -97,7 +97,7 @@ package final class KubernetesClient: Sendable {
   ///
   /// - Throws: `KubernetesError` if the patch is refused or takes more than 5 seconds.
   package func setLabel(
-    _ name: String, to value: String?, of pod: PodReference
+    _ name: String, to value: String?, of pod: ObjectReference
   ) async throws(KubernetesError) {
     let labels: JSONValue = [name: value.map(JSONValue.string) ?? .null]
     try await patchMetadata("labels", to: labels, of: pod)
@@ -106,12 +106,12 @@ package final class KubernetesClient: Sendable {
   /// Removes the owners of the Pod with this UID. No controller adopts a Pod that is being deleted.
   ///
   /// - Throws: `KubernetesError` if the patch is refused or takes more than 5 seconds.
-  package func orphan(_ pod: PodReference) async throws(KubernetesError) {
+  package func orphan(_ pod: ObjectReference) async throws(KubernetesError) {
     try await patchMetadata("ownerReferences", to: .null, of: pod)
   }
 
   private func patchMetadata(
-    _ field: String, to value: JSONValue, of pod: PodReference
+    _ field: String, to value: JSONValue, of pod: ObjectReference
   ) async throws(KubernetesError) {
     // The UID is immutable, so it acts as a precondition.
     let patch: JSONValue = ["metadata": ["uid": .string(pod.uid), field: value]]
@@ -130,7 +130,7 @@ package final class KubernetesClient: Sendable {
   ///   another `KubernetesError` if it is refused or takes more than 12 seconds. By default, an
   ///   admission webhook that hangs becomes a refusal after 10.
   package func merge(
-    _ patch: JSONValue, into kind: BuiltInKind, _ object: PodReference
+    _ patch: JSONValue, into kind: BuiltInKind, _ object: ObjectReference
   ) async throws(KubernetesError) {
     let path = kind.path(of: object.name, in: object.namespace)
     try await change(
@@ -146,7 +146,7 @@ package final class KubernetesClient: Sendable {
   ///
   /// - Throws: `KubernetesError` if the patch is refused or takes more than 5 seconds.
   package func markAsDisrupted(
-    _ pod: PodReference, reason: String, message: String
+    _ pod: ObjectReference, reason: String, message: String
   ) async throws(KubernetesError) {
     let condition: JSONValue = [
       "type": "DisruptionTarget", "status": "True", "reason": .string(reason),
@@ -200,7 +200,7 @@ package final class KubernetesClient: Sendable {
   ///   - since: Events with an earlier `lastTimestamp` are left out. In Unix milliseconds.
   /// - Throws: `KubernetesError` if the Events cannot be listed within 5 seconds.
   package func lastWarning(
-    about object: PodReference, filter: String, since: Int
+    about object: ObjectReference, filter: String, since: Int
   ) async throws(KubernetesError) -> String? {
     let selector = ObjectSelector(
       path: "/api/v1/namespaces/\(PercentEncoding.encode(object.namespace))/events", label: "",

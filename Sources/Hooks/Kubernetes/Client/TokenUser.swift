@@ -5,7 +5,7 @@ package struct TokenUser: Sendable, Hashable {
   package let namespace: String
   package let serviceAccount: String
   /// Nil if the token is not bound to a Pod.
-  package let pod: PodReference?
+  package let pod: ObjectReference?
 
   /// Reads the status of a TokenReview. Returns nil unless the token is a service account's, and is
   /// valid for `audience`.
@@ -22,7 +22,7 @@ package struct TokenUser: Sendable, Hashable {
       status["user"]?["extra"]?["authentication.kubernetes.io/\(name)"]?.array?.first?.string
     }
     if let podName = extra("pod-name"), let uid = extra("pod-uid") {
-      pod = PodReference(namespace: namespace, name: podName, uid: uid)
+      pod = ObjectReference(namespace: namespace, name: podName, uid: uid)
     } else {
       pod = nil
     }

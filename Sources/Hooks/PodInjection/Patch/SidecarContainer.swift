@@ -43,7 +43,7 @@ struct SidecarContainer {
     }
   }
 
-  /// Writes the installer. The supervisor must be in place before the preparers, and before ordinary
+  /// Writes the installer. The supervisor must be in place before the image pre-pull containers, and before ordinary
   /// containers, which start together.
   func writeInstaller(to writer: inout JSONWriter) {
     writer.object { container in
@@ -57,11 +57,11 @@ struct SidecarContainer {
   ///
   /// It has none of the original's mounts. The kubelet provides all volumes before the first container,
   /// and would create a directory for a `subPath` that a later init container is to write.
-  func preparer(_ number: Int, for original: ContainerPlan) throws(JSONError) -> JSONValue {
+  func prePullContainer(_ number: Int, for original: ContainerPlan) throws(JSONError) -> JSONValue {
     var resources = JSONWriter()
     resources.object(plan.resources.write)
-    var preparer: JSONValue = [
-      "name": .string("\(identity.preparerPrefix)\(number)"),
+    var prePull: JSONValue = [
+      "name": .string("\(identity.prePullPrefix)\(number)"),
       "image": .string(original.command.image),
       "command": [.string(identity.supervisorPath), "prepare"],
       "resources": try JSONValue(parsing: resources.bytes),
@@ -69,7 +69,7 @@ struct SidecarContainer {
     ]
     let node = original.container.node
     for name in ["imagePullPolicy", "securityContext", "envFrom"] {
-      if let value = try node.field(name) { preparer[name] = try JSONValue(value) }
+      if let value = try node.field(name) { prePull[name] = try JSONValue(value) }
     }
     var variables: [JSONValue] = []
     for variable in try node.field("env")?.elements ?? [] {
@@ -78,8 +78,8 @@ struct SidecarContainer {
         variables.append(try JSONValue(variable))
       }
     }
-    if !variables.isEmpty { preparer["env"] = .array(variables) }
-    return preparer
+    if !variables.isEmpty { prePull["env"] = .array(variables) }
+    return prePull
   }
 
   private func writeCommonFields(name: String, mounts: [JSONValue], to container: inout JSONWriter)

@@ -66,7 +66,7 @@ package struct SidecarInjection {
 
   /// All containers except this hook's own.
   private var others: [PodManifest.Container] { plan.containers.map(\.container) }
-  private var preparers: [PodManifest.Container] { pod.preparers(of: identity) }
+  private var prePullContainers: [PodManifest.Container] { pod.prePullContainers(of: identity) }
   private var volumes: SidecarVolumes { SidecarVolumes(identity: identity) }
 
   /// Returns the patch that gives the Pod a new sidecar, in place of any that it has. It also takes
@@ -89,7 +89,7 @@ package struct SidecarInjection {
     // Patch the other containers first, because inserting the sidecar can shift their indexes.
     try writeSurroundings(probePort: port, to: &patch)
     try place(sidecar, in: &patch)
-    try placePreparers(before: sidecar, in: &patch)
+    try placePrePullContainers(before: sidecar, in: &patch)
     // The webhook entry `fail-closed` refuses a Pod whose sidecar is recorded as the client's.
     for record in try pod.requestRecords(ofContainer: identity.containerName) ?? [] {
       patch.remove(record)
@@ -130,7 +130,7 @@ package struct SidecarInjection {
     for container in [existing] + pod.containers(named: identity.installerName) {
       try refit(container, in: &patch)
     }
-    for preparer in preparers { try refitResources(of: preparer, in: &patch) }
+    for prePull in prePullContainers { try refitResources(of: prePull, in: &patch) }
     let preStop = try existing.node.field("lifecycle", "preStop", "exec")?.strings("command") ?? []
     var stale = preStop.contains("terminating") == plan.announcesTermination ? [] : ["lifecycle"]
     if try !hasPlannedGate(existing, hasClaim: grant.hasClaim) { stale.append("startupProbe") }
@@ -174,7 +174,8 @@ package struct SidecarInjection {
     let needsInstaller = !template.usesNativeSidecar || !plan.prepared.isEmpty
     return sidecar.list == template.list
       && installers == (needsInstaller ? [.initContainers] : [])
-      && preparers.map { try? $0.node.field("image")?.string } == plan.prepared.map(\.command.image)
+      && prePullContainers.map { try? $0.node.field("image")?.string }
+        == plan.prepared.map(\.command.image)
       && Set(prerequisites) == Set(plan.prerequisiteDirectories)
   }
 
@@ -280,7 +281,8 @@ package struct SidecarInjection {
         Addition(name: identity.installerName, list: .initContainers, write: sidecar.writeInstaller)
       )
     }
-    var staleNames = Set([identity.containerName, identity.installerName] + preparers.map(\.name))
+    var staleNames = Set(
+      [identity.containerName, identity.installerName] + prePullContainers.map(\.name))
     for addition in additions {
       let old = pod.containers(named: addition.name)
       guard old.map(\.list) == [addition.list] else { continue }
@@ -305,14 +307,14 @@ package struct SidecarInjection {
     }
   }
 
-  /// Inserts the installer and the preparers directly before a native sidecar that has its place.
-  private func placePreparers(
+  /// Inserts the installer and the image pre-pull containers directly before a native sidecar that has its place.
+  private func placePrePullContainers(
     before sidecar: SidecarContainer, in patch: inout JSONPatch
   ) throws(JSONError) {
     if plan.prepared.isEmpty { return }
     let position = JSONPointer("spec", "initContainers", String(plan.earlierInitCount))
     for (number, original) in plan.prepared.enumerated().reversed() {
-      patch.add(position, try sidecar.preparer(number, for: original).write)
+      patch.add(position, try sidecar.prePullContainer(number, for: original).write)
     }
     patch.add(position, sidecar.writeInstaller)
   }

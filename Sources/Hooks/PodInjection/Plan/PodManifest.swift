@@ -35,10 +35,10 @@ package struct PodManifest {
       JSONPointer(tokens: ["spec", list.rawValue, String(index)] + path)
     }
 
-    /// Whether this is the installer or a preparer of either hook.
+    /// Whether this is the installer or an image pre-pull container of either hook.
     func isHookHelper() throws(JSONError) -> Bool {
       guard list == .initContainers else { return false }
-      if HookIdentity.isPreparerName(name) { return true }
+      if HookIdentity.isPrePullName(name) { return true }
       guard HookIdentity.isInstallerName(name) else { return false }
       return try node.strings("command").contains(SidecarContainer.supervisorProgram)
     }
@@ -107,11 +107,11 @@ package struct PodManifest {
   /// The containers called `name`. The API server rejects duplicates only after admission.
   func containers(named name: String) -> [Container] { containers.filter { $0.name == name } }
 
-  /// The preparers of one installation of a hook.
-  func preparers(of identity: HookIdentity) -> [Container] {
+  /// The image pre-pull containers of one installation of a hook.
+  func prePullContainers(of identity: HookIdentity) -> [Container] {
     containers.filter {
-      $0.name.hasPrefix(identity.preparerPrefix)
-        && $0.name.dropFirst(identity.preparerPrefix.count).allSatisfy(\.isNumber)
+      $0.name.hasPrefix(identity.prePullPrefix)
+        && $0.name.dropFirst(identity.prePullPrefix.count).allSatisfy(\.isNumber)
     }
   }
 

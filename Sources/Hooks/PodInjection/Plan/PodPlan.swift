@@ -23,7 +23,7 @@ package struct PodPlan {
   /// Whether the sidecar is ready only once the application has run for a second. A container without a
   /// readiness probe counts as ready while its supervisor waits, and until the kubelet has noticed a crash.
   var awaitsApplication = false
-  /// The containers that get a *preparer*: an init container with their image and their variables.
+  /// The containers that get an *image pre-pull container*: an init container with their image and their variables.
   var prepared: [ContainerPlan] = []
   /// How many of the other init containers come before the sidecar.
   var earlierInitCount = 0

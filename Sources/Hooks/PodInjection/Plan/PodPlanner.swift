@@ -81,7 +81,7 @@ package struct PodPlanner {
       && plan.containers.allSatisfy {
         try !$0.isSupervised || $0.container.node.field("readinessProbe") == nil
       }
-    if plan.isSuccessor, template.usesNativeSidecar { try planPreparers(&plan) }
+    if plan.isSuccessor, template.usesNativeSidecar { try planPrePullContainers(&plan) }
     plan.warnings +=
       try checkStaleDigests(plan) + capabilityWarnings(plan) + completionWarnings(plan)
     try planDNS(&plan)
@@ -93,7 +93,8 @@ package struct PodPlanner {
     let text = try pod.annotations?.field(identity.resolvedCommandsAnnotation)?.string
     let records = text.flatMap { ImageCommands.parse($0, allowsImage: true) } ?? [:]
     let own =
-      [identity.containerName, identity.installerName] + pod.preparers(of: identity).map(\.name)
+      [identity.containerName, identity.installerName]
+      + pod.prePullContainers(of: identity).map(\.name)
     return try pod.containers.filter { !own.contains($0.name) }.map {
       ContainerPlan(
         container: $0,
@@ -333,11 +334,11 @@ package struct PodPlanner {
   }
 
   /// The kubelet pulls an image only when it reaches its container. If the wait for the key would keep it
-  /// from some containers, preparers ahead of the sidecar take their place.
-  private func planPreparers(_ plan: inout PodPlan) throws {
+  /// from some containers, image pre-pull containers ahead of the sidecar take their place.
+  private func planPrePullContainers(_ plan: inout PodPlan) throws {
     let earlier = plan.containers.map(\.container).filter(precedesSidecar)
     plan.earlierInitCount = earlier.count
-    if earlier.contains(where: { HookIdentity.isPreparerName($0.name) }) { return }
+    if earlier.contains(where: { HookIdentity.isPrePullName($0.name) }) { return }
     let later = try plan.containers.filter {
       try !precedesSidecar($0.container) && !$0.container.isHookSidecar
         && !$0.container.isHookHelper() && !InjectedContainers.contains($0.container.name)

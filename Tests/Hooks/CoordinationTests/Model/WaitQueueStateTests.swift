@@ -6,7 +6,7 @@ import Testing
   private func context(at seconds: Int) -> ChangeContext {
     var context = ChangeContext(now: .seconds(seconds))
     context.waiterLifetime = .seconds(360)
-    context.rollCallTimeout = .seconds(10)
+    context.livenessCheckTimeout = .seconds(10)
     return context
   }
 
@@ -21,11 +21,11 @@ import Testing
   }
 
   @Test(arguments: [9, 10])
-  func aWaiterThatMissedTheRollCallDoesNotReturnWhenItEnds(end: Int) {
+  func aWaiterThatMissedTheLivenessCheckDoesNotReturnWhenItEnds(end: Int) {
     var queue = WaitQueueState()
     _ = queue.join(Waiter(id: "dead"), Holder(pod: "dead", since: 0), context(at: 0))
-    queue.updateRollCall(isFree: true, context(at: 0))
-    queue.updateRollCall(isFree: false, context(at: end))
+    queue.updateLivenessCheck(isFree: true, context(at: 0))
+    queue.updateLivenessCheck(isFree: false, context(at: end))
     #expect(queue.waitingPods(now: .seconds(11)).count == (end < 10 ? 1 : 0))
   }
 }

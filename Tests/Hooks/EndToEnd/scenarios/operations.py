@@ -58,7 +58,7 @@ def semaphore_commands(case):
 
 
 @scenario()
-def reaper(case):
+def deleted_pods_claim(case):
     """A Pod that no scheduler looks at has no sidecar, and its claim would last for two minutes."""
     case.create("unscheduled", annotations=lock(policy="deny"), schedulerName="none")
     case.start_standby("standby")

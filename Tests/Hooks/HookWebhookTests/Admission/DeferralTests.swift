@@ -57,7 +57,7 @@ struct DeferralTests {
     ("Job/shard-1", "Job/shard-2", false),
   ])
   func revisionsShareAWorkload(left: String, right: String, isSame: Bool) {
-    let workloads = Set([left, right].map { ControllerReference($0, in: "demo").workload })
+    let workloads = Set([left, right].map { WorkloadReference($0, in: "demo").workload })
     #expect((workloads.count == 1) == isSame)
   }
 }

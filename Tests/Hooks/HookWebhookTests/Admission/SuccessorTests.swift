@@ -64,7 +64,7 @@ struct SuccessorTests {
       try await fixture(usesNativeSidecar: false).admit(unanswered).verdict.outcome == .granted)
   }
 
-  @Test func eachContainerThatTheWaitHoldsBackGetsAPreparer() async throws {
+  @Test func eachContainerThatTheWaitHoldsBackGetsAPrePullContainer() async throws {
     let hook: JSONValue = ["postStart": ["exec": ["command": ["true"]]]]
     let cases: [(JSONValue, [String])] = [
       (successor(["startupProbe": Self.startupProbe]), ["app"]),
@@ -81,13 +81,14 @@ struct SuccessorTests {
     for (original, names) in cases {
       let fixture = try fixture()
       let pod = try await fixture.admit(original).pod
-      let preparers = names.indices.map { "exactly-one-pod-prepare-\($0)" }
+      let prePullContainers = names.indices.map { "exactly-one-pod-prepare-\($0)" }
       #expect(
         pod.names(of: "initContainers")
-          == ["exactly-one-pod-install"] + preparers + ["exactly-one-pod-sidecar"]
+          == ["exactly-one-pod-install"] + prePullContainers + ["exactly-one-pod-sidecar"]
           + original.names(of: "initContainers"))
       #expect(
-        preparers.map { pod.container($0)?["image"] } == names.map { pod.container($0)?["image"] })
+        prePullContainers.map { pod.container($0)?["image"] }
+          == names.map { pod.container($0)?["image"] })
       // A Pod that is restored without a predecessor needs none.
       let restored = try await AdmissionFixture().admit(pod).pod
       #expect(
@@ -98,7 +99,7 @@ struct SuccessorTests {
 
   /// The kubelet runs the init containers in order, up to the first that waits for the lock.
   @Test(arguments: [true, false])
-  func aPodIsPreparedOnlyOnceAllPreparersHaveEnded(hasStartupProbe: Bool) async throws {
+  func aPodIsPreparedOnlyOnceAllPrePullContainersHaveEnded(hasStartupProbe: Bool) async throws {
     let original = successor(
       hasStartupProbe ? ["startupProbe": Self.startupProbe] : [:],
       spec: ["initContainers": [Pods.container("migrate")]])
@@ -119,7 +120,7 @@ struct SuccessorTests {
     }
   }
 
-  @Test func aPreparerNeedsTheSecretsOfItsContainerButNoneOfItsMounts() async throws {
+  @Test func aPrePullContainerNeedsTheSecretsOfItsContainerButNoneOfItsMounts() async throws {
     let secret: JSONValue = [
       "name": "A", "valueFrom": ["secretKeyRef": ["name": "s", "key": "a"]],
     ]
@@ -131,15 +132,15 @@ struct SuccessorTests {
         "volumeMounts": [["name": "v", "mountPath": "/etc/a", "subPath": "a"]],
       ])
     ).pod
-    let preparer = try #require(pod.container("exactly-one-pod-prepare-0"))
-    #expect(preparer["command"]?.words == [Pods.grantDirectory + "/pod-supervisor", "prepare"])
-    #expect(preparer["env"] == [secret])
-    #expect(preparer["envFrom"] == source)
-    #expect(preparer["securityContext"] == ["runAsNonRoot": true])
-    #expect(preparer["volumeMounts"] == [Pods.grantMount])
+    let prePull = try #require(pod.container("exactly-one-pod-prepare-0"))
+    #expect(prePull["command"]?.words == [Pods.grantDirectory + "/pod-supervisor", "prepare"])
+    #expect(prePull["env"] == [secret])
+    #expect(prePull["envFrom"] == source)
+    #expect(prePull["securityContext"] == ["runAsNonRoot": true])
+    #expect(prePull["volumeMounts"] == [Pods.grantMount])
   }
 
-  @Test func withTwoHooksOnlyTheFirstSidecarKeepsPreparers() async throws {
+  @Test func withTwoHooksOnlyTheFirstSidecarKeepsPrePullContainers() async throws {
     var pod = successor(["startupProbe": Self.startupProbe])
     for member in Pods.pod(variant: "v")["metadata"]?["annotations"]?.object?.members ?? [] {
       pod["metadata"]?["annotations"]?[member.key] = member.value

@@ -9,9 +9,9 @@ import Testing
   private let budget = ControllerReadBudget()
 
   private func job(_ name: String, in namespace: String = "a", byteCount: Int)
-    -> ControllerReference
+    -> WorkloadReference
   {
-    let job = ControllerReference(kind: "Job", namespace: namespace, name: name)
+    let job = WorkloadReference(kind: "Job", namespace: namespace, name: name)
     budget.record(byteCount: byteCount, of: job, now: .zero)
     return job
   }

@@ -27,7 +27,7 @@ import Testing
   /// A higher number means a newer Pod.
   private static func replica(_ number: Int, on node: String?, isReady: Bool = true) -> PodReplica {
     PodReplica(
-      reference: PodReference(namespace: "hook", name: "hook-\(number)", uid: "\(number)"),
+      reference: ObjectReference(namespace: "hook", name: "hook-\(number)", uid: "\(number)"),
       node: node,
       isReady: isReady, createdAt: String(100_000 + number), fit: NodeFit(spec: [:]))
   }

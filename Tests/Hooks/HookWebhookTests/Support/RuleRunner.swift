@@ -118,7 +118,7 @@ extension ManagedPod {
         isReady: holds || isStandbyReady, isLabeled: holds && isStandbyReady,
         isBeingDeleted: isBeingDeleted
       ) { pod in
-        if let owner = owner.map({ ControllerReference($0, in: "demo") }) {
+        if let owner = owner.map({ WorkloadReference($0, in: "demo") }) {
           pod["metadata"]?["ownerReferences"] = [
             ["kind": .string(owner.kind), "name": .string(owner.name), "controller": true]
           ]

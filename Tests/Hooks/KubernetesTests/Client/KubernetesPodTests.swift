@@ -20,7 +20,7 @@ struct KubernetesPodTests {
              {"name":"old","containerID":"containerd://1","state":{"waiting":{}}},
              {"name":"odd"}]}
           """))
-    #expect(pod.reference == PodReference(namespace: "shop", name: "a", uid: "uid-a"))
+    #expect(pod.reference == ObjectReference(namespace: "shop", name: "a", uid: "uid-a"))
     #expect(pod.node == "n1")
     #expect(pod.phase == .running)
     #expect(pod.reason == "Evicted")

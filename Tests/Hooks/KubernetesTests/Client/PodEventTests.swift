@@ -8,7 +8,7 @@ import Testing
 @Suite("Kubernetes: reported events")
 struct PodEventTests {
   private let event = PodEvent(
-    PodReference(namespace: "shop", name: "a", uid: "uid-a"), reason: "LockLost", action: "Lose",
+    ObjectReference(namespace: "shop", name: "a", uid: "uid-a"), reason: "LockLost", action: "Lose",
     severity: .warning, note: "The lock shop/x is lost.")
 
   @Test("Repeats are counted and reported at intervals")
@@ -31,7 +31,7 @@ struct PodEventTests {
       for _ in 0..<2000 { events.report(event) }
       events.report(
         PodEvent(
-          PodReference(namespace: "other", name: "b", uid: "uid-b"), reason: "LockLost",
+          ObjectReference(namespace: "other", name: "b", uid: "uid-b"), reason: "LockLost",
           action: "Lose", severity: .warning, note: "The lock other/x is lost."))
       let requests = try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask { try await events.run() }

@@ -6,7 +6,7 @@ import Testing
 
 @Suite("Kubernetes: requests")
 struct RequestTests {
-  private let pod = PodReference(namespace: "shop", name: "a", uid: "uid-a")
+  private let pod = ObjectReference(namespace: "shop", name: "a", uid: "uid-a")
 
   @Test("A token is read again for each request")
   func token() async throws {

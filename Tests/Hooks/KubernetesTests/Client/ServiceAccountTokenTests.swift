@@ -71,7 +71,7 @@ import Testing
     ]
     let user = TokenUser(reviewStatus: status, audience: "hook")
     #expect(user?.serviceAccount == "default")
-    #expect(user?.pod == PodReference(namespace: "demo", name: "app-0", uid: "uid-0"))
+    #expect(user?.pod == ObjectReference(namespace: "demo", name: "app-0", uid: "uid-0"))
     var variants = [JSONValue](repeating: status, count: 5)
     variants[0]["authenticated"] = false
     variants[1]["audiences"] = nil

@@ -63,11 +63,11 @@ groups:
       - alert: AtLeastSemaphoreNothingRuns
         expr: |
           max by (namespace, key) (label_replace(
-            ((key_running_pods or key_controllers_lacking_pods) and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
+            ((key_running_pods or key_workloads_missing_pods) and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
             unless on (exported_namespace, key) (key_running_pods > 0 and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"}),
             "namespace", "$1", "exported_namespace", "(.*)"
           ))
-          and on () (reaper_leading == 1 and on (instance) process_ready == 1 and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
+          and on () (controller_leader == 1 and on (instance) process_ready == 1 and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
           unless on () ALERTS{alertname="AtLeastSemaphoreWebhookUnreachable"}
         for: 5m
         labels:
@@ -83,11 +83,11 @@ groups:
         # If nothing runs for the key, AtLeastSemaphoreNothingRuns fires instead.
         expr: |
           max by (namespace, key) (label_replace(
-            (key_controllers_lacking_pods{outcome!~"taken|exhausted|granted|waiting|reinvoked"} and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
+            (key_workloads_missing_pods{outcome!~"taken|exhausted|granted|waiting|reinvoked"} and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
             and on (exported_namespace, key) (key_running_pods > 0 and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"}),
             "namespace", "$1", "exported_namespace", "(.*)"
           ))
-          and on () (reaper_leading == 1 and on (instance) process_ready == 1 and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
+          and on () (controller_leader == 1 and on (instance) process_ready == 1 and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
           unless on () ALERTS{alertname="AtLeastSemaphoreWebhookUnreachable"}
         for: 5m
         labels:
@@ -106,7 +106,7 @@ groups:
             key_oldest_waiting_seconds > 3600 and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"},
             "namespace", "$1", "exported_namespace", "(.*)"
           ))
-          and on () (reaper_leading == 1 and on (instance) process_ready == 1 and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
+          and on () (controller_leader == 1 and on (instance) process_ready == 1 and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
           unless on () ALERTS{alertname="AtLeastSemaphoreWebhookUnreachable"}
         for: 5m
         labels:
@@ -159,7 +159,7 @@ groups:
             unless
             sum by (namespace, pod) (increase(lock_store_duration_seconds_count[5m]) and on (instance) permit_held) > 0
           )
-          and on () (reaper_leading == 1 and on (instance) process_ready == 1 and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
+          and on () (controller_leader == 1 and on (instance) process_ready == 1 and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
           unless on () ALERTS{alertname="AtLeastSemaphoreWebhookUnreachable"}
           unless on () (increase(lock_store_errors_total{node="leases"}[5m]) > 0 and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
         for: 2m
@@ -202,13 +202,13 @@ groups:
             cert-manager, run: kubectl -n {{ $labels.namespace }} describe certificate
           runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#the-webhooks-certificate-is-about-to-expire
 
-      - alert: AtLeastSemaphoreReaperAway
+      - alert: AtLeastSemaphoreControllerDown
         # No replica is the leader, or the leader cannot reach the API server.
         expr: |
           (
-            max by (namespace) (reaper_leading and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"}) == 0
+            max by (namespace) (controller_leader and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"}) == 0
             or
-            sum by (namespace) (increase(reaper_watch_failures_total[3m]) and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"}) > 0
+            sum by (namespace) (increase(controller_watch_failures_total[3m]) and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"}) > 0
           )
           unless on (namespace) ALERTS{alertname="AtLeastSemaphoreStoreAway"}
         for: 10m
@@ -223,7 +223,7 @@ groups:
 
       - alert: AtLeastSemaphoreHolderLabelFailing
         expr: |
-          sum by (namespace) (increase(reaper_label_failures_total[2m]) and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"}) > 0
+          sum by (namespace) (increase(controller_label_failures_total[2m]) and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"}) > 0
         for: 3m
         labels:
           severity: critical

@@ -85,7 +85,7 @@ tests:
         values: 1x30
       - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x30
-      - series: reaper_leading{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+      - series: controller_leader{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x30
       - series: permit_held{namespace="shop",pod="renderer-1",instance="10.0.0.1:65530"}
         values: 1x30
@@ -188,7 +188,7 @@ tests:
         values: 1x10 stale
       - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x10 stale
-      - series: reaper_leading{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+      - series: controller_leader{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x10 stale
       - series: permit_held{namespace="shop",pod="writer-1",instance="10.0.0.1:65530"}
         values: 1x40
@@ -210,11 +210,11 @@ tests:
         values: 1x40
       - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x10 0x30
-      - series: reaper_leading{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+      - series: controller_leader{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x40
       - series: lock_store_errors_total{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",node="store"}
         values: 0x10 0+12x30
-      - series: key_controllers_lacking_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="ledger",outcome="store_unavailable"}
+      - series: key_workloads_missing_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="ledger",outcome="store_unavailable"}
         values: _x10 1x30
       - series: permit_held{namespace="shop",pod="writer-1",instance="10.0.0.1:65530"}
         values: 1x40
@@ -236,11 +236,11 @@ tests:
         values: 1x40
       - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x40
-      - series: reaper_leading{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+      - series: controller_leader{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x40
       - series: admissions_total{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",outcome="granted",allowed="true"}
         values: 0+1x20 20x20
-      - series: key_controllers_lacking_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="ledger",outcome="not_called"}
+      - series: key_workloads_missing_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="ledger",outcome="not_called"}
         values: _x21 1x19
       - series: apiserver_admission_webhook_rejection_count{name="fail-closed.at-least-semaphore-pod-hook.kaidotio.github.io"}
         values: 0+1x40
@@ -307,19 +307,19 @@ tests:
         values: 1x20
       - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x20
-      - series: reaper_leading{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+      - series: controller_leader{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x20
       - series: key_running_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="failover"}
         values: 1x10 0x2 1x7
       - series: key_running_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="replicas"}
         values: 1x20
-      - series: key_controllers_lacking_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="replicas",outcome="exhausted"}
+      - series: key_workloads_missing_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="replicas",outcome="exhausted"}
         values: 1x20
-      - series: key_controllers_lacking_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="refused",outcome="cannot_fence"}
+      - series: key_workloads_missing_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="refused",outcome="cannot_fence"}
         values: 1x20
       - series: key_running_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="update"}
         values: 1x20
-      - series: key_controllers_lacking_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="update",outcome="cannot_fence"}
+      - series: key_workloads_missing_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="update",outcome="cannot_fence"}
         values: 1x20
       - series: key_running_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="crash"}
         values: 0x20
@@ -349,25 +349,25 @@ tests:
         values: 1x60
       - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x60
-      - series: reaper_leading{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+      - series: controller_leader{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x10 0x50
       - series: hippocampus_build_info{namespace="hippocampus",pod="ours-2",instance="10.2.0.2:8080",component="at-least-semaphore-pod-hook",version="v1"}
         values: 1x60
       - series: process_ready{namespace="hippocampus",pod="ours-2",instance="10.2.0.2:8080"}
         values: 1x60
-      - series: reaper_leading{namespace="hippocampus",pod="ours-2",instance="10.2.0.2:8080"}
+      - series: controller_leader{namespace="hippocampus",pod="ours-2",instance="10.2.0.2:8080"}
         values: 0x12 1x17 0x30
       - series: hippocampus_build_info{namespace="hippocampus",pod="other-1",instance="10.2.0.3:8080",component="another",version="v1"}
         values: 1x60
-      - series: reaper_leading{namespace="hippocampus",pod="other-1",instance="10.2.0.3:8080"}
+      - series: controller_leader{namespace="hippocampus",pod="other-1",instance="10.2.0.3:8080"}
         values: 1x60
     promql_expr_test:
-      - expr: ALERTS{alertname="AtLeastSemaphoreReaperAway",alertstate="firing"}
+      - expr: ALERTS{alertname="AtLeastSemaphoreControllerDown",alertstate="firing"}
         eval_time: 38m
-      - expr: ALERTS{alertname="AtLeastSemaphoreReaperAway"}
+      - expr: ALERTS{alertname="AtLeastSemaphoreControllerDown"}
         eval_time: 45m
         exp_samples:
-          - labels: ALERTS{alertname="AtLeastSemaphoreReaperAway",alertstate="firing",namespace="hippocampus",severity="warning"}
+          - labels: ALERTS{alertname="AtLeastSemaphoreControllerDown",alertstate="firing",namespace="hippocampus",severity="warning"}
             value: 1
 
   - name: the API server does not answer the one that looks after Pods
@@ -377,17 +377,17 @@ tests:
         values: 1x60
       - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x60
-      - series: reaper_leading{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+      - series: controller_leader{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x60
-      - series: reaper_watch_failures_total{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+      - series: controller_watch_failures_total{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 0x10 2x20 2+1x30
     promql_expr_test:
-      - expr: ALERTS{alertname="AtLeastSemaphoreReaperAway"}
+      - expr: ALERTS{alertname="AtLeastSemaphoreControllerDown"}
         eval_time: 30m
-      - expr: ALERTS{alertname="AtLeastSemaphoreReaperAway"}
+      - expr: ALERTS{alertname="AtLeastSemaphoreControllerDown"}
         eval_time: 55m
         exp_samples:
-          - labels: ALERTS{alertname="AtLeastSemaphoreReaperAway",alertstate="firing",namespace="hippocampus",severity="warning"}
+          - labels: ALERTS{alertname="AtLeastSemaphoreControllerDown",alertstate="firing",namespace="hippocampus",severity="warning"}
             value: 1
 
   - name: one label update fails, and later all do
@@ -397,7 +397,7 @@ tests:
         values: 1x40
       - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x40
-      - series: reaper_label_failures_total{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+      - series: controller_label_failures_total{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 0x5 1x15 1+60x20
     promql_expr_test:
       - expr: count_over_time(ALERTS{alertstate="firing"}[20m])
@@ -433,7 +433,7 @@ tests:
         values: 1x80
       - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x80
-      - series: reaper_leading{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+      - series: controller_leader{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x80
       - series: key_oldest_waiting_seconds{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="moving"}
         values: 0+60x40 600+60x39

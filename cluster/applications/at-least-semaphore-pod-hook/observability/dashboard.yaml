@@ -10,7 +10,7 @@ rows:
         unit: short
         queries:
           "nothing runs: {{exported_namespace}}/{{key}}": count by (exported_namespace, key) (key_running_pods{namespace=~"$namespace"} == 0 and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
-          "{{outcome}}: {{exported_namespace}}/{{key}}": max by (exported_namespace, key, outcome) (key_controllers_lacking_pods{namespace=~"$namespace"} and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
+          "{{outcome}}: {{exported_namespace}}/{{key}}": max by (exported_namespace, key, outcome) (key_workloads_missing_pods{namespace=~"$namespace"} and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
           "no sidecar: {{exported_namespace}}/{{key}}": max by (exported_namespace, key) (key_unguarded_pods{namespace=~"$namespace"} and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
           "guard off: {{exported_namespace}}/{{key}}": max by (exported_namespace, key) (key_guard_off{namespace=~"$namespace"} and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
       - title: Queue length
@@ -85,10 +85,10 @@ rows:
         about: Permits that their sidecar could not release, by cause.
         unit: short
         queries:
-          "{{cause}}": sum by (cause) (increase(reaper_released_total{namespace=~"$namespace"}[$__rate_interval]) and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
+          "{{cause}}": sum by (cause) (increase(controller_released_total{namespace=~"$namespace"}[$__rate_interval]) and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
       - title: Cleanup leader
         about: Webhook replicas that lead the cleanup, which should be one, and failed watches of the API server.
         unit: short
         queries:
-          webhooks: sum(reaper_leading{namespace=~"$namespace"} and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
-          failures: sum(increase(reaper_watch_failures_total{namespace=~"$namespace"}[$__rate_interval]) and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
+          webhooks: sum(controller_leader{namespace=~"$namespace"} and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
+          failures: sum(increase(controller_watch_failures_total{namespace=~"$namespace"}[$__rate_interval]) and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})

@@ -85,11 +85,11 @@ groups:
       - alert: ExactlyOneNothingRuns
         expr: |
           max by (namespace, key) (label_replace(
-            ((key_running_pods or key_controllers_lacking_pods) and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
+            ((key_running_pods or key_workloads_missing_pods) and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
             unless on (exported_namespace, key) (key_running_pods > 0 and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}),
             "namespace", "$1", "exported_namespace", "(.*)"
           ))
-          and on () (reaper_leading == 1 and on (instance) process_ready == 1 and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
+          and on () (controller_leader == 1 and on (instance) process_ready == 1 and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
           unless on () ALERTS{alertname="ExactlyOneWebhookUnreachable"}
         for: 5m
         labels:
@@ -105,11 +105,11 @@ groups:
         # If nothing runs for the key, ExactlyOneNothingRuns fires instead.
         expr: |
           max by (namespace, key) (label_replace(
-            (key_controllers_lacking_pods{outcome!~"taken|exhausted|granted|waiting|reinvoked"} and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
+            (key_workloads_missing_pods{outcome!~"taken|exhausted|granted|waiting|reinvoked"} and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
             and on (exported_namespace, key) (key_running_pods > 0 and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}),
             "namespace", "$1", "exported_namespace", "(.*)"
           ))
-          and on () (reaper_leading == 1 and on (instance) process_ready == 1 and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
+          and on () (controller_leader == 1 and on (instance) process_ready == 1 and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
           unless on () ALERTS{alertname="ExactlyOneWebhookUnreachable"}
         for: 5m
         labels:
@@ -128,7 +128,7 @@ groups:
             key_oldest_waiting_seconds > 3600 and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"},
             "namespace", "$1", "exported_namespace", "(.*)"
           ))
-          and on () (reaper_leading == 1 and on (instance) process_ready == 1 and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
+          and on () (controller_leader == 1 and on (instance) process_ready == 1 and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
           unless on () ALERTS{alertname="ExactlyOneWebhookUnreachable"}
         for: 5m
         labels:
@@ -183,7 +183,7 @@ groups:
             unless
             sum by (namespace, pod) (increase(lock_renewed_total[5m])) > 0
           )
-          and on () (reaper_leading == 1 and on (instance) process_ready == 1 and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
+          and on () (controller_leader == 1 and on (instance) process_ready == 1 and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
           unless on () ALERTS{alertname="ExactlyOneWebhookUnreachable"}
           unless on () (increase(lock_store_errors_total{node="leases"}[5m]) > 0 and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
         for: 2m
@@ -243,13 +243,13 @@ groups:
             applications. The webhook's log says which policy or right is missing.
           runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#holders-cannot-renew-or-release-without-the-webhook
 
-      - alert: ExactlyOneReaperAway
+      - alert: ExactlyOneControllerDown
         # No replica is the leader, or the leader cannot reach the API server.
         expr: |
           (
-            max by (namespace) (reaper_leading and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}) == 0
+            max by (namespace) (controller_leader and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}) == 0
             or
-            sum by (namespace) (increase(reaper_watch_failures_total[3m]) and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}) > 0
+            sum by (namespace) (increase(controller_watch_failures_total[3m]) and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}) > 0
           )
           unless on (namespace) ALERTS{alertname="ExactlyOneStoreAway"}
         for: 10m
@@ -264,7 +264,7 @@ groups:
 
       - alert: ExactlyOneHolderLabelFailing
         expr: |
-          sum by (namespace) (increase(reaper_label_failures_total[2m]) and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}) > 0
+          sum by (namespace) (increase(controller_label_failures_total[2m]) and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}) > 0
         for: 3m
         labels:
           severity: critical
@@ -308,7 +308,7 @@ groups:
       - alert: ExactlyOneLocksWithoutWitness
         expr: |
           count by (namespace) (lock_witnessed == 0 and on (instance) lock_held == 1)
-          and on () (reaper_leading == 1 and on (instance) process_ready == 1 and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
+          and on () (controller_leader == 1 and on (instance) process_ready == 1 and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
           unless on () ALERTS{alertname="ExactlyOneWebhookUnreachable"}
         for: 15m
         labels:

@@ -108,7 +108,7 @@ tests:
         values: 1x30
       - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x30
-      - series: reaper_leading{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+      - series: controller_leader{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x30
       - series: lock_held{namespace="shop",pod="writer-1",instance="10.0.0.1:65531"}
         values: 1x10 0x20
@@ -187,7 +187,7 @@ tests:
         values: 1x20
       - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x20
-      - series: reaper_leading{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+      - series: controller_leader{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x20
       - series: lock_held{namespace="shop",pod="writer-1",instance="10.0.0.1:65531"}
         values: 1x20
@@ -238,7 +238,7 @@ tests:
         values: 1x10 stale
       - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x10 stale
-      - series: reaper_leading{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+      - series: controller_leader{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x10 stale
       - series: lock_held{namespace="shop",pod="writer-1",instance="10.0.0.1:65531"}
         values: 1x40
@@ -262,14 +262,14 @@ tests:
         values: 1x40
       - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x10 0x30
-      - series: reaper_leading{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+      - series: controller_leader{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x40
       - series: lock_store_errors_total{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",node="store"}
         values: 0x10 0+12x30
       # The replica restarts in the outage, and cannot check its policy then.
       - series: sidecar_tokens_available{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x12 0x28
-      - series: key_controllers_lacking_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="ledger",outcome="store_unavailable"}
+      - series: key_workloads_missing_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="ledger",outcome="store_unavailable"}
         values: _x10 1x30
       - series: lock_held{namespace="shop",pod="writer-1",instance="10.0.0.1:65531"}
         values: 1x40
@@ -293,11 +293,11 @@ tests:
         values: 1x40
       - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x40
-      - series: reaper_leading{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+      - series: controller_leader{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x40
       - series: admissions_total{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",outcome="granted",allowed="true"}
         values: 0+1x20 20x20
-      - series: key_controllers_lacking_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="ledger",outcome="not_called"}
+      - series: key_workloads_missing_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="ledger",outcome="not_called"}
         values: _x21 1x19
       - series: apiserver_admission_webhook_rejection_count{name="fail-closed.exactly-one-pod-hook.kaidotio.github.io"}
         values: 0+1x40
@@ -364,19 +364,19 @@ tests:
         values: 1x20
       - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x20
-      - series: reaper_leading{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+      - series: controller_leader{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x20
       - series: key_running_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="failover"}
         values: 1x10 0x2 1x7
       - series: key_running_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="replicas"}
         values: 1x20
-      - series: key_controllers_lacking_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="replicas",outcome="taken"}
+      - series: key_workloads_missing_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="replicas",outcome="taken"}
         values: 1x20
-      - series: key_controllers_lacking_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="refused",outcome="cannot_fence"}
+      - series: key_workloads_missing_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="refused",outcome="cannot_fence"}
         values: 1x20
       - series: key_running_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="update"}
         values: 1x20
-      - series: key_controllers_lacking_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="update",outcome="cannot_fence"}
+      - series: key_workloads_missing_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="update",outcome="cannot_fence"}
         values: 1x20
       - series: key_running_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="crash"}
         values: 0x20
@@ -406,25 +406,25 @@ tests:
         values: 1x60
       - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x60
-      - series: reaper_leading{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+      - series: controller_leader{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x10 0x50
       - series: hippocampus_build_info{namespace="hippocampus",pod="ours-2",instance="10.2.0.2:8080",component="exactly-one-pod-hook",version="v1"}
         values: 1x60
       - series: process_ready{namespace="hippocampus",pod="ours-2",instance="10.2.0.2:8080"}
         values: 1x60
-      - series: reaper_leading{namespace="hippocampus",pod="ours-2",instance="10.2.0.2:8080"}
+      - series: controller_leader{namespace="hippocampus",pod="ours-2",instance="10.2.0.2:8080"}
         values: 0x12 1x17 0x30
       - series: hippocampus_build_info{namespace="hippocampus",pod="other-1",instance="10.2.0.3:8080",component="another",version="v1"}
         values: 1x60
-      - series: reaper_leading{namespace="hippocampus",pod="other-1",instance="10.2.0.3:8080"}
+      - series: controller_leader{namespace="hippocampus",pod="other-1",instance="10.2.0.3:8080"}
         values: 1x60
     promql_expr_test:
-      - expr: ALERTS{alertname="ExactlyOneReaperAway",alertstate="firing"}
+      - expr: ALERTS{alertname="ExactlyOneControllerDown",alertstate="firing"}
         eval_time: 38m
-      - expr: ALERTS{alertname="ExactlyOneReaperAway"}
+      - expr: ALERTS{alertname="ExactlyOneControllerDown"}
         eval_time: 45m
         exp_samples:
-          - labels: ALERTS{alertname="ExactlyOneReaperAway",alertstate="firing",namespace="hippocampus",severity="warning"}
+          - labels: ALERTS{alertname="ExactlyOneControllerDown",alertstate="firing",namespace="hippocampus",severity="warning"}
             value: 1
 
   - name: the API server does not answer the one that looks after Pods
@@ -434,17 +434,17 @@ tests:
         values: 1x60
       - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x60
-      - series: reaper_leading{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+      - series: controller_leader{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x60
-      - series: reaper_watch_failures_total{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+      - series: controller_watch_failures_total{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 0x10 2x20 2+1x30
     promql_expr_test:
-      - expr: ALERTS{alertname="ExactlyOneReaperAway"}
+      - expr: ALERTS{alertname="ExactlyOneControllerDown"}
         eval_time: 30m
-      - expr: ALERTS{alertname="ExactlyOneReaperAway"}
+      - expr: ALERTS{alertname="ExactlyOneControllerDown"}
         eval_time: 55m
         exp_samples:
-          - labels: ALERTS{alertname="ExactlyOneReaperAway",alertstate="firing",namespace="hippocampus",severity="warning"}
+          - labels: ALERTS{alertname="ExactlyOneControllerDown",alertstate="firing",namespace="hippocampus",severity="warning"}
             value: 1
 
   - name: the policy for renewals arrives after the webhook, and is removed later
@@ -472,7 +472,7 @@ tests:
         values: 1x40
       - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x40
-      - series: reaper_label_failures_total{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+      - series: controller_label_failures_total{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 0x5 1x15 1+60x20
     promql_expr_test:
       - expr: count_over_time(ALERTS{alertstate="firing"}[20m])
@@ -526,7 +526,7 @@ tests:
         values: 1x30
       - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x30
-      - series: reaper_leading{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+      - series: controller_leader{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x30
       - series: lock_held{namespace="team-a",pod="holder",instance="10.3.0.1:65531"}
         values: 1x30
@@ -552,7 +552,7 @@ tests:
         values: 1x80
       - series: process_ready{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x80
-      - series: reaper_leading{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+      - series: controller_leader{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
         values: 1x80
       - series: key_oldest_waiting_seconds{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="moving"}
         values: 0+60x40 600+60x39

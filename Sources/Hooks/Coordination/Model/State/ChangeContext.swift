@@ -10,7 +10,7 @@ package struct ChangeContext: Sendable {
   var waiterLifetime = Waiter.lifetime
   /// How long such an entry lives while something is free, if the storage must save writes. Entries
   /// are then rewritten only after a third of their lifetime.
-  var rollCallTimeout: Duration?
+  var livenessCheckTimeout: Duration?
   var maximumWaiters = Int.max
   var maximumPermits = Int.max
   /// The number of reclaimed permits that a semaphore remembers.

@@ -1,7 +1,7 @@
 /// The FIFO queue of Pods that wait for one lock or semaphore, as part of its ``KeyState``.
 ///
 /// A waiter is dropped unless it renews its entry by joining again in time. Where writes are
-/// expensive, entries live long. A *roll call* then finds dead waiters when they begin to matter:
+/// expensive, entries live long. A *liveness check* then finds dead waiters when they begin to matter:
 /// while something is free, every entry must be renewed within a short timeout.
 struct WaitQueueState: Sendable, Equatable, Codable {
   private struct Entry: Sendable, Equatable, Codable {
@@ -12,10 +12,15 @@ struct WaitQueueState: Sendable, Equatable, Codable {
     var renewal: Renewal
   }
 
+  private enum CodingKeys: String, CodingKey {
+    case entries
+    case livenessCheck = "rollCall"
+  }
+
   /// In arrival order.
   private var entries: [Entry] = []
-  /// When the roll call began, and its timeout.
-  private var rollCall: Renewal?
+  /// When the liveness check began, and its timeout.
+  private var livenessCheck: Renewal?
 
   /// The IDs of all entries, whether or not they have expired.
   var ids: [String] { entries.map(\.id) }
@@ -32,9 +37,9 @@ struct WaitQueueState: Sendable, Equatable, Codable {
     entries.removeAll { $0.id == waiter.id && waiter.arrival ?? .max < $0.arrival }
     let renewal = Renewal(ttl: context.waiterLifetime, context)
     if let index = entries.firstIndex(where: { $0.id == waiter.id }) {
-      let lifetime = rollCall?.ttl ?? context.waiterLifetime
+      let lifetime = livenessCheck?.ttl ?? context.waiterLifetime
       let isDue = expiry(of: entries[index]) - context.now <= lifetime * 2 / 3
-      if isDue || context.rollCallTimeout == nil { entries[index].renewal = renewal }
+      if isDue || context.livenessCheckTimeout == nil { entries[index].renewal = renewal }
       return QueuePosition(ahead: index, arrival: entries[index].arrival)
     }
     let arrival = waiter.arrival ?? min(entries.last?.arrival ?? 0, .max - 1) + 1
@@ -53,21 +58,21 @@ struct WaitQueueState: Sendable, Equatable, Codable {
 
   mutating func removeExpired(now: Duration) { entries = entries.filter { expiry(of: $0) > now } }
 
-  /// Begins or ends the roll call.
+  /// Begins or ends the liveness check.
   ///
   /// - Parameter isFree: Whether the first waiter could acquire now.
-  mutating func updateRollCall(isFree: Bool, _ context: ChangeContext) {
-    // An entry that has missed the roll call must not return when that ends.
-    if rollCall != nil, !isFree { removeExpired(now: context.now) }
-    guard isFree, !entries.isEmpty, let timeout = context.rollCallTimeout else {
-      return rollCall = nil
+  mutating func updateLivenessCheck(isFree: Bool, _ context: ChangeContext) {
+    // An entry that has missed the liveness check must not return when that ends.
+    if livenessCheck != nil, !isFree { removeExpired(now: context.now) }
+    guard isFree, !entries.isEmpty, let timeout = context.livenessCheckTimeout else {
+      return livenessCheck = nil
     }
-    if rollCall == nil { rollCall = Renewal(ttl: timeout, context) }
+    if livenessCheck == nil { livenessCheck = Renewal(ttl: timeout, context) }
   }
 
   private func expiry(of entry: Entry) -> Duration {
-    guard let rollCall else { return entry.renewal.expiresAt }
-    let lastSeen = max(entry.renewal.at.observedAt, rollCall.at.observedAt)
-    return min(entry.renewal.expiresAt, lastSeen + rollCall.ttl)
+    guard let livenessCheck else { return entry.renewal.expiresAt }
+    let lastSeen = max(entry.renewal.at.observedAt, livenessCheck.at.observedAt)
+    return min(entry.renewal.expiresAt, lastSeen + livenessCheck.ttl)
   }
 }

@@ -100,7 +100,7 @@ struct WorkloadAdmission: Sendable {
     guard key == oldKey else { return .departure }
     guard check.kind == .deployment, !DeploymentStrategy.hasRolledOut(old) else { return nil }
     // The guard may have been added while the Deployment was paused, or the webhook was down.
-    let deployment = ControllerReference(
+    let deployment = WorkloadReference(
       kind: "Deployment", namespace: request.namespace, name: request.name)
     let hasUnguardedPods = try? await pods.hasUnguardedPods?(
       deployment, (pods.time.now + deadline) / 2)

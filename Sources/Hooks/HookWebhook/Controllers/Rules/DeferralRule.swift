@@ -22,7 +22,7 @@ struct DeferralRule: KeyRule {
   /// Limits the time for which the key's other rules wait.
   private static let workloadsPerDecision = 4
 
-  private var workloads: [ControllerReference?: Progress] = [:]
+  private var workloads: [WorkloadReference?: Progress] = [:]
   /// The UIDs of Pods that may have lost the condition although the watch does not show it yet.
   private var chosen: Set<String> = []
 
@@ -56,7 +56,7 @@ struct DeferralRule: KeyRule {
   }
 
   private mutating func advance(
-    _ waiting: [ManagedPod], of workload: ControllerReference?, _ progress: inout Progress,
+    _ waiting: [ManagedPod], of workload: WorkloadReference?, _ progress: inout Progress,
     _ view: KeyView
   ) throws(KeyView.Query) -> [KeyAction] {
     var unguarded = KeyView.UnguardedPods()

@@ -25,8 +25,8 @@ struct EvictionRule: KeyRule {
   /// When each Pod was last evicted or orphaned, by UID.
   private var triedAt: [String: Duration] = [:]
   /// The controller of the last such Pod.
-  private var lastOwner: ControllerReference?
-  private var wakes: [ControllerReference: Duration] = [:]
+  private var lastOwner: WorkloadReference?
+  private var wakes: [WorkloadReference: Duration] = [:]
 
   mutating func decide(_ view: KeyView) throws(KeyView.Query) -> Decision {
     var decision = Decision()

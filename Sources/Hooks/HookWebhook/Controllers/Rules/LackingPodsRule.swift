@@ -17,7 +17,7 @@ struct LackingPodsRule: KeyRule {
   private static let controllersPerDecision = 8
   private static let backlogDelay = Duration.milliseconds(500)
 
-  private var progress: [ControllerReference: Progress] = [:]
+  private var progress: [WorkloadReference: Progress] = [:]
 
   mutating func decide(_ view: KeyView) throws(KeyView.Query) -> Decision {
     var decision = Decision()
@@ -52,7 +52,7 @@ struct LackingPodsRule: KeyRule {
       }
       counts[.init(key, outcome: suspect.outcome?.rawValue ?? "not_called"), default: 0] += 1
     }
-    decision.actions.append(.export(.controllersLackingPods, counts))
+    decision.actions.append(.export(.workloadsMissingPods, counts))
     return decision
   }
 }

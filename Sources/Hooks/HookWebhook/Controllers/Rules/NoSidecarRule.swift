@@ -30,7 +30,7 @@ struct NoSidecarRule: KeyRule {
 
 /// A Pod that has the hook's annotations but no sidecar.
 struct PodWithoutSidecar: Sendable {
-  let reference: PodReference
+  let reference: ObjectReference
   let key: NamespacedKey
   /// Whether a restart would not guard it either.
   let isExempt: Bool

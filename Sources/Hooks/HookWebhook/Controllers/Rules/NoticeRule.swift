@@ -10,7 +10,7 @@ import PodContract
 struct NoticeRule: KeyRule {
   /// A Pod that the watch does not have, but that may still run.
   private struct MissingPod {
-    let reference: PodReference
+    let reference: ObjectReference
     /// Nil if only the store knows the Pod.
     var node: String?
     /// A forced deletion says not to wait for the grace period.
@@ -91,7 +91,7 @@ struct NoticeRule: KeyRule {
         (1...253).contains(holder.pod.utf8.count), uid.utf8.count <= 64,
         missing.count < Self.maximumUnseenPods
       else { continue }
-      let reference = PodReference(namespace: view.key.namespace, name: holder.pod, uid: uid)
+      let reference = ObjectReference(namespace: view.key.namespace, name: holder.pod, uid: uid)
       missing[uid] = MissingPod(reference: reference, overdueAt: view.now)
     }
     searchAt = view.now + Notice.interval
@@ -144,7 +144,7 @@ struct NoticeRule: KeyRule {
     return actions
   }
 
-  private static func stop(_ pod: PodReference, _ view: KeyView) -> [KeyAction] {
+  private static func stop(_ pod: ObjectReference, _ view: KeyView) -> [KeyAction] {
     let notice = KeyAction.post(Notice(.overdue, key: view.key, podUID: pod.uid))
     return view.directRenewer?.uid == pod.uid ? [notice, .revokeCredentials(pod)] : [notice]
   }

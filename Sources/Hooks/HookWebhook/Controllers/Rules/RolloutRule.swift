@@ -126,7 +126,7 @@ struct RolloutRule: KeyRule {
         successors.contains { $0.reference.uid == waiter.podUID }
       })
     else { return .wait }
-    // A sidecar that has ended during an outage is still in the wait queue, until a roll call finds that out.
+    // A sidecar that has ended during an outage is still in the wait queue, until a liveness check finds that out.
     let pods = Dictionary(view.pods.map { ($0.reference.uid, $0) }) { $1 }
     let hasRival = record.waiters[..<position].contains { waiter in
       // The queue lets a successor go first.

@@ -27,7 +27,7 @@ struct WakeRule: KeyRule {
   /// Limits the time for which the key's other rules wait.
   private static let controllersPerDecision = 32
 
-  private var progress: [ControllerReference: Progress] = [:]
+  private var progress: [WorkloadReference: Progress] = [:]
   private var dueAt = Duration.zero
   private var noticeAt = Duration.zero
 
@@ -60,12 +60,12 @@ struct WakeRule: KeyRule {
   }
 
   /// A controller can be created again under the same name. Bare Pods have none.
-  private func canWake(_ controller: ControllerReference, _ wait: Suspect.Wait) -> Bool {
+  private func canWake(_ controller: WorkloadReference, _ wait: Suspect.Wait) -> Bool {
     !controller.kind.isEmpty && progress[controller]?.unknownAt.map { $0 < wait.renewedAt } ?? true
   }
 
   private mutating func visit(
-    _ controller: ControllerReference, _ wait: Suspect.Wait, isFree: Bool, _ view: KeyView
+    _ controller: WorkloadReference, _ wait: Suspect.Wait, isFree: Bool, _ view: KeyView
   ) throws(KeyView.Query) -> [KeyAction] {
     var next = progress[controller] ?? Progress()
     defer { progress[controller] = next }

@@ -6,7 +6,7 @@ package struct PodEvent: Sendable, Hashable {
     case warning = "Warning"
   }
 
-  package let pod: PodReference
+  package let pod: ObjectReference
   /// The kind of the object that `pod` names.
   package let kind: BuiltInKind
   /// A machine-readable reason in UpperCamelCase.
@@ -19,7 +19,7 @@ package struct PodEvent: Sendable, Hashable {
 
   /// Creates an Event. The recorder truncates `note` to 1,024 bytes.
   package init(
-    _ pod: PodReference, kind: BuiltInKind = .pod, reason: String, action: String,
+    _ pod: ObjectReference, kind: BuiltInKind = .pod, reason: String, action: String,
     severity: Severity = .normal, note: String
   ) {
     self.kind = kind

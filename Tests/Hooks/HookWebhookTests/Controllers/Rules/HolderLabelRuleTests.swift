@@ -77,7 +77,7 @@ import Testing
   }
 
   @Test func aRemovalThatFailsHoldsBackWhatFollows() {
-    let pod = PodReference(namespace: "demo", name: "a", uid: "a")
+    let pod = ObjectReference(namespace: "demo", name: "a", uid: "a")
     #expect(KeyAction.setHolderLabel(pod, isHolder: false).isPrerequisite)
   }
 

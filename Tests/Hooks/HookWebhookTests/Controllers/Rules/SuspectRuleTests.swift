@@ -12,8 +12,8 @@ import Testing
   private static let full = KeyRecord(held: ["holder"])
   private static let free = KeyRecord(held: [])
 
-  private func controller(_ name: String) -> ControllerReference {
-    ControllerReference("ReplicaSet/\(name)", in: "demo")
+  private func controller(_ name: String) -> WorkloadReference {
+    WorkloadReference("ReplicaSet/\(name)", in: "demo")
   }
 
   private func makeRunner<Rule>(

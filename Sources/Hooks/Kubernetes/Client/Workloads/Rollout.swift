@@ -5,7 +5,7 @@ import JSON
 package struct Rollout: Sendable, Equatable {
   /// One ReplicaSet.
   package struct Revision: Sendable, Equatable {
-    package let reference: PodReference
+    package let reference: ObjectReference
     /// Its `resourceVersion`.
     let version: String
     /// The Deployment controller gives the highest number to the current revision, also after an undo.
@@ -47,7 +47,8 @@ package struct Rollout: Sendable, Equatable {
       (try? replicaSet.field(section, name))?.integer ?? 0
     }
     let revision = Revision(
-      reference: PodReference(namespace: text("namespace"), name: text("name"), uid: text("uid")),
+      reference: ObjectReference(
+        namespace: text("namespace"), name: text("name"), uid: text("uid")),
       version: text("resourceVersion"), number: Self.number(of: replicaSet) ?? 0,
       replicas: count("spec", "replicas"), availableCount: count("status", "availableReplicas"),
       key: key)

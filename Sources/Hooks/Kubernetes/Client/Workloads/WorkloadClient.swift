@@ -3,7 +3,7 @@ package import JSON
 import NIOHTTP1
 
 /// Reads and wakes the built-in controllers of Pods. Reads are consistent, and nothing is cached.
-package struct ControllerClient: Sendable {
+package struct WorkloadClient: Sendable {
   /// The only field that the chart's admission policy lets the webhook change.
   private static let wakeAnnotation = "hippocampus.kaidotio.github.io/woken-at"
 
@@ -14,8 +14,7 @@ package struct ControllerClient: Sendable {
   /// Returns a controller, or nil if it does not exist or its kind is not built in. A Deployment counts too.
   ///
   /// - Throws: `KubernetesError` if the request is refused or takes more than 5 seconds.
-  package func get(_ reference: ControllerReference) async throws(KubernetesError) -> PodController?
-  {
+  package func get(_ reference: WorkloadReference) async throws(KubernetesError) -> PodController? {
     guard let path = reference.path, let root = try await client.object(at: path) else {
       return nil
     }
@@ -40,16 +39,16 @@ package struct ControllerClient: Sendable {
   ///   last. There are none if ``get(_:)`` would return nil, or for a Job without a CronJob.
   /// - Throws: `KubernetesError` if the controller or the Pods cannot be read.
   package func pods(
-    ofWorkload reference: ControllerReference, lacking label: String
-  ) async throws(KubernetesError) -> (count: Int, first: [PodReference]) {
+    ofWorkload reference: WorkloadReference, lacking label: String
+  ) async throws(KubernetesError) -> (count: Int, first: [ObjectReference]) {
     guard let controller = try await get(reference),
       reference.kind != "Job" || controller.owner?.kind == "CronJob"
     else { return (0, []) }
     let jobs = reference.kind == "Job" ? try await jobs(beside: controller) : []
     let selector = (controller.workloadLabels + ["!\(label)"]).joined(separator: ",")
     var count = 0
-    var staying: [PodReference] = []
-    var leaving: [PodReference] = []
+    var staying: [ObjectReference] = []
+    var leaving: [ObjectReference] = []
     _ = try await client.list(.unfinishedPods(namespace: reference.namespace, label: selector)) {
       node throws(KubernetesError) in
       let pod = try KubernetesPod(decoding: node)
@@ -68,17 +67,17 @@ package struct ControllerClient: Sendable {
 
   /// Returns all Jobs of a Job's CronJob, including those that were started by hand.
   private func jobs(beside job: PodController) async throws(KubernetesError)
-    -> Set<ControllerReference>
+    -> Set<WorkloadReference>
   {
     let namespace = job.reference.namespace
     var selector = BuiltInKind.job.all(in: namespace)
     selector.isMetadataOnly = true
-    var found: Set<ControllerReference> = []
+    var found: Set<WorkloadReference> = []
     _ = try await client.list(selector) { node in
-      guard (try? ControllerReference(ownerIn: node.field("metadata"))) == job.owner,
+      guard (try? WorkloadReference(ownerIn: node.field("metadata"))) == job.owner,
         let name = try? node.field("metadata", "name")?.string
       else { return }
-      found.insert(ControllerReference(kind: "Job", namespace: namespace, name: name))
+      found.insert(WorkloadReference(kind: "Job", namespace: namespace, name: name))
     }
     return found
   }
@@ -89,7 +88,7 @@ package struct ControllerClient: Sendable {
   /// - Returns: Nil if the Deployment does not exist.
   /// - Throws: `KubernetesError` if a request fails.
   package func rollout(
-    of deployment: ControllerReference, key: (_ annotations: JSONNode) -> String?
+    of deployment: WorkloadReference, key: (_ annotations: JSONNode) -> String?
   ) async throws(KubernetesError) -> Rollout? {
     guard let path = deployment.path, let root = try await client.object(at: path) else {
       return nil
@@ -99,7 +98,7 @@ package struct ControllerClient: Sendable {
     let selector = BuiltInKind.replicaSet.all(
       in: deployment.namespace, label: labels.joined(separator: ","))
     _ = try await client.list(selector) { node in
-      guard (try? ControllerReference(ownerIn: node.field("metadata"))) == deployment else {
+      guard (try? WorkloadReference(ownerIn: node.field("metadata"))) == deployment else {
         return
       }
       let annotations = try? node.field("spec", "template", "metadata", "annotations")
@@ -125,7 +124,7 @@ package struct ControllerClient: Sendable {
   ///
   /// - Throws: `KubernetesError` if the patch is refused or takes more than 5 seconds.
   package func wake(
-    _ reference: ControllerReference, at unixMilliseconds: Int
+    _ reference: WorkloadReference, at unixMilliseconds: Int
   ) async throws(KubernetesError) {
     guard let path = reference.path else { return }
     let time = RFC3339Timestamp.text(unixMilliseconds: unixMilliseconds)

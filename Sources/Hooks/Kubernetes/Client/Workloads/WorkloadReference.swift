@@ -2,7 +2,7 @@ import Core
 import JSON
 
 /// Names the object that controls a Pod, such as a ReplicaSet.
-package struct ControllerReference: Sendable, Hashable {
+package struct WorkloadReference: Sendable, Hashable {
   package let kind: String
   package let namespace: String
   package let name: String

@@ -2,7 +2,7 @@ package import JSON
 
 /// A ReplicaSet, StatefulSet, DaemonSet, ReplicationController or Job. It retains its whole response.
 package struct PodController: Sendable {
-  package let reference: ControllerReference
+  package let reference: WorkloadReference
   /// The annotations of its Pod template.
   package let podAnnotations: JSONNode?
   /// Whether its status shows fewer Pods than it should create.
@@ -12,7 +12,7 @@ package struct PodController: Sendable {
   /// The size of its JSON.
   package let byteCount: Int
   /// Its own controller, such as a Job's CronJob.
-  let owner: ControllerReference?
+  let owner: WorkloadReference?
   /// Label requirements that the Pods of all revisions of its workload meet.
   let workloadLabels: [String]
 
@@ -22,7 +22,7 @@ package struct PodController: Sendable {
     guard let namespace = field("metadata", "namespace")?.string,
       let name = field("metadata", "name")?.string
     else { throw KubernetesError(.malformed, "the response is not a \(kind)") }
-    reference = ControllerReference(kind: kind, namespace: namespace, name: name)
+    reference = WorkloadReference(kind: kind, namespace: namespace, name: name)
     byteCount = node.byteCount
     podAnnotations = try? node.field("spec", "template", "metadata", "annotations")
     let isShort: Bool
@@ -43,7 +43,7 @@ package struct PodController: Sendable {
     let isBeingDeleted = field("metadata", "deletionTimestamp")?.string != nil
     lacksPods = isShort && !isBeingDeleted
     replicas = isBeingDeleted ? 0 : max(field("spec", "replicas")?.integer ?? 1, 0)
-    owner = try? ControllerReference(ownerIn: node.field("metadata"))
+    owner = try? WorkloadReference(ownerIn: node.field("metadata"))
     let selector = field("spec", "selector")
     workloadLabels =
       switch kind {
