@@ -71,10 +71,9 @@ struct PodAdmission: Sendable {
   func review(_ request: AdmissionRequest, deadline: Duration) async -> Verdict {
     var owner: String?
     let verdict = await decide(request, owner: &owner, deadline: deadline)
-    // The queue looks after a Job that has given way.
-    if !request.isDryRun, verdict.outcome != .requeued {
-      let reference = WorkloadReference(owner ?? "", in: request.namespace)
-      controller?.record(verdict.outcome, for: verdict.key, of: reference)
+    if !request.isDryRun, let key = verdict.key {
+      let workload = WorkloadReference(owner ?? "", in: request.namespace)
+      controller?.record(verdict.outcome, for: key, of: workload)
     }
     return verdict
   }

@@ -15,6 +15,7 @@ struct ActionPerformer: Sendable {
   let store: HookStore
   let identity: HookIdentity
   let cache: ClusterCache
+  let waker: WorkloadWaker
   let events: PodEventReporter
   /// Publishes the Events of the queue, so that a long one delays no other.
   let queueEvents: PodEventRecorder
@@ -34,7 +35,7 @@ struct ActionPerformer: Sendable {
     for action in actions {
       guard cache.leaderSince == view.leaderSince else { break }
       if action.server == .store, isStoreDown { continue }
-      if action.server == .apiServer, view.answers.isAPIServerDown { continue }
+      if action.server == .apiServer, view.isAPIServerDown { continue }
       do {
         try await perform(action, view.key)
         didPerform(action, nil)
@@ -43,14 +44,13 @@ struct ActionPerformer: Sendable {
         didPerform(action, error)
         report(error, of: action, view.key)
         if error is StoreError { isStoreDown = true }
-        if (error as? KubernetesError)?.kind == .unreachable { view.answers.isAPIServerDown = true }
+        if (error as? KubernetesError)?.kind == .unreachable { view.isAPIServerDown = true }
         if action.isPrerequisite { break }
       }
     }
   }
 
-  /// Performs one action.
-  func perform(_ action: KeyAction, _ key: NamespacedKey) async throws {
+  private func perform(_ action: KeyAction, _ key: NamespacedKey) async throws {
     switch action {
     case .release(let grant, let pod, let cause): try await release(grant, of: pod, cause, key)
     case .post(let notice): try await store.notices.post(notice, deadline: deadline)
@@ -63,16 +63,17 @@ struct ActionPerformer: Sendable {
       try await client.setLabel(identity.conditionLabel, to: condition?.rawValue, of: pod)
     case .evict(let pod, let isForced): try await evict(pod, isForced: isForced, key)
     case .orphan(let pod): try await client.orphan(pod)
-    case .scaleDown(let revision):
-      try await WorkloadClient(client).scaleDown(revision)
+    case .scaleDown(let replicaSet):
+      let patch: JSONValue = [
+        "metadata": ["resourceVersion": .string(replicaSet.version)],
+        "spec": ["replicas": .number(String(replicaSet.replicas - 1))],
+      ]
+      try await client.merge(patch, into: .replicaSet, replicaSet.reference)
       logger.notice(
         "ended an old Pod for its successor",
-        metadata: ["key": "\(key)", "replicaSet": "\(revision.reference.name)"])
-    case .wake(let controller):
-      try await WorkloadClient(client).wake(controller, at: time.unixMilliseconds)
-      metrics.wakes.increment()
-    case .forget(let controller, let seenAt):
-      cache.updateSuspects(of: key) { $0.remove(controller, for: key, seenUntil: seenAt) }
+        metadata: ["key": "\(key)", "replicaSet": "\(replicaSet.reference.name)"])
+    case .wake(let workload): waker.add(workload)
+    case .lookUp(let lookup): cache.begin(lookup, for: key)
     case .join(let waiter, let holder):
       try await store.joinWaitQueue(key, waiter, as: holder, deadline: deadline)
     case .leave(let waiter):
@@ -148,8 +149,7 @@ struct ActionPerformer: Sendable {
       case .setCondition(let pod, _): ("could not update the condition label", pod.name)
       case .evict(let pod, _), .orphan(let pod):
         ("could not evict a Pod from an unreachable node", pod.name)
-      case .scaleDown(let revision): ("could not scale a ReplicaSet down", revision.reference.name)
-      case .wake(let controller): ("a controller could not be woken", controller.name)
+      case .scaleDown(let old): ("could not scale a ReplicaSet down", old.reference.name)
       case .setState(let entry, _, _), .clearStartTime(let entry), .dequeue(let entry):
         ("could not change an entry of the queue", entry.holder.displayName)
       default: ("could not post a notice", "")

@@ -15,14 +15,20 @@ import Synchronization
 ///
 /// Each replica runs them, because admission needs the queue of Jobs.
 final class ClusterCache: Service {
+  private struct LookupRequest: Hashable {
+    let lookup: Lookup
+    let key: NamespacedKey
+  }
+
   /// The watches of ``run()`` and ``lead()``, which each need a connection.
-  static let watchCount = 6
+  static let watchCount = 6 + BuiltInKind.podOwners.count
 
   /// The keys that have changed, as far as this replica looks after them.
   let changedKeys: WorkQueue<NamespacedKey>
-  /// Counts the gaps in which this replica may have missed deletions and refusals: before it became the
+  /// Counts the gaps in which this replica may have missed deletions: before it became the
   /// leader, and before each further list of the Pods while it is.
   let gaps = Observed(0)
+  private let lookups: WorkQueue<LookupRequest>
   private let pods: Informer<ClusterState.WatchedPod>
   private let jobs: Informer<QueueEntry>
   private let priorityClasses: Informer<PriorityClass>
@@ -31,6 +37,7 @@ final class ClusterCache: Service {
   private let identity: HookIdentity
   private let store: HookStore
   private let limits: PermitLimits?
+  private let issuer: String?
   private let metrics: ControllerMetrics
   private let time: any TimeSource
   private let logger: Logger
@@ -39,9 +46,11 @@ final class ClusterCache: Service {
   /// - Parameters:
   ///   - nodes: The caller runs it.
   ///   - maximumLength: The most permits that admission allows a key, or 1 for a lock.
+  ///   - issuer: Marks this installation's Pods, if other clusters can share the store.
   init(
     client: KubernetesClient, nodes: Informer<KubernetesNode>, identity: HookIdentity,
-    store: HookStore, limits: PermitLimits?, maximumLength: Int, metrics: ControllerMetrics,
+    store: HookStore, limits: PermitLimits?, maximumLength: Int, issuer: String?,
+    metrics: ControllerMetrics,
     time: any TimeSource, logger: Logger
   ) {
     func informer<Object>(
@@ -64,7 +73,9 @@ final class ClusterCache: Service {
     }
     priorityClasses = informer(.priorityClasses) { try PriorityClass($0) }
     changedKeys = WorkQueue(time: time, namespace: \.namespace)
+    lookups = WorkQueue(time: time, namespace: \.key.namespace)
     self.client = client
+    self.issuer = issuer
     self.identity = identity
     self.logger = logger
     self.nodes = nodes
@@ -110,12 +121,13 @@ final class ClusterCache: Service {
   /// When this replica became the leader, if it is that.
   var leaderSince: Duration? { state.withLock { $0.leaderSince } }
 
-  /// Returns the present view of a key. Only one view shows a deleted Pod.
+  /// Returns the present view of a key. Only one view shows a deleted Pod, or the answer to a lookup.
   func takeView(of key: NamespacedKey) -> KeyView {
     let nodeCount = nodes.isSynced && !nodes.isListing ? nodes.objects().count : nil
     var view = update {
       $0.takeView(of: key, resource: store.resource, nodeCount: nodeCount, now: time.now)
     }
+    view.issuer = issuer
     view.hasAllPods = !pods.isListing
     if !isQueueKnown { view.queue = nil }
     view.isStoreWatched = store.watch?.isCurrent == true
@@ -129,18 +141,27 @@ final class ClusterCache: Service {
 
   // MARK: Changing
 
-  /// Changes the suspects of a key, and has it reconciled.
-  func updateSuspects(of key: NamespacedKey, _ change: (inout SuspectList) -> Void) {
-    let isConcerned = state.withLock { state in
-      let hadSuspects = state.suspects.byKey[key] != nil
-      change(&state.suspects)
-      return hadSuspects || state.suspects.byKey[key] != nil
-    }
-    if isConcerned { changedKeys.add(key) }
+  /// Notes that a Pod which this replica has refused wants a key until some time.
+  func noteRefusal(of key: NamespacedKey, until: Duration) {
+    update { $0.noteRefusal(of: key, until: until) }
   }
 
-  /// The controllers that this replica has refused because nothing was free.
-  var refusedControllers: [WorkloadReference] { state.withLock { $0.suspects.refused } }
+  func forgetRefusals(of key: NamespacedKey) { update { $0.forgetRefusals(of: key) } }
+
+  /// Begins a lookup, unless it is in progress. Its answer has the key reconciled.
+  func begin(_ lookup: Lookup, for key: NamespacedKey) {
+    guard state.withLock({ $0.begin(lookup, for: key) }) else { return }
+    lookups.add(LookupRequest(lookup: lookup, key: key))
+  }
+
+  /// Answers the lookups until the task is cancelled. Namespaces take turns.
+  func runLookups(with resolver: LookupResolver) async throws {
+    try await lookups.run { [self] request in
+      let answer = await resolver.answer(request.lookup, for: request.key)
+      update { $0.finish(request.lookup, for: request.key, with: answer) }
+      return nil
+    }
+  }
 
   func run() async throws {
     try? await cancelWhenGracefulShutdown { [self] in
@@ -168,37 +189,50 @@ final class ClusterCache: Service {
       metrics.pods.record(state.pods.count)
     }
     gaps.update { $0 += 1 }
-    // No selector finds an annotation, so the first two watches have all other Pods' metadata, and all
-    // Deployments.
-    async let unguarded: Void = follow(.unfinishedPods(label: "!\(identity.managedLabel)")) {
-      try PodWithoutSidecar(KubernetesPod($0), of: $1)
-    } apply: {
-      $0.apply($1)
+    // No selector finds an annotation, so these watches have all workloads, and all other Pods' metadata.
+    try await withThrowingDiscardingTaskGroup { group in
+      for kind in BuiltInKind.podOwners + [.deployment] {
+        group.addTask { try await self.followWorkloads(kind) }
+      }
+      group.addTask { [self] in
+        try await follow(.unfinishedPods(label: "!\(identity.managedLabel)")) {
+          try PodWithoutSidecar(KubernetesPod($0), of: $1)
+        } apply: { state, change, _ in
+          state.apply(change)
+        }
+      }
+      try await follow(.admissionPolicies(label: OffSwitch.selector)) {
+        try OffSwitch($0, of: $1)
+      } apply: { state, change, _ in
+        state.apply(change)
+      }
     }
-    async let deployments: Void = follow(BuiltInKind.deployment.all) {
-      try GuardedDeployment($0, of: $1)
-    } apply: {
-      $0.apply($1)
+  }
+
+  private func followWorkloads(_ kind: BuiltInKind) async throws {
+    // The queue's informer has the other Jobs.
+    try await follow(kind == .job ? .jobs(label: "!\(identity.queueLabel)") : kind.all) {
+      try GuardedWorkload($0, kind: kind, of: $1)
+    } apply: { state, change, isListing in
+      state.apply(change, of: kind, isWatched: !isListing)
     }
-    async let offSwitches: Void = follow(.admissionPolicies(label: OffSwitch.selector)) {
-      try OffSwitch($0, of: $1)
-    } apply: {
-      $0.apply($1)
-    }
-    _ = try await (unguarded, deployments, offSwitches)
   }
 
   /// Runs an informer that only the leader needs.
   private func follow<Object>(
     _ selector: ObjectSelector,
     decode: @escaping @Sendable (JSONNode, HookIdentity) throws -> Object?,
-    apply: @escaping @Sendable (inout ClusterState, Informer<Object>.Change) -> Void
+    apply:
+      @escaping @Sendable (inout ClusterState, Informer<Object>.Change, _ isListing: Bool) -> Void
   ) async throws {
     let informer = Informer(
       client, selector, time: time, logger: logger,
       onFailure: { [metrics] in metrics.watchFailures.increment() },
       decode: { [identity] in try decode($0, identity) })
-    informer.subscribe { [self] change in update { apply(&$0, change) } }
+    informer.subscribe { [self, unowned informer] change in
+      let isListing = informer.isListing
+      update { apply(&$0, change, isListing) }
+    }
     try await informer.run()
   }
 
@@ -212,7 +246,7 @@ final class ClusterCache: Service {
         last.isStoreWatched && !next.isStoreWatched || next.isQueueKnown != last.isQueueKnown
       update {
         if concernsAll { $0.markAllKeys() }
-        $0.expireLostHolders(now: time.now)
+        $0.removeExpired(now: time.now)
       }
       last = next
     }

@@ -16,7 +16,7 @@ struct ClusterServices: Sendable {
   /// Marks this installation's Pods in the store; `nil` if the webhook has no service account.
   let issuer: String?
   let claimCollector: OrphanedClaimCollector
-  /// Whether a controller's workload has Pods without the sidecar.
+  /// Whether a workload has Pods without the sidecar.
   let hasUnguardedPods: @Sendable (WorkloadReference, _ deadline: Duration) async throws -> Bool
   let cache: ClusterCache
   let controller: KeyController
@@ -41,9 +41,10 @@ struct ClusterServices: Sendable {
     isTrusted: @escaping @Sendable (_ trustBundle: String) -> Bool, metrics: ControllerMetrics,
     time: any TimeSource, logger: Logger
   ) {
-    // Admissions have their own connections, so that they cannot hold up the controller.
+    // Admissions, lookups and wakes have their own connections, so that they cannot hold up a rule.
     guard let client = makeClient(KeyController.connectionCount + ClusterCache.watchCount),
-      let admissionClient = makeClient(Self.podSearches + 2)
+      let admissionClient = makeClient(Self.podSearches + 2),
+      let backgroundClient = makeClient(2 * WorkQueue<NamespacedKey>.workers)
     else { return nil }
     issuer = clientID.map { "\($0)/\(identity.serviceName)" }
     let label = identity.lockIDLabel
@@ -69,7 +70,8 @@ struct ClusterServices: Sendable {
     }
     cache = ClusterCache(
       client: client, nodes: nodes, identity: identity, store: store, limits: limits,
-      maximumLength: claims.annotationRules.maximumLength, metrics: metrics, time: time,
+      maximumLength: claims.annotationRules.maximumLength,
+      issuer: store.directAccess == nil ? issuer : nil, metrics: metrics, time: time,
       logger: logger)
     func recorder(interval: Duration) -> PodEventRecorder {
       PodEventRecorder(
@@ -80,21 +82,34 @@ struct ClusterServices: Sendable {
     let events = PodEventReporter(
       recorder: recorder(interval: .milliseconds(100)), hook: identity.serviceName,
       resource: store.resource, storePorts: storePorts)
+    let waker = WorkloadWaker(time: time) { workload in
+      do {
+        let size = try await WorkloadClient(backgroundClient).wake(
+          workload, at: time.unixMilliseconds)
+        metrics.wakes.increment()
+        return size
+      } catch {
+        let name = "\(workload.namespace)/\(workload.name)"
+        logger.warning(
+          "a workload could not be woken", metadata: ["name": "\(name)", "reason": "\(error)"])
+        return 0
+      }
+    }
     controller = KeyController(
       cache: cache,
-      queries: QueryResolver(
-        client: client, store: store, identity: identity, rules: { claims.annotationRules },
-        issuer: store.directAccess == nil ? issuer : nil, isTrusted: isTrusted, time: time,
+      lookups: LookupResolver(
+        client: backgroundClient, identity: identity, isTrusted: isTrusted, time: time,
         logger: logger),
       actions: ActionPerformer(
-        client: client, store: store, identity: identity, cache: cache, events: events,
+        client: client, store: store, identity: identity, cache: cache, waker: waker,
+        events: events,
         queueEvents: recorder(interval: .milliseconds(20)), metrics: metrics, time: time,
         logger: logger),
       // Replicas of earlier versions use this name too.
       election: LeaderElection(
         store.lockStore, of: identity.name("reaper"), candidate: replica, time: time, logger: logger
       ),
-      collector: claimCollector, time: time, logger: logger)
+      collector: claimCollector, time: time)
     policies = [
       Informer(admissionClient, .all("limitranges"), time: time, logger: logger) {
         try ResourcePolicy(limitRange: $0)

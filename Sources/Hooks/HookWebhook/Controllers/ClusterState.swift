@@ -11,12 +11,18 @@ struct ClusterState: Sendable {
   private(set) var leaderSince: Duration?
   private(set) var pods = KeyIndex<ManagedPod>()
   private(set) var queue = QueueSnapshot()
-  var suspects = SuspectList()
   private var podsWithoutSidecar = KeyIndex<PodWithoutSidecar>()
-  private var deployments = KeyIndex<GuardedDeployment>()
+  private var workloads = KeyIndex<GuardedWorkload>()
+  /// The kinds of workloads whose lists are complete.
+  private var listedKinds: Set<BuiltInKind> = []
   private var offSwitches = KeyIndex<OffSwitch>()
   /// Kept until a view has shown them.
   private var deletedPods: [NamespacedKey: [ManagedPod]] = [:]
+  private var answers: [NamespacedKey: [Lookup: Lookup.Answer]] = [:]
+  /// The lookups whose answers no view has shown yet.
+  private var lookups: [NamespacedKey: Set<Lookup>] = [:]
+  /// Only a key that is held can have one, so the store bounds their number.
+  private var refusedUntil: [NamespacedKey: Duration] = [:]
   private var podsChangedAt: [NamespacedKey: Duration] = [:]
   private var lostHolders = LostHolders()
   private var unreadyNodes: Set<String> = []
@@ -27,16 +33,20 @@ struct ClusterState: Sendable {
   /// Returns the keys that have changed since the last call, as far as this replica looks after them.
   mutating func takeChangedKeys() -> Set<NamespacedKey> { exchange(&changedKeys, with: []) }
 
-  /// Returns a view without anything from the store, and forgets the deleted Pods that it shows.
+  /// Returns a view without anything from the store, and forgets the deleted Pods and answers that it shows.
   ///
   /// - Parameter nodeCount: Nil while the Nodes are being listed.
   mutating func takeView(
     of key: NamespacedKey, resource: ResourceKind, nodeCount: Int?, now: Duration
   ) -> KeyView {
     var view = KeyView(key: key, resource: resource, now: now, leaderSince: leaderSince)
-    view.suspects = suspects.byKey[key] ?? [:]
+    view.refusedUntil = refusedUntil[key]
+    view.answers = answers.removeValue(forKey: key) ?? [:]
+    lookups[key]?.subtract(view.answers.keys)
+    if lookups[key]?.isEmpty == true { lookups[key] = nil }
     guard leaderSince != nil else { return view }
-    view.deployments = deployments[key]
+    view.workloads = workloads[key]
+    view.hasAllWorkloads = listedKinds.isSuperset(of: [.deployment, .replicaSet, .statefulSet])
     view.isGuardOff = offSwitches.byKey[key] != nil
     view.pods = pods[key]
     view.deletedPods = deletedPods.removeValue(forKey: key) ?? []
@@ -56,20 +66,38 @@ struct ClusterState: Sendable {
     leaderSince = since
     deletedPods = [:]
     podsWithoutSidecar = KeyIndex()
-    deployments = KeyIndex()
+    workloads = KeyIndex()
+    listedKinds = []
     offSwitches = KeyIndex()
     markAllKeys()
   }
 
   mutating func mark(_ key: NamespacedKey?) {
-    if let key, leaderSince != nil || suspects.byKey[key] != nil { changedKeys.insert(key) }
+    if let key, leaderSince != nil { changedKeys.insert(key) }
+  }
+
+  mutating func noteRefusal(of key: NamespacedKey, until: Duration) {
+    refusedUntil[key] = max(refusedUntil[key] ?? until, until)
+    changedKeys.insert(key)
+  }
+
+  mutating func forgetRefusals(of key: NamespacedKey) { refusedUntil[key] = nil }
+
+  /// Returns false if the lookup is in progress, or no view has shown its answer yet.
+  mutating func begin(_ lookup: Lookup, for key: NamespacedKey) -> Bool {
+    lookups[key, default: []].insert(lookup).inserted
+  }
+
+  mutating func finish(_ lookup: Lookup, for key: NamespacedKey, with answer: Lookup.Answer) {
+    answers[key, default: [:]][lookup] = answer
+    changedKeys.insert(key)
   }
 
   mutating func markAllKeys() {
     for key in pods.byKey.keys { mark(key) }
     for key in queue.queues.keys { mark(key) }
     for key in podsWithoutSidecar.byKey.keys { mark(key) }
-    for key in deployments.byKey.keys { mark(key) }
+    for key in workloads.byKey.keys { mark(key) }
     for key in offSwitches.byKey.keys { mark(key) }
   }
 
@@ -83,9 +111,7 @@ struct ClusterState: Sendable {
       pod.apply(new)
       pods.set(pod, uid: uid, key: pod.key)
     }
-    for (_, deployment) in deployments.byKey.values.joined() {
-      apply(.updated(deployment, old: nil))
-    }
+    for (_, workload) in workloads.byKey.values.joined() { set(workload) }
     for (_, offSwitch) in offSwitches.byKey.values.joined() { apply(.updated(offSwitch, old: nil)) }
     markAllKeys()
   }
@@ -103,11 +129,6 @@ struct ClusterState: Sendable {
       mark(pods.set(pod, uid: uid, key: pod.key))
       mark(pod.key)
       if isWatched { podsChangedAt[pod.key] = now }
-      if let old, old.stage != .stopped,
-        pod.stage == .stopped || pod.isBeingDeleted && !old.isBeingDeleted
-      {
-        expectReplacement(of: pod, now: now)
-      }
     case .deleted((var pod, _)):
       let uid = pod.reference.uid
       let old = pods[uid: uid]
@@ -118,7 +139,6 @@ struct ClusterState: Sendable {
       mark(pod.key)
       podsChangedAt[pod.key] = pods.byKey[pod.key] == nil ? nil : now
       if leaderSince != nil { deletedPods[pod.key, default: []].append(pod) }
-      if old?.stage != .stopped { expectReplacement(of: pod, now: now) }
     case .listed: break
     }
   }
@@ -150,14 +170,17 @@ struct ClusterState: Sendable {
     }
   }
 
-  mutating func apply(_ change: Informer<GuardedDeployment>.Change) {
+  /// - Parameter isWatched: False during a list.
+  mutating func apply(
+    _ change: Informer<GuardedWorkload>.Change, of kind: BuiltInKind, isWatched: Bool
+  ) {
+    if !isWatched { listedKinds.remove(kind) }
     switch change {
-    case .updated(let deployment, _):
-      let key = limits.aliases[deployment.key] ?? deployment.key
-      mark(deployments.set(deployment, uid: deployment.reference.uid, key: key))
-      mark(key)
-    case .deleted(let deployment): mark(deployments.remove(deployment.reference.uid))
-    case .listed: break
+    case .updated(let workload, _): set(workload)
+    case .deleted(let workload): mark(workloads.remove(workload.reference.uid))
+    case .listed:
+      listedKinds.insert(kind)
+      for key in workloads.byKey.keys { mark(key) }
     }
   }
 
@@ -193,9 +216,16 @@ struct ClusterState: Sendable {
     }
   }
 
-  /// Stops waiting for the successors that have not come in time.
-  mutating func expireLostHolders(now: Duration) {
+  /// Stops waiting for the successors that have not come in time, and forgets old refusals.
+  mutating func removeExpired(now: Duration) {
     for key in lostHolders.removeExpired(now: now) { mark(key) }
+    refusedUntil = refusedUntil.filter { $1 > now }
+  }
+
+  private mutating func set(_ workload: GuardedWorkload) {
+    let key = limits.aliases[workload.key] ?? workload.key
+    mark(workloads.set(workload, uid: workload.reference.uid, key: key))
+    mark(key)
   }
 
   private mutating func forgetNode(_ name: String) {
@@ -207,13 +237,5 @@ struct ClusterState: Sendable {
     mark(queue.key(of: uid))
     queue.setEntry(uid, to: entry, isWatched: isWatched)
     mark(queue.key(of: uid))
-  }
-
-  /// Follows the controller of a Pod that is ending, in case the API server cannot reach the webhook.
-  private mutating func expectReplacement(of pod: ManagedPod, now: Duration) {
-    guard leaderSince != nil, let controller = pod.controller else { return }
-    suspects.add(
-      controller, for: pod.key, waitingFor: .seconds(3), isReported: controller.kind != "Job",
-      now: now)
   }
 }

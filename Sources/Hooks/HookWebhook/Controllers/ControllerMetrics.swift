@@ -39,7 +39,8 @@ struct ControllerMetrics: Sendable {
   static let helpTexts = [
     "controller_leader": "1 while this replica is the controller's leader.",
     "controller_pods": "Pods with the sidecar that this replica tracks.",
-    "controller_watch_failures_total": "Failed requests to list or watch Pods, Jobs and Nodes.",
+    "controller_watch_failures_total":
+      "Failed requests to list or watch Pods, workloads and Nodes.",
     "controller_label_failures_total":
       "Failed requests to change a Pod's holder or condition label.",
     "controller_evicted_total":

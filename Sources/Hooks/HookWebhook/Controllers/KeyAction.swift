@@ -17,11 +17,11 @@ enum KeyAction: Sendable, Equatable {
   /// Removes a terminating Pod from its ReplicaSet.
   case orphan(ObjectReference)
   /// Lowers the replicas of an older ReplicaSet by one, unless that has changed.
-  case scaleDown(Rollout.Revision)
-  /// Makes a controller try at once to create its Pods.
+  case scaleDown(GuardedWorkload)
+  /// Makes a workload's controller try soon to create its Pods.
   case wake(WorkloadReference)
-  /// Stops following a controller, unless there has been news of it since `seenAt`.
-  case forget(WorkloadReference, seenAt: Duration)
+  /// Begins a lookup, unless it is in progress.
+  case lookUp(Lookup)
   /// Takes or renews a place in the store's wait queue.
   case join(Waiter, as: Holder)
   case leave(Waiter)
@@ -73,10 +73,10 @@ enum KeyAction: Sendable, Equatable {
   var server: Server? {
     switch self {
     case .release, .post, .revokeCredentials, .join, .leave, .setLength: .store
-    case .setHolderLabel, .setCondition, .evict, .orphan, .scaleDown, .wake, .setState,
+    case .setHolderLabel, .setCondition, .evict, .orphan, .scaleDown, .setState,
       .clearStartTime, .dequeue:
       .apiServer
-    case .forget, .report, .publish, .export: nil
+    case .wake, .lookUp, .report, .publish, .export: nil
     }
   }
 }

@@ -3,7 +3,6 @@ import Core
 import CoreMetrics
 import HookStatus
 import Kubernetes
-import Logging
 import PodContract
 import PodInjection
 import ServiceLifecycle
@@ -11,48 +10,41 @@ import ServiceLifecycle
 /// The webhook's controller: it passes each key that ``ClusterCache`` reports as changed to
 /// ``KeyReconciler``, and takes part in the election of the leader.
 struct KeyController: Service {
-  /// The workers, the two recorders of Events and the search each need a connection.
-  static let connectionCount = WorkQueue<NamespacedKey>.workers + 3
+  /// The workers and the two recorders of Events each need a connection.
+  static let connectionCount = WorkQueue<NamespacedKey>.workers + 2
+  /// For how long a refused Pod wants its key if the leader cannot see its creator.
+  private static let unknownCreatorLifetime = Duration.seconds(60)
 
   let cache: ClusterCache
-  let queries: QueryResolver
+  let lookups: LookupResolver
   let actions: ActionPerformer
   let election: LeaderElection
   let collector: OrphanedClaimCollector
   let time: any TimeSource
-  let logger: Logger
 
   /// Takes note of an admission that was no dry run.
   ///
-  /// - Parameters:
-  ///   - key: Nil if the annotations are invalid.
-  ///   - controller: Has an empty kind for a bare Pod.
-  func record(
-    _ outcome: AdmissionOutcome, for key: NamespacedKey?, of controller: WorkloadReference
-  ) {
-    let key = key ?? NamespacedKey(namespace: controller.namespace, key: "")
-    cache.updateSuspects(of: key) {
-      $0.record(outcome, of: controller, for: key, now: time.now)
+  /// - Parameter workload: Has an empty kind for a bare Pod.
+  func record(_ outcome: AdmissionOutcome, for key: NamespacedKey, of workload: WorkloadReference) {
+    if outcome == .taken || outcome == .exhausted {
+      let lifetime = workload.isBuiltIn ? Notice.interval : Self.unknownCreatorLifetime
+      cache.noteRefusal(of: key, until: time.now + lifetime)
+    } else if outcome == .granted, !workload.isBuiltIn {
+      cache.forgetRefusals(of: key)
     }
   }
 
   func run() async throws {
-    let reconciler = KeyReconciler(cache: cache, queries: queries, actions: actions, time: time)
-    let search = ControllerSearch(queries: queries, cache: cache, time: time, logger: logger)
+    let reconciler = KeyReconciler(cache: cache, actions: actions, time: time)
     actions.metrics.leader.record(0)
     try? await cancelWhenGracefulShutdown {
       try await withThrowingDiscardingTaskGroup { group in
         group.addTask { try await actions.events.recorder.run() }
         group.addTask { try await actions.queueEvents.run() }
-        group.addTask { try await search.run() }
+        group.addTask { try await actions.waker.run() }
+        group.addTask { try await cache.runLookups(with: lookups) }
         group.addTask { try await election.run(lead) }
         try await cache.changedKeys.run(reconciler.reconcile)
-      }
-    }
-    // Another replica then refuses and remembers them.
-    try? await time.withDeadline(time.now + .seconds(2)) {
-      await concurrentForEach(cache.refusedControllers) {
-        try? await actions.perform(.wake($0), NamespacedKey(namespace: $0.namespace, key: ""))
       }
     }
   }

@@ -1,3 +1,4 @@
+import Coordination
 import Core
 import HookStatus
 import Kubernetes
@@ -25,7 +26,7 @@ import Synchronization
 ///    direct renewals.
 /// 6. A Pod that stays terminating keeps a `Recreate` rollout waiting. So once the store does not know a
 ///    ReplicaSet's Pod that step 4 will not force out, ``EvictionRule`` removes it from its ReplicaSet.
-/// 7. If the replacement was refused meanwhile, ``WakeRule`` wakes its controller when the key is free.
+/// 7. If the replacement was refused meanwhile, ``MissingPodsRule`` wakes its workload when the key is free.
 final class KeyReconciler: Sendable {
   /// The memory of the rules that only the leader applies. The next leader starts without it.
   private struct LeaderRules {
@@ -48,8 +49,7 @@ final class KeyReconciler: Sendable {
 
   private struct Memory {
     var leader = LeaderRules()
-    var wake = WakeRule()
-    var lackingPods = LackingPodsRule()
+    var missingPods = MissingPodsRule()
   }
 
   /// One reconciliation.
@@ -67,15 +67,12 @@ final class KeyReconciler: Sendable {
   private static let recordLifetime = Duration.milliseconds(100)
 
   private let cache: ClusterCache
-  private let queries: QueryResolver
   private let actions: ActionPerformer
   private let time: any TimeSource
   private let memories = Mutex<[NamespacedKey: Memory]>([:])
 
-  init(cache: ClusterCache, queries: QueryResolver, actions: ActionPerformer, time: any TimeSource)
-  {
+  init(cache: ClusterCache, actions: ActionPerformer, time: any TimeSource) {
     self.cache = cache
-    self.queries = queries
     self.actions = actions
     self.time = time
   }
@@ -92,7 +89,6 @@ final class KeyReconciler: Sendable {
   /// - Returns: When the key is due, how many objects it has, and under which leader the rules have run.
   private func applyRules(to key: NamespacedKey) async -> (Duration?, Int, Duration?) {
     var pass = Pass(view: cache.takeView(of: key))
-    pass.view.issuer = queries.issuer
     var memory = memories.withLock { $0.removeValue(forKey: key) } ?? Memory()
     if memory.leader.since != pass.view.leaderSince {
       memory.leader = LeaderRules(since: pass.view.leaderSince)
@@ -102,18 +98,16 @@ final class KeyReconciler: Sendable {
       await actions.perform(gauges.map { .export($0, [:]) }, for: &pass.view)
     }
     if pass.view.leaderSince != nil { await applyLeaderRules(&memory.leader, &pass) }
-    // Each replica looks after the controllers that it has refused.
-    await apply(&memory.wake, &pass)
-    await apply(&memory.lackingPods, &pass)
+    await apply(&memory.missingPods, &pass)
 
     let view = pass.view
     let size =
-      view.pods.count + view.podsWithoutSidecar.count + view.deployments.count
+      view.pods.count + view.podsWithoutSidecar.count + view.workloads.count
       + (view.queue?.entries.count ?? 0)
     if size > 0 || view.isGuardOff || pass.next.dueAt != nil {
       memories.withLock { [memory] in $0[key] = memory }
     }
-    return (pass.next.dueAt, size + view.suspects.count, view.leaderSince)
+    return (pass.next.dueAt, size, view.leaderSince)
   }
 
   /// What frees the key comes first, then what starts the next Pod, and what only reports comes last.
@@ -151,9 +145,9 @@ final class KeyReconciler: Sendable {
 
   private func decide(_ rule: inout some KeyRule, _ view: inout KeyView) async -> Decision {
     // A rule must not act on an old read. A failed one still counts, so that an outage costs one timeout.
-    if let readAt = view.answers.readAt, time.now - readAt > Self.recordLifetime {
-      view.answers.records = view.answers.records.filter { $1 == nil }
-      view.answers.readAt = nil
+    if let readAt = view.reads.readAt, time.now - readAt > Self.recordLifetime {
+      view.reads.records = view.reads.records.filter { $1 == nil }
+      view.reads.readAt = nil
     }
     view.now = time.now
     view.unixMilliseconds = time.unixMilliseconds
@@ -164,8 +158,24 @@ final class KeyReconciler: Sendable {
         rule = attempt
         return decision
       } catch {
-        await queries.answer(error, in: &view)
+        await read(error, into: &view)
       }
+    }
+  }
+
+  /// Adds the store's answer to the view, or that the request has failed. `StoreMonitor` reports an outage.
+  private func read(_ query: KeyView.Query, into view: inout KeyView) async {
+    let store = actions.store
+    switch query {
+    case .record(let allowsCached):
+      view.reads.readAt = view.reads.readAt ?? time.now
+      let record = try? await store.read(view.key, allowsCached: allowsCached, time: time)
+      // After a failure, no other rule waits for the store again.
+      view.reads.records.updateValue(record, forKey: allowsCached && record != nil)
+    case .wasRefused:
+      let notice = Notice(.refused, key: view.key)
+      view.reads.wasRefused = .some(
+        try? await store.notices.wasPosted(notice, deadline: time.now + HookStore.timeout))
     }
   }
 }

@@ -9,7 +9,7 @@ struct PodEventReporter: Sendable {
     case acquired
     case lost
     case waiting(behind: [Holder])
-    case deferred(behind: KeyView.UnguardedPods)
+    case deferred(behind: Lookup.UnguardedPods)
     /// The sidecar runs, but the store does not know it.
     case cutOff
     /// It is cut off because it trusts none of the webhook's present CAs.

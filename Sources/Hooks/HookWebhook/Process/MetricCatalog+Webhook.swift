@@ -18,10 +18,10 @@ extension MetricCatalog {
     "sidecar_tokens_available":
       "With Leases, 0 if sidecars get no tokens, or none that the API server accepts.",
     "locks_with_delayed_failover": "Locks whose holder and witness are both silent.",
-    "controller_wakes_total": "Times that a controller was made to create its missing Pods again.",
+    "controller_wakes_total": "Times that a workload was woken to create its missing Pods.",
     "key_running_pods": "Running applications of a key that a Pod, a Job or a Deployment wants.",
     "key_workloads_missing_pods":
-      "Controllers that lack Pods, by their last admission's outcome.",
+      "Workloads that are missing Pods, by whether the key is the cause.",
     "key_waiting_entries": "Jobs and Pods in the queue of a key that have not started yet.",
     "key_oldest_waiting_seconds": "Time since the oldest of those joined the queue.",
     "key_unguarded_pods": "Pods that have the hook's annotations but no sidecar.",

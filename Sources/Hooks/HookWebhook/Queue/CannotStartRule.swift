@@ -5,17 +5,23 @@ import Kubernetes
 /// Repeats on a Job what Kubernetes has against starting its Pods, and says when it will give way.
 struct CannotStartRule: KeyRule {
   private struct Progress {
+    var turn: AdmittedEntry
     var dueAt: Duration
     var reported: (note: String, at: Duration)?
     var isOverdue = false
+  }
+
+  /// Why an entry may not run.
+  private struct Cause {
+    var lookup: Lookup?
+    /// Makes sentences of the lookup's message, or returns nil if nothing is known.
+    var describe: (String?) -> String? = { _ in nil }
   }
 
   /// The time until the first look at an entry's Events, between two looks, and after a warning.
   private static let delay = Duration.seconds(5)
   private static let interval = Duration.seconds(10)
   private static let reportedInterval = Duration.seconds(30)
-  /// Each is a request to the API server, for which the key's other rules wait.
-  private static let lookupsPerDecision = 16
 
   /// The entries that lack a running Pod, by UID.
   private var stalled: [String: Progress] = [:]
@@ -25,56 +31,74 @@ struct CannotStartRule: KeyRule {
     Set(stalled.filter { $1.reported?.note.contains("exceeded quota") == true }.keys)
   }
 
-  mutating func decide(_ view: KeyView) throws(KeyView.Query) -> Decision {
+  mutating func decide(_ view: KeyView) -> Decision {
     var decision = Decision()
-    let known = exchange(&stalled, with: [:])
-    var lookups = 0
+    // An entry that has just given way still gets the warning that was being looked up.
+    var next = stalled.filter { $1.isOverdue && $1.dueAt <= view.now }
     for turn in view.turns where turn.entry.obstacle == nil {
+      next[turn.uid] = nil
       guard turn.runningCount < turn.demand || turn.holders.contains(where: \.runs.lacksContainer)
       else { continue }
-      var progress = known[turn.uid] ?? Progress(dueAt: view.now + Self.delay)
+      var progress = stalled[turn.uid] ?? Progress(turn: turn, dueAt: view.now + Self.delay)
       // Its Pods may be deleted next, and the cause would be hard to find.
       let isOverdue = turn.givesWayAt ?? .max <= view.unixMilliseconds
       if isOverdue, !progress.isOverdue, progress.reported == nil { progress.dueAt = view.now }
       progress.isOverdue = isOverdue
-      if view.now >= progress.dueAt, lookups < Self.lookupsPerDecision {
-        lookups += 1
-        let note = try Self.cause(of: turn, view).map { "\($0) \(Self.outlook(of: turn, view))" }
-        let isRecent = progress.reported.map { view.now - $0.at < PodEventReporter.repeatInterval }
-        if let note, note != progress.reported?.note || isRecent != true {
-          progress.reported = (note, view.now)
-          let event = PodEvent(
-            turn.entry.reference, kind: turn.entry.kind, reason: "CannotStart", action: "Start",
-            severity: .warning, note: note)
-          decision.actions.append(.publish(event))
-        }
-        if note == nil { progress.reported = nil }
-        progress.dueAt = view.now + (note == nil ? Self.interval : Self.reportedInterval)
-      }
-      stalled[turn.uid] = progress
-      decision.decideAgain(at: max(progress.dueAt, view.now + .milliseconds(100)))
+      progress.turn = turn
+      next[turn.uid] = progress
     }
+    for (uid, var progress) in next {
+      if view.now >= progress.dueAt { decision.actions += Self.check(&progress, view) }
+      if view.now < progress.dueAt { decision.decideAgain(at: progress.dueAt) }
+      next[uid] = progress
+    }
+    stalled = next
     return decision
   }
 
-  /// Returns nil if Kubernetes has reported nothing.
-  private static func cause(of turn: AdmittedEntry, _ view: KeyView) throws(KeyView.Query)
-    -> String?
-  {
+  /// The entry stays due until its lookup has been answered.
+  private static func check(_ progress: inout Progress, _ view: KeyView) -> [KeyAction] {
+    let turn = progress.turn
+    let cause = cause(of: turn, view)
+    if let lookup = cause.lookup, view.answers[lookup] == nil { return [.lookUp(lookup)] }
+    guard let text = cause.describe(cause.lookup.flatMap { view.answers[$0]?.message }) else {
+      progress.reported = nil
+      progress.dueAt = view.now + interval
+      return []
+    }
+    progress.dueAt = view.now + reportedInterval
+    let note = "\(text) \(outlook(of: turn, view))"
+    if let last = progress.reported, last.note == note,
+      view.now - last.at < PodEventReporter.repeatInterval
+    {
+      return []
+    }
+    progress.reported = (note, view.now)
+    let event = PodEvent(
+      turn.entry.reference, kind: turn.entry.kind, reason: "CannotStart", action: "Start",
+      severity: .warning, note: note)
+    return [.publish(event)]
+  }
+
+  private static func cause(of turn: AdmittedEntry, _ view: KeyView) -> Cause {
     let pods = turn.holders + turn.waitingPods.filter { !$0.entry.isWaiting }.map(\.state)
     if let pod = pods.first(where: { !$0.mayRunApplication || $0.runs.lacksContainer }) {
       let name = "Pod \(pod.reference.name)"
-      if view.isStranded(pod) { return "The node of \(name) is not ready." }
-      let warning = try view.warning(about: pod) ?? (pod.isFailing ? "a container has failed" : nil)
-      return warning.map { "\(name) does not run: \(sentence($0))" }
+      if view.isStranded(pod) { return Cause { _ in "The node of \(name) is not ready." } }
+      return Cause(lookup: .warning(about: pod)) { warning in
+        (warning ?? (pod.isFailing ? "a container has failed" : nil))
+          .map { "\(name) does not run: \(sentence($0))" }
+      }
     }
-    guard turn.pods.count < turn.demand else { return nil }
-    let warning = try view.warning(
-      about: turn.entry.reference, filter: "reason=FailedCreate", since: turn.ranUntil ?? 0)
+    guard turn.pods.count < turn.demand else { return Cause() }
     let failure =
       turn.entry.job?.hasFailedPods == true ? "A Pod has failed, and has no successor yet." : nil
-    let sentences = [failure, warning.map(sentence)].compactMap(\.self)
-    return sentences.isEmpty ? nil : sentences.joined(separator: " ")
+    let lookup = Lookup.warning(
+      turn.entry.reference, filter: "reason=FailedCreate", since: turn.ranUntil ?? 0)
+    return Cause(lookup: lookup) { warning in
+      let sentences = [failure, warning.map(sentence)].compactMap(\.self)
+      return sentences.isEmpty ? nil : sentences.joined(separator: " ")
+    }
   }
 
   private static func sentence(_ text: String) -> String { text.hasSuffix(".") ? text : text + "." }

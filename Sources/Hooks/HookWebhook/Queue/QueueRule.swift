@@ -50,7 +50,7 @@ struct QueueRule: KeyRule {
     let now = view.unixMilliseconds
     timers.followClock(of: view)
     turns = timers.sorted(admitted.filter { $0.hasTurn && canUngate($0, view) }, now: now)
-    try replacements.update(record, view)
+    replacements.update(record, view)
     var plan = QueuePlan(turns, record, replacements)
     timers.update(&turns, shares: plan.shares, now: now)
     let candidates = QueueOrder.Candidates(

@@ -2,21 +2,16 @@ import Kubernetes
 
 /// Counts the permits that the successors of a key's ``LostHolders`` need.
 struct Replacements {
-  /// How long the replicas of a workload are remembered.
-  private static let interval = Duration.seconds(2)
-
   /// Whether a successor is expected.
   private(set) var isPending = false
   /// How many permits are kept for successors, beyond those that the lost Pods still hold.
   private(set) var reservedCount = 0
-  private var replicas: [WorkloadReference: (count: Int?, readAt: Duration)] = [:]
   /// The UIDs of the lost Pods that their workloads did not want replaced. A later scale-up does not go first.
   private var unwanted: Set<String> = []
 
-  mutating func update(_ record: KeyRecord, _ view: KeyView) throws(KeyView.Query) {
-    let known = replicas
-    let dropped = unwanted
-    self = Replacements()
+  mutating func update(_ record: KeyRecord, _ view: KeyView) {
+    isPending = false
+    reservedCount = 0
     var losses = Dictionary(view.lostHolders.map { ($0.podUID, $0.workload) }) { $1 }
     for pod in view.pods where !pod.isBeingDeleted {
       // The store can show a loss before the Pod does.
@@ -26,20 +21,17 @@ struct Replacements {
       // A holder that crashes is not replaced. It gives way.
       if pod.isFailing { losses[pod.reference.uid] = nil }
     }
-    unwanted = dropped.filter { losses[$0] != nil }
+    unwanted = unwanted.filter { losses[$0] != nil }
     for uid in unwanted { losses[uid] = nil }
     for (workload, losses) in Dictionary(grouping: losses, by: \.value) {
-      replicas[workload] = known[workload]
-      if known[workload].map({ view.now >= $0.readAt + Self.interval }) ?? true {
-        replicas[workload] = (try view.replicas(of: workload), view.now)
-      }
       let lost = Set(losses.map(\.key))
       let holders = view.pods.filter {
         $0.controller?.workload == workload && [.holder, .claimant].contains(record.role(of: $0))
       }
       let staying = holders.count { !lost.contains($0.reference.uid) }
-      // A workload that cannot be read may still want its Pods.
-      let expected = min(losses.count, (replicas[workload]?.count ?? .max) - staying)
+      let replicas = view.workloads.first { $0.workload == workload }?.replicas
+      // A workload that has not been listed yet may still want its Pods.
+      let expected = min(losses.count, (replicas ?? (view.hasAllWorkloads ? 0 : .max)) - staying)
       if expected > 0 { isPending = true } else { unwanted.formUnion(lost) }
       reservedCount += max(expected - (holders.count - staying), 0)
     }

@@ -11,8 +11,8 @@ package enum BuiltInKind: String, CaseIterable, Sendable {
   case replicationController = "ReplicationController"
   case pod = "Pod"
 
-  /// The kinds that own Pods. ReplicaSets and Jobs come last, because clusters keep many old ones.
-  static let podControllers: [Self] = [
+  /// The kinds that create Pods themselves.
+  package static let podOwners: [Self] = [
     .statefulSet, .daemonSet, .replicationController, .replicaSet, .job,
   ]
 
@@ -40,8 +40,8 @@ package enum BuiltInKind: String, CaseIterable, Sendable {
   package var all: ObjectSelector { ObjectSelector(path: "\(group)/\(resource)", label: "") }
 
   /// Selects objects of this kind in one namespace.
-  func all(in namespace: String, label: String = "") -> ObjectSelector {
+  func all(in namespace: String) -> ObjectSelector {
     ObjectSelector(
-      path: "\(group)/namespaces/\(PercentEncoding.encode(namespace))/\(resource)", label: label)
+      path: "\(group)/namespaces/\(PercentEncoding.encode(namespace))/\(resource)", label: "")
   }
 }

@@ -303,13 +303,22 @@ package final class KubernetesClient: Sendable {
   }
 
   /// Changes an object, and discards the response. Does nothing if the object does not exist.
-  func change(_ request: Request) async throws(KubernetesError) {
+  ///
+  /// - Returns: The size of the response in bytes.
+  @discardableResult
+  func change(_ request: Request) async throws(KubernetesError) -> Int {
     do throws(KubernetesError) {
-      try await within(request.timeout, request.method) {
-        try await self.open(request).read { _ in 0 }
+      return try await within(request.timeout, request.method) {
+        var byteCount = 0
+        try await self.open(request).read { chunk in
+          byteCount += chunk.readableBytes
+          return 0
+        }
+        return byteCount
       }
     } catch {
       guard error.kind == .notFound else { throw error }
+      return 0
     }
   }
 

@@ -8,7 +8,7 @@ import Testing
 @testable import HookWebhook
 
 @Suite struct ClusterStateTests {
-  private static let key = RuleRunner<WakeRule>.key
+  private static let key = RuleRunner<ReleaseRule>.key
   private var state = ClusterState()
 
   private mutating func add(_ pod: ManagedPod) {
@@ -49,14 +49,45 @@ import Testing
     #expect(state.takeChangedKeys() == [Self.key])
   }
 
-  @Test mutating func exactlyOneViewShowsADeletedPodAndItsControllerIsFollowed() throws {
+  @Test mutating func exactlyOneViewShowsADeletedPod() throws {
     state.setLeader(since: .zero)
     let pod = try ManagedPod.running()
     add(pod)
     state.apply(.deleted((pod, nil)), isWatched: true, now: .zero)
     #expect(view().deletedPods == [pod])
     #expect(view().deletedPods == [])
-    #expect(view().suspects.keys.map(\.name) == ["web-1"])
+  }
+
+  @Test mutating func aLookupIsNotRepeatedUntilOneViewHasShownItsAnswer() throws {
+    let lookup = Lookup.isGone(try ManagedPod.running().reference)
+    var begun = [state.begin(lookup, for: Self.key), state.begin(lookup, for: Self.key)]
+    state.finish(lookup, for: Self.key, with: .yes)
+    #expect(state.takeChangedKeys() == [Self.key])
+    begun.append(state.begin(lookup, for: Self.key))
+    #expect(view().answers == [lookup: .yes])
+    #expect(view().answers == [:])
+    begun.append(state.begin(lookup, for: Self.key))
+    #expect(begun == [true, false, false, true])
+  }
+
+  @Test mutating func everyReplicaRemembersItsRefusalsUntilTheyExpire() {
+    state.noteRefusal(of: Self.key, until: .seconds(60))
+    state.noteRefusal(of: Self.key, until: .seconds(5))
+    #expect(state.takeChangedKeys() == [Self.key])
+    #expect(view().refusedUntil == .seconds(60))
+    state.removeExpired(now: .seconds(60))
+    #expect(view().refusedUntil == nil)
+  }
+
+  @Test mutating func workloadsAreIncompleteDuringEachList() throws {
+    let workload = try #require(try Deployments.workload(.replicaSet, "a"))
+    state.setLeader(since: .zero)
+    #expect(!view().hasAllWorkloads)
+    for kind in BuiltInKind.allCases { state.apply(.listed, of: kind, isWatched: true) }
+    #expect(view().hasAllWorkloads)
+    state.apply(.updated(workload, old: nil), of: .replicaSet, isWatched: false)
+    #expect(!view().hasAllWorkloads)
+    #expect(view().workloads == [workload])
   }
 
   @Test(arguments: [(4, 2), (3, 0), (nil, 0)] as [(Int?, Int)])

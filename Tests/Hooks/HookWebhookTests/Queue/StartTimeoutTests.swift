@@ -128,6 +128,27 @@ struct StartTimeoutTests {
       ])
   }
 
+  @Test func aJobThatGivesWayBeforeItsFirstCheckIsStillToldWhy() async throws {
+    let cluster = try ModelCluster(limit: nil)
+    cluster.submit("broken", defect: .noServiceAccount, timeout: 2)
+    cluster.submit(ModelJob("next") { $0.seconds = 30 })
+    try await cluster.run(seconds: 10)
+    #expect(cluster.reasons(of: "broken").contains("CannotStart"))
+  }
+
+  @Test func aListOfEventsThatHangsDelaysNoHandover() async throws {
+    var times: [Double] = []
+    for isHanging in [false, true] {
+      let cluster = try ModelCluster(limit: nil)
+      cluster.isEventListHanging = isHanging
+      cluster.submit("broken", defect: .noVolume, timeout: 20)
+      cluster.submit("next")
+      try await cluster.expect(["next"], within: 29)
+      times.append(cluster.now)
+    }
+    #expect(times[0] == times[1])
+  }
+
   @Test func aJobGivesWayToARefusedPodAndIsNotTriedWhileThatWaits() async throws {
     let cluster = try ModelCluster(limit: nil)
     cluster.submit("broken", defect: .noVolume, timeout: 30)

@@ -1,56 +1,64 @@
 import JSON
+import Kubernetes
 import PodContract
-import Testing
 
 @testable import HookWebhook
-@testable import Kubernetes
 
-/// The Deployment `web` with the key `k`, as the API server shows it.
+/// The Deployment `web` with the key `k`, and other workloads, as the leader's cache has them.
 enum Deployments {
   /// The ReplicaSet `web-NUMBER`.
   struct Revision {
     let number: Int
     let replicas: Int
     var available = 0
-    var key: String? = "k"
   }
 
-  static func watched(replicas: Int, pods: Int) throws -> GuardedDeployment {
-    var deployment = object("web", revision: 0, replicas: replicas)
-    deployment["status"] = ["replicas": .number(String(pods))]
-    return try #require(try GuardedDeployment(node(deployment), of: WatchedPods.identity))
-  }
-
+  /// Returns the Deployment and its ReplicaSets.
+  ///
   /// - Parameter current: The Deployment's revision; by default the last one.
   static func rollout(
-    replicas: Int, _ revisions: [Revision], current: Int? = nil, isPaused: Bool = false
-  ) throws -> Rollout {
-    var deployment = object(
-      "web", revision: current ?? revisions.last?.number ?? 0, replicas: replicas)
-    deployment["spec"]?["paused"] = .bool(isPaused)
-    var rollout = Rollout(try node(deployment))
-    for revision in revisions {
-      var replicaSet = object(
-        "web-\(revision.number)", revision: revision.number, replicas: revision.replicas)
-      replicaSet["status"] = ["availableReplicas": .number(String(revision.available))]
-      rollout.add(try node(replicaSet), key: revision.key)
+    replicas: Int, pods: Int, _ revisions: [Revision] = [], current: Int? = nil,
+    isPaused: Bool = false
+  ) throws -> [GuardedWorkload] {
+    func number(_ revision: Int) -> JSONValue {
+      ["deployment.kubernetes.io/revision": .string(String(revision))]
     }
-    return rollout
+    let deployment = try workload(.deployment, "web", replicas: replicas, pods: pods) {
+      $0["metadata"]?["annotations"] = number(current ?? revisions.last?.number ?? 0)
+      $0["spec"]?["strategy"] = ["type": "RollingUpdate"]
+      $0["spec"]?["paused"] = .bool(isPaused)
+    }
+    let replicaSets = try revisions.map { revision in
+      try workload(.replicaSet, "web-\(revision.number)", replicas: revision.replicas) {
+        $0["metadata"]?["annotations"] = number(revision.number)
+        $0["metadata"]?["ownerReferences"] = [
+          ["kind": "Deployment", "name": "web", "controller": true]
+        ]
+        $0["status"]?["availableReplicas"] = .number(String(revision.available))
+      }
+    }
+    return ([deployment] + replicaSets).compactMap(\.self)
   }
 
-  private static func object(_ name: String, revision: Int, replicas: Int) -> JSONValue {
-    let annotations: JSONValue = ["deployment.kubernetes.io/revision": .string(String(revision))]
-    let metadata: JSONValue = [
-      "namespace": "demo", "name": .string(name), "uid": .string(name), "annotations": annotations,
+  /// Returns nil if the cache would not keep the workload.
+  static func workload(
+    _ kind: BuiltInKind, _ name: String, replicas: Int = 1, pods: Int = 0, policy: String = "deny",
+    edit: (inout JSONValue) -> Void = { _ in }
+  ) throws -> GuardedWorkload? {
+    let identity = WatchedPods.identity
+    let annotations: JSONValue = [
+      identity.guardAnnotation: "true", identity.keyAnnotation: "k",
+      identity.policyAnnotation: .string(policy),
     ]
-    let spec: JSONValue = [
-      "replicas": .number(String(replicas)), "strategy": ["type": "RollingUpdate"],
-      "template": Pods.pod(),
+    var object: JSONValue = [
+      "metadata": ["namespace": "demo", "name": .string(name), "uid": .string(name)],
+      "spec": [
+        "replicas": .number(String(replicas)),
+        "template": ["metadata": ["annotations": annotations]],
+      ],
+      "status": ["replicas": .number(String(pods))],
     ]
-    return ["metadata": metadata, "spec": spec]
-  }
-
-  private static func node(_ value: JSONValue) throws -> JSONNode {
-    try JSONDocument(parsing: value.encoded).root
+    edit(&object)
+    return try GuardedWorkload(JSONDocument(parsing: object.encoded).root, kind: kind, of: identity)
   }
 }

@@ -17,13 +17,16 @@ struct RuleRunner<Rule: KeyRule> {
   /// Nil while the API server is unavailable, here and below.
   var isGone: Bool? = true
   var hasObsoleteCA: Bool? = false
-  var unguardedPods: KeyView.UnguardedPods? = .init()
-  var controller: KeyView.ControllerState? = .complete
-  var rollout: Rollout?
+  var unguardedPods: Lookup.UnguardedPods? = .init()
   var warning: String?
+  /// Whether the store has the notice `refused`.
+  var wasRefused = false
+  /// Whether the API server never responds to a lookup.
+  var isHanging = false
   /// The descriptions of the actions that fail.
   var failing: Set<String> = []
   private(set) var queries: [KeyView.Query] = []
+  private(set) var lookups: [Lookup] = []
   private(set) var dueAt: Duration?
 
   init(_ rule: Rule, _ pods: [ManagedPod] = [], resource: ResourceKind = .lock) {
@@ -31,24 +34,37 @@ struct RuleRunner<Rule: KeyRule> {
     view = KeyView(key: Self.key, resource: resource, now: .zero, leaderSince: .zero, pods: pods)
   }
 
-  /// Decides once, and returns the descriptions of the actions.
+  /// Decides, and again after each answer to a lookup. Returns the descriptions of the other actions.
   @discardableResult
   mutating func decide(at seconds: Double? = nil) -> [String] {
     if let seconds { view.now = .seconds(seconds) }
-    defer {
+    var log: [String] = []
+    repeat {
+      let decision = decideOnce()
+      dueAt = decision.dueAt
       view.deletedPods = []
-      view.answers = .init()
-    }
+      view.reads = .init()
+      view.answers = [:]
+      for action in decision.actions {
+        if case .lookUp(let lookup) = action {
+          lookups.append(lookup)
+          if !isHanging { view.answers[lookup] = answer(lookup) }
+          continue
+        }
+        if !failing.contains(action.summary) { rule.didPerform(action, now: view.now) }
+        log.append(action.summary)
+      }
+    } while !view.answers.isEmpty
+    return log
+  }
+
+  private mutating func decideOnce() -> Decision {
     while true {
       var attempt = rule
       do {
         let decision = try attempt.decide(view)
         rule = attempt
-        dueAt = decision.dueAt
-        for action in decision.actions where !failing.contains(action.summary) {
-          rule.didPerform(action, now: view.now)
-        }
-        return decision.actions.map(\.summary)
+        return decision
       } catch {
         answer(error)
       }
@@ -71,16 +87,17 @@ struct RuleRunner<Rule: KeyRule> {
   private mutating func answer(_ query: KeyView.Query) {
     queries.append(query)
     switch query {
-    case .record(let allowsCached): view.answers.records.updateValue(record, forKey: allowsCached)
-    case .isGone(let pod): view.answers.isGone.updateValue(isGone, forKey: pod)
-    case .hasObsoleteCA(let pod): view.answers.hasObsoleteCA.updateValue(hasObsoleteCA, forKey: pod)
-    case .unguardedPods(let owner):
-      view.answers.unguardedPods.updateValue(unguardedPods, forKey: owner)
-    case .controller(let owner): view.answers.controllers.updateValue(controller, forKey: owner)
-    case .rollout(let deployment): view.answers.rollouts.updateValue(rollout, forKey: deployment)
-    case .warning(let object, _, _): view.answers.warnings.updateValue(warning, forKey: object)
-    case .replicas(let workload): view.answers.replicas[workload] = 1
-    case .wasRefused: view.answers.wasRefused = false
+    case .record(let allowsCached): view.reads.records.updateValue(record, forKey: allowsCached)
+    case .wasRefused: view.reads.wasRefused = wasRefused
+    }
+  }
+
+  private func answer(_ lookup: Lookup) -> Lookup.Answer {
+    switch lookup {
+    case .isGone: isGone.map { $0 ? .yes : .no } ?? .unknown
+    case .hasObsoleteCA: hasObsoleteCA.map { $0 ? .yes : .no } ?? .unknown
+    case .unguardedPods: unguardedPods.map(Lookup.Answer.pods) ?? .unknown
+    case .warning: warning.map(Lookup.Answer.message) ?? .no
     }
   }
 }
@@ -170,7 +187,7 @@ extension KeyAction {
     case .orphan(let pod): "orphan \(pod.name)"
     case .scaleDown(let revision): "lower \(revision.reference.name)"
     case .wake(let controller): "wake \(controller.name)"
-    case .forget(let controller, _): "forget \(controller.name)"
+    case .lookUp: "look up"
     case .report(let pod, let kind): "\(pod.name) \("\(kind)".prefix { $0 != "(" })"
     case .join(_, let holder): "place for \(holder.pod)"
     case .leave: "leave"

@@ -214,7 +214,7 @@ tests:
         values: 1x40
       - series: lock_store_errors_total{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",node="store"}
         values: 0x10 0+12x30
-      - series: key_workloads_missing_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="ledger",outcome="store_unavailable"}
+      - series: key_workloads_missing_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="ledger",outcome="other"}
         values: _x10 1x30
       - series: permit_held{namespace="shop",pod="writer-1",instance="10.0.0.1:65530"}
         values: 1x40
@@ -240,7 +240,7 @@ tests:
         values: 1x40
       - series: admissions_total{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",outcome="granted",allowed="true"}
         values: 0+1x20 20x20
-      - series: key_workloads_missing_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="ledger",outcome="not_called"}
+      - series: key_workloads_missing_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="ledger",outcome="other"}
         values: _x21 1x19
       - series: apiserver_admission_webhook_rejection_count{name="fail-closed.at-least-semaphore-pod-hook.kaidotio.github.io"}
         values: 0+1x40
@@ -315,11 +315,11 @@ tests:
         values: 1x20
       - series: key_workloads_missing_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="replicas",outcome="exhausted"}
         values: 1x20
-      - series: key_workloads_missing_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="refused",outcome="cannot_fence"}
+      - series: key_workloads_missing_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="refused",outcome="other"}
         values: 1x20
       - series: key_running_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="update"}
         values: 1x20
-      - series: key_workloads_missing_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="update",outcome="cannot_fence"}
+      - series: key_workloads_missing_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="update",outcome="other"}
         values: 1x20
       - series: key_running_pods{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",exported_namespace="shop",key="crash"}
         values: 0x20

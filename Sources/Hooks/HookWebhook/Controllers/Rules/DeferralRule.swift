@@ -11,7 +11,7 @@ import PodContract
 /// Nothing defers a Pod later, so no holder is ever stopped.
 struct DeferralRule: KeyRule {
   private struct Progress {
-    var unguarded = KeyView.UnguardedPods()
+    var unguarded = Lookup.UnguardedPods()
     /// When ``unguarded`` last changed.
     var changedAt: Duration
     var dueAt = Duration.zero
@@ -19,8 +19,6 @@ struct DeferralRule: KeyRule {
 
   /// A rollout that makes no progress is checked less and less often.
   private static let intervals = Duration.seconds(1)...Duration.seconds(15)
-  /// Limits the time for which the key's other rules wait.
-  private static let workloadsPerDecision = 4
 
   private var workloads: [WorkloadReference?: Progress] = [:]
   /// The UIDs of Pods that may have lost the condition although the watch does not show it yet.
@@ -29,7 +27,7 @@ struct DeferralRule: KeyRule {
   /// Whether a deferred Pod's application still runs in an unguarded Pod.
   var isServedUnguarded: Bool { workloads.values.contains(where: \.unguarded.isServing) }
 
-  mutating func decide(_ view: KeyView) throws(KeyView.Query) -> Decision {
+  mutating func decide(_ view: KeyView) -> Decision {
     var decision = Decision()
     let controllers = Set(view.pods.filter { !$0.hasEnded }.compactMap(\.controller))
     let revisions = Dictionary(grouping: controllers, by: \.workload)
@@ -39,16 +37,22 @@ struct DeferralRule: KeyRule {
     }
     chosen.formIntersection(pods.map(\.reference.uid))
     let deferred = Dictionary(grouping: pods) { $0.controller?.workload }
-    workloads = workloads.filter { deferred[$0.key] != nil }
-    for workload in deferred.keys where workloads[workload] == nil {
-      workloads[workload] = Progress(changedAt: view.now)
-    }
-    let due = workloads.filter { $1.dueAt <= view.now }.sorted { $0.value.dueAt < $1.value.dueAt }
-    for (workload, var progress) in due.prefix(Self.workloadsPerDecision) {
-      decision.actions += try advance(deferred[workload] ?? [], of: workload, &progress, view)
+    let known = exchange(&workloads, with: [:])
+    for (workload, waiting) in deferred {
+      var progress = known[workload] ?? Progress(changedAt: view.now)
+      let isDue = view.now >= progress.dueAt
+      if let owner = waiting.compactMap(\.controller).max(by: { $0.name < $1.name }) {
+        if case .pods(let unguarded) = view.answers[.unguardedPods(owner)] {
+          decision.actions += advance(waiting, of: workload, beside: unguarded, &progress, view)
+        } else if isDue {
+          decision.actions.append(.lookUp(.unguardedPods(owner)))
+        }
+      } else if isDue {
+        decision.actions += advance(waiting, of: workload, beside: .init(), &progress, view)
+      }
       let interval = (view.now - progress.changedAt) / 20
-      progress.dueAt =
-        view.now + min(max(interval, Self.intervals.lowerBound), Self.intervals.upperBound)
+      let next = view.now + min(max(interval, Self.intervals.lowerBound), Self.intervals.upperBound)
+      progress.dueAt = isDue ? next : min(progress.dueAt, next)
       workloads[workload] = progress
     }
     decision.decideAgain(at: workloads.values.map(\.dueAt).min())
@@ -56,14 +60,10 @@ struct DeferralRule: KeyRule {
   }
 
   private mutating func advance(
-    _ waiting: [ManagedPod], of workload: WorkloadReference?, _ progress: inout Progress,
-    _ view: KeyView
-  ) throws(KeyView.Query) -> [KeyAction] {
-    var unguarded = KeyView.UnguardedPods()
-    if let controller = waiting.compactMap(\.controller).max(by: { $0.name < $1.name }) {
-      guard let found = try view.unguardedPods(of: controller) else { return [] }
-      unguarded = found
-    }
+    _ waiting: [ManagedPod], of workload: WorkloadReference?,
+    beside unguarded: Lookup.UnguardedPods,
+    _ progress: inout Progress, _ view: KeyView
+  ) -> [KeyAction] {
     if exchange(&progress.unguarded, with: unguarded) != unguarded { progress.changedAt = view.now }
     // The Jobs of one CronJob look unrelated. They take up no room of another workload, or a long queue
     // would keep its rollout from finishing.
@@ -85,7 +85,7 @@ struct DeferralRule: KeyRule {
         continue
       }
       chosen.insert(pod.reference.uid)
-      // Its admission has left the store alone.
+      // Admission does not set the limit for a deferred Pod, so set it now.
       if view.resource == .permit { actions.append(.setLength(pod.capacity)) }
       actions.append(.setCondition(pod.reference, nil))
     }

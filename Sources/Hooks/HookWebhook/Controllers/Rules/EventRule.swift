@@ -31,8 +31,6 @@ struct EventRule: KeyRule {
   private static let waitingThreshold = Duration.seconds(5)
   /// How often a Pod whose wait has been explained is looked for in the store.
   private static let recheckInterval = Duration.seconds(60)
-  /// Each is a request to the API server, for which the key's other rules wait.
-  private static let lookupsPerDecision = 8
 
   /// By UID.
   private var histories: [String: History] = [:]
@@ -46,7 +44,6 @@ struct EventRule: KeyRule {
         .report(pod.reference, $0)
       }
     }
-    var lookups = 0
     for pod in view.pods {
       let last = known[pod.reference.uid]
       var history =
@@ -57,8 +54,15 @@ struct EventRule: KeyRule {
       if pod.stage == .starting, pod.isSidecarRunning, !pod.isBeingDeleted,
         pod.condition != .deferred, pod.condition != .withdrawn
       {
+        let lookup = Lookup.hasObsoleteCA(pod.reference)
+        if let answer = view.answers[lookup], answer != .unknown {
+          history.hasObsoleteCA = answer == .yes
+        }
         if view.now >= history.dueAt {
-          events += try Self.explainWait(of: pod, &history, &lookups, view)
+          events += try Self.explainWait(of: pod, &history, view)
+          if history.absences > 0, history.hasObsoleteCA == nil {
+            decision.actions.append(.lookUp(lookup))
+          }
         }
         decision.decideAgain(at: history.dueAt)
       }
@@ -97,7 +101,7 @@ struct EventRule: KeyRule {
   }
 
   private static func explainWait(
-    of pod: ManagedPod, _ history: inout History, _ lookups: inout Int, _ view: KeyView
+    of pod: ManagedPod, _ history: inout History, _ view: KeyView
   ) throws(KeyView.Query) -> [PodEventReporter.Kind] {
     history.since = view.now
     guard let record = try view.record(allowsCached: true) else { return [] }
@@ -110,10 +114,6 @@ struct EventRule: KeyRule {
       history.absences += 1
       guard history.absences > 1 else { return [] }
       history.reported = (.cutOff, view.now)
-      if history.hasObsoleteCA == nil, lookups < Self.lookupsPerDecision {
-        lookups += 1
-        history.hasObsoleteCA = try view.hasObsoleteCA(pod.reference)
-      }
       return [history.hasObsoleteCA == true ? .obsoleteCA : .cutOff]
     case .waiter, .absent, .claimant: reason = .waiting
     }

@@ -39,8 +39,7 @@ struct EvictionRule: KeyRule {
     guard !candidates.isEmpty, decision.hasReached(dueAt, now: view.now) else { return decision }
     dueAt = view.now + Self.interval
     decision.decideAgain(at: dueAt)
-    // The read would be old after a wake.
-    guard decision.actions.isEmpty, let record = try view.record(allowsCached: false) else {
+    guard let record = try view.record(allowsCached: false) else {
       return decision
     }
     let absent = candidates.filter { record.role(of: $0) == .absent }
@@ -56,10 +55,9 @@ struct EvictionRule: KeyRule {
     dueAt = view.now
     decision.decideAgain(at: dueAt)
     lastOwner = pod.controller
-    decision.actions = [
+    decision.actions.append(
       isEvictable(pod, view)
-        ? .evict(pod.reference, isForced: pod.eviction == .forced) : .orphan(pod.reference)
-    ]
+        ? .evict(pod.reference, isForced: pod.eviction == .forced) : .orphan(pod.reference))
     return decision
   }
 

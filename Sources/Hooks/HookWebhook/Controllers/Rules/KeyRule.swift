@@ -3,7 +3,7 @@
 protocol KeyRule: Sendable {
   /// Decides what to do now. It is called after each change of the key, and when it asks to be.
   ///
-  /// - Throws: The query whose answer the view lacks. ``KeyReconciler`` then discards the changes to
+  /// - Throws: The read of the store that the view lacks. ``KeyReconciler`` then discards the changes to
   ///   the memory, adds the answer, and calls this again. So a request is sent only if a rule needs it.
   mutating func decide(_ view: KeyView) throws(KeyView.Query) -> Decision
 

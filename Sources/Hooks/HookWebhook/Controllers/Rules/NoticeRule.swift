@@ -15,6 +15,8 @@ struct NoticeRule: KeyRule {
     var node: String?
     /// A forced deletion says not to wait for the grace period.
     let overdueAt: Duration
+    /// Whether the API server has confirmed that the Pod does not exist.
+    var isGone = false
   }
 
   /// What a working kubelet may need beyond the grace period.
@@ -55,7 +57,7 @@ struct NoticeRule: KeyRule {
     }
     var interval = Notice.interval
     if let record = try view.record(allowsCached: false) {
-      decision.actions = try notifyMissingPods(record, view) + notify(pods, record, view)
+      decision.actions = notifyMissingPods(record, view) + notify(pods, record, view)
       if troubled.keys.allSatisfy({ record.role(ofUID: $0) == .absent }), decision.actions.isEmpty {
         interval = Self.absentInterval
       }
@@ -77,11 +79,19 @@ struct NoticeRule: KeyRule {
     deletedAt = Dictionary(terminating.map { ($0, deletedAt[$0] ?? view.now) }) { $1 }
     let known = Set(view.pods.map(\.reference.uid))
     missing = missing.filter { !known.contains($0.key) }
+    for case (.isGone(let pod), let answer) in view.answers where missing[pod.uid] != nil {
+      if answer == .no { missing[pod.uid] = nil }
+      guard answer == .yes else { continue }
+      missing[pod.uid]?.isGone = true
+      dueAt = view.now
+    }
     // Only the store knows the Pods that were force-deleted while no leader watched.
     if let pod = view.directRenewer, !known.contains(pod.uid), missing[pod.uid] == nil {
       missing[pod.uid] = MissingPod(reference: pod, overdueAt: view.now + Self.margin)
     }
-    let isWanted = !view.suspects.isEmpty || pods.contains { $0.stage == .starting }
+    let isMissingPods = view.workloads.contains { $0.podCount < $0.replicas }
+    let isWanted =
+      isMissingPods || view.refusedUntil != nil || pods.contains { $0.stage == .starting }
     guard let issuer = view.issuer, isWanted, decision.hasReached(searchAt, now: view.now) else {
       return
     }
@@ -120,9 +130,7 @@ struct NoticeRule: KeyRule {
     return actions
   }
 
-  private mutating func notifyMissingPods(
-    _ record: KeyRecord, _ view: KeyView
-  ) throws(KeyView.Query) -> [KeyAction] {
+  private mutating func notifyMissingPods(_ record: KeyRecord, _ view: KeyView) -> [KeyAction] {
     var actions: [KeyAction] = []
     let holdersAndWaiters = Set((record.holders + record.waiters).compactMap(\.podUID))
     for (uid, pod) in missing where pod.overdueAt <= view.now {
@@ -135,11 +143,7 @@ struct NoticeRule: KeyRule {
         if !isStranded || !isRecent { missing[uid] = nil }
         continue
       }
-      switch try view.isGone(pod.reference) {
-      case true?: actions += Self.stop(pod.reference, view)
-      case false?: missing[uid] = nil
-      case nil: break
-      }
+      actions += pod.isGone ? Self.stop(pod.reference, view) : [.lookUp(.isGone(pod.reference))]
     }
     return actions
   }

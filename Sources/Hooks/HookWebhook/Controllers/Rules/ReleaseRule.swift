@@ -6,6 +6,13 @@ import Kubernetes
 /// Sidecars normally release on their own. This covers those that were killed or never started. A
 /// forced deletion, a lost node or Pod garbage collection proves nothing, so those grants expire.
 struct ReleaseRule: KeyRule {
+  private struct PendingPod {
+    let pod: ManagedPod
+    let since: Duration
+    /// False while the Pod may have left the watch only because it has lost its label.
+    var isProven: Bool
+  }
+
   /// How long to collect Pods that stop at about the same time.
   private static let batchDelay = Duration.milliseconds(250)
   private static let retryInterval = Duration.seconds(1)
@@ -15,7 +22,7 @@ struct ReleaseRule: KeyRule {
   /// The stage in which each ended Pod was last seen, by UID.
   private var endedStages: [String: ManagedPod.Stage] = [:]
   /// The Pods that may still hold something, by UID.
-  private var pending: [String: (pod: ManagedPod, since: Duration)] = [:]
+  private var pending: [String: PendingPod] = [:]
   private var dueAt = Duration.zero
 
   mutating func decide(_ view: KeyView) throws(KeyView.Query) -> Decision {
@@ -23,16 +30,16 @@ struct ReleaseRule: KeyRule {
     var decision = Decision()
     guard !pending.isEmpty, decision.hasReached(dueAt, now: view.now) else { return decision }
     if let record = try view.record(allowsCached: false) {
-      for (uid, (pod, _)) in pending {
+      for (uid, item) in pending {
+        let pod = item.pod
         guard let grant = Self.abandonedGrant(of: pod, in: record) else {
           pending[uid] = nil
           continue
         }
-        switch pod.hasEnded ? true : try view.isGone(pod.reference) {
-        case true?: decision.actions.append(.release(grant, of: pod.reference, .ended(pod.stage)))
-        case false?: pending[uid] = nil
-        case nil: break
-        }
+        decision.actions.append(
+          item.isProven
+            ? .release(grant, of: pod.reference, .ended(pod.stage))
+            : .lookUp(.isGone(pod.reference)))
       }
     }
     dueAt = view.now + Self.retryInterval
@@ -50,7 +57,14 @@ struct ReleaseRule: KeyRule {
     let ended = view.pods.filter(\.hasEnded)
     for pod in ended + view.deletedPods.filter({ $0.hasEnded || $0.stage == .unscheduled })
     where endedStages[pod.reference.uid] != pod.stage {
-      pending[pod.reference.uid] = (pod, view.now)
+      pending[pod.reference.uid] = PendingPod(pod: pod, since: view.now, isProven: pod.hasEnded)
+    }
+    for case (.isGone(let pod), let answer) in view.answers
+    where pending[pod.uid]?.isProven == false {
+      if answer == .no { pending[pod.uid] = nil }
+      guard answer == .yes else { continue }
+      pending[pod.uid]?.isProven = true
+      dueAt = view.now
     }
     endedStages = Dictionary(ended.map { ($0.reference.uid, $0.stage) }) { $1 }
   }

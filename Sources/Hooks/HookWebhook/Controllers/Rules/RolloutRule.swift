@@ -10,18 +10,22 @@ import PodContract
 /// It counts what the ReplicaSets want, so neither a repeat nor a new leader ends a second Pod.
 struct RolloutRule: KeyRule {
   private enum Step {
-    case scaleDown(Rollout.Revision)
+    case scaleDown(GuardedWorkload)
     /// The note says what the owner can do.
     case blocked(String)
+    /// The new revision has no prepared Pod, and Kubernetes may know why.
+    case explain(Lookup)
     case wait
   }
 
   private struct Progress {
-    var deployment: GuardedDeployment
+    var deployment: GuardedWorkload
     /// When the Deployment last changed.
     var changedAt: Duration
     var checkedAt: Duration?
     var reportedAt: Duration?
+    /// What the last check has asked for.
+    var lookup: Lookup?
   }
 
   /// A rollout that makes no progress is checked less and less often.
@@ -31,8 +35,6 @@ struct RolloutRule: KeyRule {
   private static let settlingTime = Duration.seconds(5)
   /// How long a rollout may stand still without an Event.
   private static let reportDelay = Duration.seconds(15)
-  /// Limits the time for which the key's other rules wait.
-  private static let deploymentsPerDecision = 4
   private static let advice = "set spec.strategy to type: Recreate"
 
   /// By UID, here and below.
@@ -42,23 +44,31 @@ struct RolloutRule: KeyRule {
   mutating func decide(_ view: KeyView) throws(KeyView.Query) -> Decision {
     var decision = Decision()
     let known = exchange(&progress, with: [:])
-    for deployment in view.deployments where deployment.isRollingOut && !view.isGuardOff {
+    for deployment in view.workloads where deployment.isRollingOut && !view.isGuardOff {
       var next =
         known[deployment.reference.uid] ?? .init(deployment: deployment, changedAt: view.now)
       if exchange(&next.deployment, with: deployment) != deployment { next.changedAt = view.now }
+      if let warning = next.lookup.flatMap({ view.answers[$0]?.message }) {
+        let note =
+          "The new Pod cannot start: \(warning). Correct or undo the release. Only if the Pod needs what "
+          + "the old ones have, such as a ReadWriteOnce volume or their quota, \(Self.advice)."
+        decision.actions += Self.report(note, &next, view)
+      }
       progress[deployment.reference.uid] = next
     }
     let ready = progress.isEmpty ? [] : view.pods.filter(\.isReady).map(\.reference.uid)
     readySince = Dictionary(ready.map { ($0, readySince[$0] ?? view.now) }) { $1 }
-    let due = progress.filter { Self.dueAt($1, view) <= view.now }
-      .sorted { Self.dueAt($0.value, view) < Self.dueAt($1.value, view) }
-    for (uid, var next) in due.prefix(Self.deploymentsPerDecision) {
+    for (uid, var next) in progress where Self.dueAt(next, view) <= view.now {
       next.checkedAt = view.now
+      next.lookup = nil
       let isOverdue = view.now - next.changedAt >= Self.reportDelay
-      switch try step(of: next.deployment, explains: isOverdue, view) {
+      switch try step(of: next.deployment, view) {
       case .scaleDown(let revision): decision.actions.append(.scaleDown(revision))
       case .blocked(let note) where isOverdue: decision.actions += Self.report(note, &next, view)
-      case .blocked, .wait: break
+      case .explain(let lookup) where isOverdue:
+        next.lookup = lookup
+        decision.actions.append(.lookUp(lookup))
+      case .blocked, .explain, .wait: break
       }
       progress[uid] = next
     }
@@ -87,30 +97,33 @@ struct RolloutRule: KeyRule {
     return [.publish(event)]
   }
 
-  /// - Parameter explains: Whether a reason is worth a request.
-  private func step(
-    of deployment: GuardedDeployment, explains: Bool, _ view: KeyView
-  ) throws(KeyView.Query) -> Step {
-    let own = view.pods.filter { $0.controller?.workload == deployment.controller }
+  private func step(of deployment: GuardedWorkload, _ view: KeyView) throws(KeyView.Query) -> Step {
+    let own = view.pods.filter { $0.controller?.workload == deployment.workload }
     let prepared = own.filter {
       $0.isPrepared && !$0.isReady && !$0.isBeingDeleted && !view.isStranded($0)
     }
-    guard explains || !prepared.isEmpty, view.hasAllPods,
-      let rollout = try view.rollout(of: deployment.controller), rollout.isRolling,
-      rollout.isConsistent, let current = rollout.current
+    let revisions = view.workloads.filter {
+      $0.kind == .replicaSet && $0.owner == deployment.workload
+    }
+    // The two watches can disagree for a moment about which revision is the current one.
+    guard view.hasAllPods, view.hasAllWorkloads, deployment.isObserved,
+      let current = revisions.max(by: { $0.revision ?? 0 < $1.revision ?? 0 }),
+      current.revision == deployment.revision
     else { return .wait }
     let new = own.filter { $0.controller?.name == current.reference.name && !$0.isBeingDeleted }
     let successors = prepared.filter { $0.controller?.name == current.reference.name }
     guard let capacity = successors.first?.capacity else {
-      return explains ? try Self.explain(new.first { !$0.isReady }, of: current, view) : .wait
+      guard let pod = new.first(where: { !$0.isReady }) else {
+        return .explain(.warning(current.reference, filter: "reason=FailedCreate"))
+      }
+      return pod.application == .hasRun ? .wait : .explain(.warning(about: pod))
     }
-    let guarded = rollout.older.filter { $0.key == deployment.key.key }
+    let older = revisions.filter { $0 != current }
     // As the Deployment controller does, this begins with Pods that are not available.
-    func rank(_ revision: Rollout.Revision) -> (Int, Int) {
-      (revision.availableCount < revision.replicas ? 0 : 1, revision.number)
+    func rank(_ revision: GuardedWorkload) -> (Int, Int) {
+      (revision.availableCount < revision.replicas ? 0 : 1, revision.revision ?? 0)
     }
-    guard let oldest = guarded.min(by: { rank($0) < rank($1) }) else {
-      if rollout.older.isEmpty { return .wait }
+    guard let oldest = older.min(by: { rank($0) < rank($1) }) else {
       return .blocked(
         "They are not guarded by this key, so the hook may not end them: \(Self.advice).")
     }
@@ -118,8 +131,8 @@ struct RolloutRule: KeyRule {
       readySince[$0.reference.uid].map { view.now - $0 >= Self.settlingTime } ?? false
     }
     let count =
-      rollout.older.map(\.replicas).reduce(0, +) + min(current.availableCount, settledCount)
-    guard count >= min(rollout.replicas, capacity),
+      older.map(\.replicas).reduce(0, +) + min(current.availableCount, settledCount)
+    guard count >= min(deployment.replicas, capacity),
       let record = try view.record(allowsCached: false),
       record.usedCount == record.length,
       let position = record.waiters.firstIndex(where: { waiter in
@@ -134,27 +147,12 @@ struct RolloutRule: KeyRule {
       guard let pod = pods[waiter.podUID ?? ""] else {
         return view.issuer != nil && waiter.issuer != view.issuer
       }
-      return pod.controller?.workload != deployment.controller && !pod.isBeingDeleted
+      return pod.controller?.workload != deployment.workload && !pod.isBeingDeleted
         && !pod.hasEnded
     }
     guard hasRival else { return .scaleDown(oldest) }
     return .blocked(
       "Another workload waits for \(view.key) ahead of the new Pod, and would get it: stop that "
         + "workload, or \(Self.advice).")
-  }
-
-  /// Says why a revision has no prepared Pod, if Kubernetes knows.
-  private static func explain(
-    _ pod: ManagedPod?, of revision: Rollout.Revision, _ view: KeyView
-  ) throws(KeyView.Query) -> Step {
-    if pod?.application == .hasRun { return .wait }
-    let warning =
-      if let pod { try view.warning(about: pod) } else {
-        try view.warning(about: revision.reference, filter: "reason=FailedCreate")
-      }
-    guard let warning else { return .wait }
-    return .blocked(
-      "The new Pod cannot start: \(warning). Correct or undo the release. Only if the Pod needs what "
-        + "the old ones have, such as a ReadWriteOnce volume or their quota, \(advice).")
   }
 }

@@ -14,7 +14,9 @@ struct RunningPodsRule: KeyRule {
     var decision = Decision()
     let entries = view.queue?.entries ?? [:]
     var isWanted = entries.values.contains { $0.isWaiting && !Self.isBlocked($0) }
-    if view.deployments.contains(where: \.hasNoPod) { isWanted = true }
+    if view.workloads.contains(where: { $0.kind == .deployment && $0.podCount == 0 }) {
+      isWanted = true
+    }
     var count = 0
     for pod in view.pods where !pod.hasEnded {
       if try isRunning(pod, view, &decision) { count += 1 }

@@ -1,5 +1,5 @@
 import Core
-import JSON
+package import JSON
 
 /// Names the object that controls a Pod, such as a ReplicaSet.
 package struct WorkloadReference: Sendable, Hashable {
@@ -20,8 +20,14 @@ package struct WorkloadReference: Sendable, Hashable {
     self.init(kind: parts.first ?? "", namespace: namespace, name: parts.dropFirst().first ?? "")
   }
 
+  package init(_ kind: BuiltInKind, _ object: ObjectReference) {
+    self.init(kind: kind.rawValue, namespace: object.namespace, name: object.name)
+  }
+
   /// Reads the controller of an object from its `metadata`. Returns nil if it has none.
-  init?(ownerIn metadata: JSONNode?) throws(JSONError) {
+  ///
+  /// - Throws: `JSONError` if a field that it reads appears twice.
+  package init?(ownerIn metadata: JSONNode?) throws(JSONError) {
     let owner = try metadata?.field("ownerReferences")?.elements.first {
       (try? $0.field("controller"))?.bool == true
     }
@@ -39,12 +45,12 @@ package struct WorkloadReference: Sendable, Hashable {
     return Self(kind: "Deployment", namespace: namespace, name: String(name[..<end]))
   }
 
+  /// Whether its kind is one of ``BuiltInKind/podOwners``.
+  package var isBuiltIn: Bool { BuiltInKind.podOwners.contains { $0.rawValue == kind } }
+
   /// The object's path, or nil if its kind is not built in.
   var path: String? {
-    guard let kind = BuiltInKind(rawValue: kind),
-      kind == .deployment || BuiltInKind.podControllers.contains(kind),
-      !name.isEmpty
-    else { return nil }
-    return kind.path(of: name, in: namespace)
+    guard isBuiltIn || kind == "Deployment", !name.isEmpty else { return nil }
+    return BuiltInKind(rawValue: kind)?.path(of: name, in: namespace)
   }
 }

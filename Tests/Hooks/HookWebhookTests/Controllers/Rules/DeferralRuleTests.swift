@@ -104,10 +104,11 @@ import Testing
     #expect(runner.run(until: 660).count == 4)
   }
 
-  @Test func manyWorkloadsOfOneKeyTakeTurns() throws {
-    var runner = RuleRunner(
-      DeferralRule(), try (0..<20).map { try pod("p\($0)", owner: "w\($0)-1") })
-    #expect(runner.decide().count == 4)
-    #expect(Set(runner.run(until: 0.5)).count == 16)
+  @Test func aPodStaysDeferredUntilTheListOfPodsArrives() throws {
+    var runner = RuleRunner(DeferralRule(), [try pod("a")])
+    runner.isHanging = true
+    #expect(runner.run(until: 10) == [])
+    runner.view.answers[try #require(runner.lookups.first)] = .pods(.init())
+    #expect(runner.decide() == ["a is normal"])
   }
 }

@@ -44,12 +44,12 @@ import Testing
     #expect(runner.run(until: 19) == expected)
   }
 
-  @Test func theCauseOfACutOffIsLookedUpOnceAndForAFewPodsAtATime() throws {
+  @Test func theCauseOfACutOffIsLookedUpOnce() throws {
     var runner = RuleRunner(EventRule(), try (0..<20).map { try .running("p\($0)", holds: false) })
     runner.hasObsoleteCA = true
-    #expect(runner.run(until: 10).count { $0.hasSuffix("obsoleteCA") } == 8)
+    #expect(runner.run(until: 10).count { $0.hasSuffix("obsoleteCA") } == 20)
     _ = runner.run(until: 60)
-    #expect(runner.queries.count { $0 != .record(allowsCached: true) } == 20)
+    #expect(runner.lookups.count == 20)
   }
 
   @Test func aLossIsReportedEvenIfThePodIsDeletedAtOnce() throws {

@@ -50,13 +50,13 @@ import Testing
   @Test(arguments: [(1, 0, "k 0"), (0, 0, "no series"), (1, 1, "no series")])
   func aDeploymentWithoutAPodWantsItsKey(replicas: Int, pods: Int, expected: String) throws {
     var runner = RuleRunner(RunningPodsRule())
-    runner.view.deployments = [try Deployments.watched(replicas: replicas, pods: pods)]
+    runner.view.workloads = try Deployments.rollout(replicas: replicas, pods: pods)
     #expect(runner.decide() == [expected])
   }
 
   @Test func aKeyWhoseGuardIsOffIsReportedAndCountsAsRunning() throws {
     var running = RuleRunner(RunningPodsRule())
-    running.view.deployments = [try Deployments.watched(replicas: 1, pods: 0)]
+    running.view.workloads = try Deployments.rollout(replicas: 1, pods: 0)
     running.view.isGuardOff = true
     #expect(running.decide() == ["k 1"])
     var off = RuleRunner(NoSidecarRule())

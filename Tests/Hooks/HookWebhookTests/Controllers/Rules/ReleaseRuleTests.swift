@@ -84,6 +84,16 @@ import Testing
     #expect(runner.run(until: 5) == expected)
   }
 
+  @Test func aLookupThatHangsDelaysNoOtherRelease() throws {
+    var runner = RuleRunner(
+      ReleaseRule(), [try ManagedPod(WatchedPods.stopped("b", claim: Token("b")))],
+      resource: .permit)
+    runner.view.deletedPods = [try State.unscheduled.pod]
+    runner.record = KeyRecord(held: ["b"], claimed: ["a"], length: 2)
+    runner.isHanging = true
+    #expect(runner.run(until: 5) == ["0: release b"])
+  }
+
   @Test(arguments: [(30.0, ["30: release a"]), (601, [])] as [(Double, [String])])
   func aFailureIsRetriedForTenMinutes(outage: Double, expected: [String]) throws {
     var runner = RuleRunner(ReleaseRule(), [try State.stopped.pod])

@@ -19,9 +19,8 @@ import Testing
         .ofRevision(1, "old", isReady: true),
         .ofRevision(2, "new", application: application, condition: condition),
       ])
-    runner.view.deployments = [try Deployments.watched(replicas: 1, pods: 2)]
-    runner.rollout = try Deployments.rollout(
-      replicas: 1,
+    runner.view.workloads = try Deployments.rollout(
+      replicas: 1, pods: 2,
       [Revision(number: 1, replicas: 1, available: 1), Revision(number: 2, replicas: 1)])
     runner.record = KeyRecord(held: ["old"], waiting: ["new"])
     return runner
@@ -37,9 +36,8 @@ import Testing
         .ofRevision(2, "first", isReady: isFirstReady, capacity: 3),
         .ofRevision(2, "second", capacity: 3),
       ])
-    runner.view.deployments = [try Deployments.watched(replicas: 3, pods: 4)]
-    runner.rollout = try Deployments.rollout(
-      replicas: 3,
+    runner.view.workloads = try Deployments.rollout(
+      replicas: 3, pods: 4,
       [
         Revision(number: 1, replicas: 2, available: 2),
         Revision(number: 2, replicas: 2, available: isFirstReady ? 1 : 0),
@@ -87,23 +85,22 @@ import Testing
     #expect(runner.run(until: 20).first?.hasSuffix(expected) == true)
   }
 
-  @Test(arguments: [nil, "another"])
-  func podsWithoutTheKeyAreNeverEnded(key: String?) throws {
+  /// The view of a key lacks the ReplicaSets without the guard, and those with another key.
+  @Test func podsWithoutTheKeyAreNeverEnded() throws {
     var runner = try single()
-    runner.rollout = try Deployments.rollout(
-      replicas: 1, [Revision(number: 1, replicas: 1, key: key), Revision(number: 2, replicas: 1)])
+    runner.view.workloads.removeAll { $0.reference.name == "web-1" }
     #expect(runner.run(until: 60).map { $0.drop { $0 != " " } } == [" web RolloutBlocked"])
   }
 
-  @Test func aPauseOrAnUndoThatTheCacheLacksEndsNothing() throws {
+  @Test func aPauseOrAnUndoThatOneWatchLacksEndsNothing() throws {
     let revisions = [Revision(number: 1, replicas: 1), Revision(number: 2, replicas: 1)]
     for rollout in try [
-      Deployments.rollout(replicas: 1, revisions, isPaused: true),
-      Deployments.rollout(replicas: 1, revisions, current: 1),
-      Deployments.rollout(replicas: 1, revisions, current: 3),
+      Deployments.rollout(replicas: 1, pods: 2, revisions, isPaused: true),
+      Deployments.rollout(replicas: 1, pods: 2, revisions, current: 1),
+      Deployments.rollout(replicas: 1, pods: 2, revisions, current: 3),
     ] {
       var runner = try single()
-      runner.rollout = rollout
+      runner.view.workloads = rollout
       #expect(runner.run(until: 60) == [])
     }
   }
@@ -117,8 +114,8 @@ import Testing
   @Test func aRevisionThatIsNotAvailableGoesFirst() throws {
     var runner = try single()
     runner.view.pods[1] = try .ofRevision(3, "new")
-    runner.rollout = try Deployments.rollout(
-      replicas: 1,
+    runner.view.workloads = try Deployments.rollout(
+      replicas: 1, pods: 2,
       [
         Revision(number: 1, replicas: 1, available: 1), Revision(number: 2, replicas: 1),
         Revision(number: 3, replicas: 1),
@@ -142,11 +139,17 @@ import Testing
     #expect(runner.run(until: 10).first == "9: lower web-1")
   }
 
-  @Test func aBlockedRolloutIsReadEveryFifteenSeconds() throws {
-    var runner = try triple(isFirstReady: false)
+  @Test func nothingEndsWhileTheReplicaSetsAreListed() throws {
+    var runner = try single()
+    runner.view.hasAllWorkloads = false
+    #expect(runner.run(until: 60) == [])
+  }
+
+  @Test func theEventsOfABlockedRolloutAreReadEveryFifteenSeconds() throws {
+    var runner = try single(.waiting("ContainerCreating"))
     _ = runner.run(until: 600)
-    let before = runner.queries.count
+    let before = runner.lookups.count
     _ = runner.run(until: 660)
-    #expect(runner.queries.count - before == 4)
+    #expect(runner.lookups.count - before == 4)
   }
 }

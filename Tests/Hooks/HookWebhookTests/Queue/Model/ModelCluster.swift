@@ -38,6 +38,7 @@ final class ModelCluster {
   /// Whether the lock's store orders its waiters as etcd does.
   var ignoresArrivals = false
   var isNodeReady = true
+  var isEventListHanging = false
   /// How far the webhooks' wall clocks are ahead of all others.
   var clockSkew = 0.0
   /// The replicas of each Deployment and StatefulSet.
@@ -62,6 +63,7 @@ final class ModelCluster {
   private(set) var electedAt = 0.0
   private var random: SeededRandom
   private var version = 0
+  private var owners: Set<WorkloadReference> = []
   private var changedAt = 0.0
 
   /// - Parameters:
@@ -82,6 +84,15 @@ final class ModelCluster {
   func holders(of hook: ModelHook) -> [ModelPod] { pods.filter { $0[hook].token != nil } }
   func pods(of job: ModelJob) -> [ModelPod] { pods.filter { $0.job === job && $0.phase < .ended } }
   func reasons(of name: String) -> [String] { events.filter { $0.pod.name == name }.map(\.reason) }
+  /// The Deployments and StatefulSets that have had a Pod.
+  func workloads() throws -> [GuardedWorkload] {
+    try owners.compactMap { owner in
+      let kind = BuiltInKind(rawValue: owner.kind) ?? .replicaSet
+      return try Deployments.workload(kind, owner.name, replicas: replicas) {
+        $0["metadata"]?["namespace"] = .string(owner.namespace)
+      }
+    }
+  }
   func happens(_ probability: Double) -> Bool {
     probability > 0 && Double.random(in: 0..<1, using: &random) < probability
   }
@@ -120,6 +131,9 @@ final class ModelCluster {
   {
     let pod = ModelPod(name, phase: .waiting, seconds: seconds)
     pod.owner = owner
+    if let (kind, name) = owner {
+      owners.insert(WorkloadReference(kind: kind, namespace: pod.namespace, name: name).workload)
+    }
     create(pod)
     return pod
   }

@@ -16,6 +16,8 @@ final class ModelHook {
   var state = ClusterState()
   var leader = ModelLeader()
   var gauges: [String: Int] = [:]
+  /// Whether a lookup has ended since the last view.
+  var hasAnswers = false
   /// The objects whose last version the cache lacks.
   var changed: [String] = []
   private(set) var limit: Int

@@ -25,7 +25,10 @@ struct ModelLeader {
     async throws
   {
     var view = view
-    hook.state.expireLostHolders(now: view.now)
+    hook.hasAnswers = false
+    hook.state.removeExpired(now: view.now)
+    view.workloads = try cluster.workloads()
+    view.hasAllWorkloads = true
     view.jobsOverQuota = cannotStart.jobsOverQuota
     var due = [try await Self.apply(&queue, &view, hook, cluster)]
     due.append(try await Self.apply(&condition, &view, hook, cluster))
@@ -33,7 +36,7 @@ struct ModelLeader {
     view.refusedEntries = queue.refusals.reasons
     due.append(try await Self.apply(&report, &view, hook, cluster))
     due.append(try await Self.apply(&cannotStart, &view, hook, cluster))
-    dueAt = due.compactMap(\.self).min()
+    dueAt = hook.hasAnswers ? view.now : due.compactMap(\.self).min()
   }
 
   private static func apply(
@@ -45,17 +48,12 @@ struct ModelLeader {
       do {
         decision = try attempt.decide(view)
         rule = attempt
-      } catch .warning(let object, _, let since) {
-        view.answers.warnings.updateValue(
-          cluster.warning(about: object.name, since: since), forKey: object)
-      } catch .replicas(let workload) {
-        view.answers.replicas[workload] = cluster.replicas
-      } catch .wasRefused {
-        view.answers.wasRefused = cluster.isPodRefused
-      } catch .record(let allowsCached) {
-        view.answers.records[allowsCached] = try await hook.read(cluster.time)
       } catch {
-        preconditionFailure("the model cannot answer \(error)")
+        switch error {
+        case .wasRefused: view.reads.wasRefused = cluster.isPodRefused
+        case .record(let allowsCached):
+          view.reads.records[allowsCached] = try await hook.read(cluster.time)
+        }
       }
     }
     for action in decision?.actions ?? [] {
@@ -98,6 +96,13 @@ struct ModelLeader {
     case .post(let notice):
       cluster.pods.first { $0.name == notice.podUID }?[hook].barredUntil =
         cluster.now + Notice.lifetime.inSeconds
+    case .lookUp(let lookup):
+      guard case .warning(let object, _, let since) = lookup, !cluster.isEventListHanging else {
+        return
+      }
+      let message = cluster.warning(about: object.name, since: since)
+      hook.state.finish(lookup, for: key, with: message.map(Lookup.Answer.message) ?? .no)
+      hook.hasAnswers = true
     case .publish(let event): cluster.events.append(event)
     case .export(let name, let values): hook.gauges[name.rawValue] = values.values.first
     default: preconditionFailure("the model cannot perform \(action)")

@@ -1,0 +1,98 @@
+import JSON
+import Kubernetes
+import PodContract
+
+/// What the leader keeps about a workload that wants guarded Pods. Its size is bounded, whatever the object's.
+struct GuardedWorkload: Sendable, Equatable {
+  /// A Deployment, or one of ``BuiltInKind/podOwners``.
+  let kind: BuiltInKind
+  let reference: ObjectReference
+  /// Its `resourceVersion`.
+  let version: String
+  /// The key in its own namespace. The name is empty if admission would refuse it.
+  let key: NamespacedKey
+  /// Whether its Pods are admitted while nothing is free.
+  let hasWaitPolicy: Bool
+  /// How many Pods it wants now; at least 1.
+  let replicas: Int
+  /// How many Pods its status shows.
+  let podCount: Int
+  /// How many of its Pods have been Ready for `minReadySeconds`.
+  let availableCount: Int
+  /// Whether it is a Job with a failed Pod, after which it pauses by itself.
+  let hasFailedPods: Bool
+  /// The Deployment of a ReplicaSet.
+  let owner: WorkloadReference?
+  /// The current revision has the highest number, also after an undo
+  /// (https://kubernetes.io/docs/concepts/workloads/controllers/deployment/).
+  let revision: Int?
+  /// Whether it is a Deployment whose controller waits for new Pods to be Ready before it ends the old
+  /// ones. It is false with `standby: ready`, where they need no key for that.
+  let isRollingOut: Bool
+  /// Whether its controller has seen the last change of its spec.
+  let isObserved: Bool
+
+  var workload: WorkloadReference { WorkloadReference(kind, reference) }
+
+  /// Returns nil if the workload has not opted in, wants no Pod, or is being deleted.
+  ///
+  /// - Throws: `JSONError` if a field that it reads appears twice.
+  init?(_ object: JSONNode, kind: BuiltInKind, of identity: HookIdentity) throws(JSONError) {
+    let annotations = try object.field("spec", "template", "metadata", "annotations")
+    guard let name = identity.guardedKey(in: annotations),
+      let metadata = try object.field("metadata"), try metadata.field("deletionTimestamp") == nil
+    else { return nil }
+    func text(_ name: String) throws(JSONError) -> String { try metadata.field(name)?.string ?? "" }
+    func count(_ name: String) throws(JSONError) -> Int {
+      try object.field("status", name)?.integer ?? 0
+    }
+    switch kind {
+    case .daemonSet:
+      replicas = try count("desiredNumberScheduled")
+      podCount = try count("currentNumberScheduled")
+    case .job:
+      replicas = try Self.demand(ofJob: object)
+      podCount = try count("active")
+    default:
+      replicas = try object.field("spec", "replicas")?.integer ?? 1
+      podCount = try count("replicas")
+    }
+    guard replicas > 0 else { return nil }
+    self.kind = kind
+    reference = ObjectReference(
+      namespace: try text("namespace"), name: try text("name"), uid: try text("uid"))
+    version = try text("resourceVersion")
+    key = NamespacedKey(namespace: reference.namespace, key: name)
+    let isStandbyReady = try annotations?.field(identity.standbyAnnotation)?.string == "ready"
+    let policy = try annotations?.field(identity.policyAnnotation)?.string
+    hasWaitPolicy = policy == "wait" || isStandbyReady
+    availableCount = try count("availableReplicas")
+    hasFailedPods = try count("failed") > 0
+    owner = try WorkloadReference(ownerIn: metadata)
+    let number = try metadata.field("annotations", "deployment.kubernetes.io/revision")?.string
+    revision = number.flatMap { Int($0) }
+    isObserved =
+      try object.field("status", "observedGeneration")?.integer
+      == metadata.field("generation")?.integer
+    let isRolling = try object.field("spec", "strategy", "type")?.string == "RollingUpdate"
+    let isPaused = try object.field("spec", "paused")?.bool == true
+    let hasOldPods = try podCount > count("updatedReplicas")
+    isRollingOut = isRolling && hasOldPods && !isPaused && !isStandbyReady
+  }
+
+  /// How many Pods a Job would run at once now.
+  private static func demand(ofJob job: JSONNode) throws(JSONError) -> Int {
+    // Each condition of a Job means that it is suspended, ending or over.
+    for condition in try job.field("status", "conditions")?.elements ?? []
+    where try condition.field("status")?.string == "True" {
+      return 0
+    }
+    let succeeded = try job.field("status", "succeeded")?.integer ?? 0
+    let parallelism = try job.field("spec", "parallelism")?.integer ?? 1
+    guard let completions = try job.field("spec", "completions")?.integer else {
+      // Without `completions`, the first success ends the creation of Pods.
+      return succeeded > 0 ? 0 : parallelism
+    }
+    return min(parallelism, completions - succeeded)
+  }
+}

@@ -1,0 +1,48 @@
+import Kubernetes
+
+/// A question for the API server that no informer answers.
+///
+/// A rule asks with ``KeyAction/lookUp(_:)``, and goes on. ``LookupResolver`` sends the request beside the
+/// key's rules, and the next view after the response has it in ``KeyView/answers``.
+enum Lookup: Sendable, Hashable {
+  /// Whether a Pod does not exist. That cannot change back, because the reference has a UID.
+  case isGone(ObjectReference)
+  /// Whether a Pod's sidecar trusts none of the webhook's present CAs.
+  case hasObsoleteCA(ObjectReference)
+  case unguardedPods(WorkloadReference)
+  /// The message of the last Warning Event about an object, or ``Answer/no``.
+  ///
+  /// - Parameters:
+  ///   - filter: A field selector for Events.
+  ///   - since: Earlier Events are left out. In Unix milliseconds.
+  case warning(ObjectReference, filter: String, since: Int = 0)
+
+  enum Answer: Sendable, Equatable {
+    case yes
+    case no
+    case pods(UnguardedPods)
+    case message(String)
+    /// The request has failed.
+    case unknown
+
+    var message: String? { if case .message(let text) = self { text } else { nil } }
+  }
+
+  /// The Pods of a workload that have no sidecar.
+  struct UnguardedPods: Sendable, Equatable {
+    var count = 0
+    /// The names of the first three Pods.
+    var names: [String] = []
+    /// Whether one of those three runs the application.
+    var isServing = false
+  }
+
+  /// What the scheduler or, once the Pod has a node, Kubernetes has last said against starting it.
+  static func warning(about pod: ManagedPod) -> Lookup {
+    // The sidecar's own probe fails whenever it waits.
+    let own = ["CannotStart", "HolderNeverEnds", "Requeued", "LockGivenUp", "PermitGivenUp"]
+    let onNode = (own + ["FailedScheduling", "Unhealthy"])
+      .map { "reason!=\($0)" }.joined(separator: ",")
+    return .warning(pod.reference, filter: pod.node == nil ? "reason=FailedScheduling" : onNode)
+  }
+}

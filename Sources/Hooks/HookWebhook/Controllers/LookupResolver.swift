@@ -1,0 +1,57 @@
+import Core
+import Kubernetes
+import Logging
+import PodContract
+
+/// Sends the request of a ``Lookup`` to the API server.
+struct LookupResolver: Sendable {
+  /// The time for all requests of one lookup.
+  private static let timeout = Duration.seconds(10)
+
+  let client: KubernetesClient
+  let identity: HookIdentity
+  /// Whether a sidecar with these CAs accepts the webhook's certificate.
+  let isTrusted: @Sendable (_ trustBundle: String) -> Bool
+  let time: any TimeSource
+  let logger: Logger
+
+  /// Logs a failure, and returns ``Lookup/Answer/unknown`` for it.
+  func answer(_ lookup: Lookup, for key: NamespacedKey) async -> Lookup.Answer {
+    do {
+      return try await time.withDeadline(time.now + Self.timeout) { try await send(lookup) }
+    } catch {
+      if Task.isCancelled { return .unknown }
+      let subject = if case .warning = lookup { "Events" } else { "Pods" }
+      logger.warning(
+        "\(subject) could not be read", metadata: ["key": "\(key)", "reason": "\(error)"])
+      return .unknown
+    }
+  }
+
+  private func send(_ lookup: Lookup) async throws -> Lookup.Answer {
+    switch lookup {
+    case .isGone(let pod):
+      return try await client.pod(pod) == nil ? .yes : .no
+    case .hasObsoleteCA(let pod):
+      let bundle = try await client.pod(pod)?
+        .variable(StoreRoute.trustBundleVariable, ofContainer: identity.containerName)
+      return bundle.map(isTrusted) == false ? .yes : .no
+    case .unguardedPods(let workload):
+      return .pods(try await unguardedPods(of: workload))
+    case .warning(let object, let filter, let since):
+      let message = try await client.lastWarning(about: object, filter: filter, since: since)
+      return message.map(Lookup.Answer.message) ?? .no
+    }
+  }
+
+  private func unguardedPods(of workload: WorkloadReference) async throws -> Lookup.UnguardedPods {
+    let (count, first) = try await WorkloadClient(client)
+      .pods(ofWorkload: workload, lacking: identity.managedLabel)
+    var pods = Lookup.UnguardedPods(count: count, names: first.map(\.name))
+    for reference in first where !pods.isServing {
+      guard let pod = try? await client.pod(reference), !pod.isBeingDeleted else { continue }
+      pods.isServing = pod.containers.contains { !$0.isInit && $0.state == .running }
+    }
+    return pods
+  }
+}
