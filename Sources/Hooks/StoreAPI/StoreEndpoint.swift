@@ -11,7 +11,7 @@ package import PodContract
 package enum StoreEndpoint: Sendable {
   case locks(any LockHolderStore, witness: Witness? = nil)
   /// `limits` returns what an administrator has set, which no Pod can change.
-  case permits(any PermitHolderStore, limits: @Sendable () -> KeyLimits = { KeyLimits() })
+  case permits(any SemaphoreStore, limits: @Sendable () -> KeyLimits = { KeyLimits() })
 
   var witness: Witness? {
     if case .locks(_, let witness) = self { witness } else { nil }
@@ -159,10 +159,12 @@ package enum StoreEndpoint: Sendable {
     deadline: Duration
   ) async throws(StoreError) -> Bool {
     if pod.namespace == key.namespace { return true }
-    guard case .permits(let store as any SemaphoreStore, let limits) = self else { return false }
+    guard case .permits(let store, let limits) = self else { return false }
     if limits().resolve(key.key, in: pod.namespace) == key { return true }
     guard ![.reconcile, .pop, .joinPermitQueue].contains(operation) else { return false }
-    return try await store.recentHolders(key, deadline: deadline).contains { $0.podUID == pod.uid }
+    return try await store.inspect(key, allowsCached: true, deadline: deadline).permits.contains {
+      $0.holder?.podUID == pod.uid
+    }
   }
 
   private static func require<Value>(_ value: Value?, _ name: String) throws -> Value {

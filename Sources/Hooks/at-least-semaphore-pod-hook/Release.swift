@@ -33,7 +33,8 @@ struct Release: AsyncParsableCommand {
   }
 
   func run() async throws {
-    let permits: [Permit] = try await semaphores.withInspection { [key, value, pod] inspection in
+    let permits: [KeyRecord.Grant] = try await semaphores.withInspection {
+      [key, value, pod] inspection in
       guard let value else { return try await inspection.release(key, pod: pod ?? "") }
       return try await inspection.release(key, token: Token(value)).map { [$0] } ?? []
     }

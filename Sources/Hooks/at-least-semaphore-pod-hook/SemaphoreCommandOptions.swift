@@ -1,4 +1,5 @@
 import ArgumentParser
+import Coordination
 import HookStatus
 import PodContract
 import StoreAccess
@@ -10,12 +11,12 @@ struct SemaphoreCommandOptions: ParsableArguments {
 
   /// Runs the stores for the duration of `body`.
   func withInspection<Value: Sendable>(
-    _ body: @escaping @Sendable (SemaphoreInspection) async throws -> Value
+    _ body: @escaping @Sendable (KeyInspection) async throws -> Value
   ) async throws -> Value {
     let stores = try StoreFactory.forCommand(of: AtLeastSemaphorePodHook.identity, kubernetes)
     let permits = try stores.makePermitStore(queue)
     return try await withRunningStores([permits]) {
-      try await body(SemaphoreInspection(store: permits))
+      try await body(KeyInspection(store: Semaphores(permits)))
     }
   }
 }

@@ -1,6 +1,4 @@
 import ArgumentParser
-import Coordination
-import HookStatus
 import HookWebhook
 import PodContract
 import StoreAccess
@@ -23,16 +21,10 @@ struct Webhook: AsyncParsableCommand {
     let locks = try process.stores.makeLockStore(queue.locks, followsFailovers: true)
     let permits = try process.stores.makePermitStore(queue)
     queue.warn(process.logger)
-    let gauges = SemaphoreGauges(store: permits, logger: process.logger)
-    let semaphore = Semaphore(
-      store: permits, locks: queue.usesRedis ? locks : nil, name: identity.hookName)
-    let limits = process.makeLimits(for: semaphore)
-    let claims = PermitClaimProvider(
-      semaphore: semaphore, stores: [locks, permits], claimTTL: webhook.claimTTL,
-      heartbeatInterval: permit.heartbeatInterval, gauges: gauges,
-      usesLeases: queue.locks.usesLeases, limits: limits)
-    try await process.run(
-      claims: claims, store: .semaphores(permits, locks: locks, history: gauges.history),
-      storeAccess: queue.sidecarAccess, limits: limits, services: [gauges])
+    let hook = Hook(
+      permits: permits, locks: locks, name: identity.hookName,
+      heartbeatInterval: permit.heartbeatInterval, limits: process.limitsSource,
+      logger: process.logger)
+    try await process.run(hook, storeAccess: queue.sidecarAccess)
   }
 }

@@ -1,4 +1,5 @@
 import ArgumentParser
+import Coordination
 import HookStatus
 import StoreAccess
 
@@ -9,10 +10,12 @@ struct LockCommandOptions: ParsableArguments {
 
   /// Runs the store for the duration of `body`.
   func withInspection<Value: Sendable>(
-    _ body: @escaping @Sendable (LockInspection) async throws -> Value
+    _ body: @escaping @Sendable (KeyInspection) async throws -> Value
   ) async throws -> Value {
     let stores = try StoreFactory.forCommand(of: ExactlyOnePodHook.identity, kubernetes)
     let locks = try stores.makeLockStore(store)
-    return try await withRunningStores([locks]) { try await body(LockInspection(store: locks)) }
+    return try await withRunningStores([locks]) {
+      try await body(KeyInspection(store: Locks(locks)))
+    }
   }
 }

@@ -45,18 +45,19 @@ struct Release: AsyncParsableCommand {
     let token = value.map { Token($0) }
     let result = try await locks.withInspection { [key] inspection in
       let report = try await inspection.report(key)
-      print(LockReport.table([report], now: SystemTime().unixSeconds), terminator: "")
+      print(StatusTables(of: .lock, now: SystemTime().unixSeconds).text([report]), terminator: "")
       fflush(nil)
-      return try await inspection.release(report, token: token)
-    }
-    switch result {
-    case .released: print("released")
-    case .free: print("already free")
-    case .tokenMismatch:
-      throw FatalError("not released: another token holds \(key)")
-    case .taken(let record):
-      let pod = record.holder.map { "Pod \($0.displayName)" } ?? "another holder"
+      guard let grant = report.record.grants.first else { return "already free" }
+      guard token == nil || token == grant.token else {
+        throw FatalError("not released: another token holds \(key)")
+      }
+      if try await inspection.release(key, token: grant.token) != nil { return "released" }
+      guard let next = try await inspection.report(key).record.grants.first else {
+        return "already free"
+      }
+      let pod = next.holder.map { "Pod \($0.displayName)" } ?? "another holder"
       throw FatalError("not released: \(pod) took \(key) in the meantime")
     }
+    print(result)
   }
 }

@@ -1,5 +1,4 @@
 import ArgumentParser
-import HookStatus
 import HookWebhook
 import PodContract
 import StoreAccess
@@ -19,10 +18,9 @@ struct Webhook: AsyncParsableCommand {
     let process = try WebhookProcess(webhook, identity: .exactlyOne(variant: webhook.variant))
     let locks = try process.stores.makeLockStore(store)
     store.warn(process.logger)
-    let claims = LockClaimProvider(
-      store: locks, claimTTL: webhook.claimTTL, usesLeases: store.usesLeases,
-      maximumTolerance: store.usesLeases ? witness.maximumTolerance : 0)
     try await process.run(
-      claims: claims, store: .locks(locks), storeAccess: store.sidecarAccess, witness: witness)
+      Hook(locks: locks, maximumTolerance: witness.maximumTolerance),
+      storeAccess: store.sidecarAccess,
+      witness: witness)
   }
 }

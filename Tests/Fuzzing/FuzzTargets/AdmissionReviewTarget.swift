@@ -54,20 +54,21 @@ enum AdmissionReviewTarget {
     let locks = ScriptedStore(time: time)
     let queue = ScriptedQueue(time: time)
     let logger = Logger(label: "gauges") { _ in SwiftLogNoOpLogHandler() }
-    let permits = PermitClaimProvider(
-      semaphore: Semaphore(store: queue, locks: locks, name: "at-least", time: time),
-      stores: [locks, queue], claimTTL: .seconds(120), heartbeatInterval: .seconds(30),
-      gauges: SemaphoreGauges(store: queue, time: time, logger: logger), usesLeases: false)
+    let permits = Hook(
+      permits: queue, locks: locks, name: "at-least", heartbeatInterval: .seconds(30), time: time,
+      logger: logger)
+    func claims(_ hook: Hook) -> ClaimProvider {
+      ClaimProvider(hook: hook, claimTTL: .seconds(120), time: time)
+    }
     return [
       PodAdmission(
         identity: .exactlyOne(variant: nil),
         template: SidecarTemplate(image: "hook:1", probePort: 65531),
-        claims: LockClaimProvider(
-          store: ScriptedStore(time: time), claimTTL: .seconds(120), time: time),
+        claims: claims(Hook(locks: ScriptedStore(time: time), time: time)),
         canLabelHolders: true),
       PodAdmission(
         identity: .atLeastSemaphore(variant: nil),
-        template: SidecarTemplate(image: "hook:1", probePort: 65530), claims: permits),
+        template: SidecarTemplate(image: "hook:1", probePort: 65530), claims: claims(permits)),
     ]
   }
 }

@@ -99,7 +99,7 @@ import Testing
     for operation in [StoreOperation.reconcile, .pop, .pop] {
       _ = try await endpoint.respond(to: operation, request, from: Self.pod, deadline: .zero)
     }
-    #expect(try await store.recentHolders(key, deadline: .zero) == [Self.holder])
+    #expect(try await store.permits(key, deadline: .zero).map(\.holder) == [Self.holder])
   }
 
   @Test(

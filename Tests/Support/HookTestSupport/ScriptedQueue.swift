@@ -11,11 +11,14 @@ final class ScriptedQueue: SemaphoreStore, Scripted {
   }
 
   let staleAfter: Duration
+  let traits: StoreTraits
   private let time: any TimeSource
   private let present: Mutex<MemorySemaphoreStore>
   let script = CallScript<Operation>()
 
-  init(staleAfter: Duration = .seconds(120), time: any TimeSource) {
+  init(staleAfter: Duration = .seconds(120), traits: StoreTraits = .external, time: any TimeSource)
+  {
+    self.traits = traits
     self.staleAfter = staleAfter
     self.time = time
     present = Mutex(MemorySemaphoreStore(staleAfter: staleAfter, time: time))

@@ -10,6 +10,7 @@ final class ScriptedStore: LockStore, Scripted {
   }
 
   let memory: MemoryLockStore
+  let traits: StoreTraits
   /// The releases that were requested, including those that failed.
   let releases = Observed<[(token: Token, podUID: String?)]>([])
   let script = CallScript<Operation>()
@@ -17,9 +18,13 @@ final class ScriptedStore: LockStore, Scripted {
   /// Simulates a remote store: decides whether an extension arrives before its deadline.
   private let network: (@Sendable (_ deadline: Duration) async -> Bool)?
 
-  init(time: any TimeSource, network: (@Sendable (_ deadline: Duration) async -> Bool)? = nil) {
+  init(
+    time: any TimeSource, traits: StoreTraits = .external,
+    network: (@Sendable (_ deadline: Duration) async -> Bool)? = nil
+  ) {
     memory = MemoryLockStore(time: time)
     self.network = network
+    self.traits = traits
   }
 
   static let unavailable = StoreError(

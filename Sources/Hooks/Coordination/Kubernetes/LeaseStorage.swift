@@ -273,6 +273,12 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
     return time.now - confirmedAt < Self.recentAge ? entry.state : nil
   }
 
+  package var traits: StoreTraits { .leases }
+  package var watch: (any LeaseWatch)? { self }
+  package var directAccess: (any DirectLeaseAccess)? { self }
+
+  package func cached(_ key: NamespacedKey) -> State? { cache[key]?.state }
+
   package func readAll(deadline: Duration) async throws(StoreError) -> [NamespacedKey: State] {
     let leases = try await request(nil, deadline: deadline) { try await self.client.list() }
     var states: [NamespacedKey: State] = [:]

@@ -44,8 +44,9 @@ package struct PermitSidecarOptions: ParsableArguments, Sendable {
         staleAfter: queue.staleAfter)
       notices = client
     } else {
-      store = try process.stores.makePermitStore(queue)
-      notices = store as? any NoticeReader
+      let permits = try process.stores.makePermitStore(queue)
+      store = permits
+      notices = permits.noticeBoard
     }
     let semaphore = try process.stores.makeSemaphore(over: store, queue, name: identity.hookName)
     try await process.run(store: semaphore, notices: notices) { effects in

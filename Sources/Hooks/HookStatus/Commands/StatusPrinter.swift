@@ -29,12 +29,12 @@ package struct StatusPrinter: Sendable {
   /// - Parameter fetch: Reads from the store. When watching, only the first call must succeed;
   ///   later store errors are retried.
   /// - Throws: The error of `fetch`.
-  package func run<Report: StatusReport>(
-    _ fetch: @escaping @Sendable () async throws -> StatusResult<Report>
+  package func run(
+    _ fetch: @escaping @Sendable () async throws -> StatusResult
   ) async throws {
     guard isWatching else {
       let result = try await fetch()
-      _ = print(result.reports)
+      _ = print(result)
       warnings(result).forEach(output.warn)
       return
     }
@@ -42,17 +42,17 @@ package struct StatusPrinter: Sendable {
   }
 
   /// - Returns: `false` if standard output is closed.
-  private func print<Report: StatusReport>(_ reports: [Report]) -> Bool {
-    let isWritten = output.write(text(reports))
-    if reports.isEmpty, format.isTable { output.warn(Report.emptyMessage) }
+  private func print(_ result: StatusResult) -> Bool {
+    let isWritten = output.write(text(result))
+    if result.reports.isEmpty, format.isTable { output.warn(result.emptyMessage) }
     return isWritten
   }
 
-  private func text<Report: StatusReport>(_ reports: [Report]) -> String {
-    format.text(reports, now: time.unixSeconds, isColored: output.isColored)
+  private func text(_ result: StatusResult) -> String {
+    format.text(result, now: time.unixSeconds, isColored: output.isColored)
   }
 
-  private func warnings<Report: StatusReport>(_ result: StatusResult<Report>) -> [String] {
+  private func warnings(_ result: StatusResult) -> [String] {
     var warnings = result.errors.map { "warning: " + TextTable.printable("\($0)") }
     if let failure = result.queueFailure {
       warnings.append("warning: " + TextTable.printable(failure))
@@ -64,28 +64,28 @@ package struct StatusPrinter: Sendable {
     return warnings
   }
 
-  func watch<Report: StatusReport>(
-    _ fetch: @Sendable () async throws -> StatusResult<Report>
+  func watch(
+    _ fetch: @Sendable () async throws -> StatusResult
   ) async throws {
     let isInPlace = output.isTerminal && format.isTable
     var screen = InPlaceRenderer()
     var result = try await fetch()
-    var shown: [Report.State]?
+    var shown: [KeyReport.State]?
     var printedWarnings: [String] = []
     var outage: String?
     while true {
       let warnings = warnings(result) + (outage.map { [$0] } ?? [])
       if isInPlace {
         // Redraw even without changes, because ages advance.
-        let notes = (result.reports.isEmpty ? [Report.emptyMessage] : []) + warnings
-        let frame = text(result.reports) + notes.map { $0 + "\n" }.joined()
+        let notes = (result.reports.isEmpty ? [result.emptyMessage] : []) + warnings
+        let frame = text(result) + notes.map { $0 + "\n" }.joined()
         guard output.write(screen.next(frame, height: output.height())) else { return }
       } else {
         let states = result.reports.map(\.state)
         if states != shown {
           // JSON has one line per output. The other formats get an empty line in between.
           if shown != nil, format != .json { _ = output.write("\n") }
-          guard print(result.reports) else { return }
+          guard print(result) else { return }
         }
         shown = states
         for warning in warnings where !printedWarnings.contains(warning) { output.warn(warning) }

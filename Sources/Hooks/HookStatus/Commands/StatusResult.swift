@@ -1,76 +1,64 @@
-package import Coordination
+import Coordination
 import PodContract
 
 /// The reports for several locks or semaphores in the store, and the errors for keys that could not
 /// be read.
-package struct StatusResult<Report: Sendable>: Sendable {
-  package var reports: [Report] = []
+package struct StatusResult: Sendable {
+  /// Kept low, because the webhook's admissions share the same connections.
+  private static let concurrencyLimit = 8
+
+  let resource: ResourceKind
+  var reports: [KeyReport]
   /// One error for each key that exists but is unreadable.
-  package var errors: [StoreError] = []
+  var errors: [StoreError] = []
   /// Why the waiters lack the queue's entries, if they do.
   var queueFailure: String?
 
-  package init(_ reports: [Report] = []) { self.reports = reports }
-
-  /// Reads a report for each selected key.
-  ///
-  /// - Parameter keys: Lists all keys in the store.
-  static func read(
-    _ selector: KeySelector, of store: any CoordinationStore, deadline: Duration,
-    keys: () async throws(StoreError) -> [NamespacedKey],
-    report: @escaping @Sendable (NamespacedKey) async throws(StoreError) -> Report
-  ) async throws -> StatusResult {
-    if case .one(let key) = selector { return StatusResult([try await report(key)]) }
-    return try await gather(
-      try await keys().filter(selector.contains)[...], from: store, deadline: deadline, report)
+  init(_ resource: ResourceKind, _ reports: [KeyReport] = []) {
+    self.resource = resource
+    self.reports = reports
   }
 
-  /// Kept low, because the webhook's admissions share the same connections.
-  private static var concurrencyLimit: Int { 8 }
+  /// What is printed in place of an empty table.
+  var emptyMessage: String { resource == .lock ? "No locks are held." : "There are no semaphores." }
 
-  /// Reads a report for each element concurrently, preserving their order.
+  /// Reads keys concurrently, preserving their order. An unreadable key is added to `errors`.
   ///
-  /// An unreadable key is added to `errors`. A failure of the store itself is thrown.
-  static func gather<Element: Sendable>(
-    _ elements: ArraySlice<Element>, from store: any CoordinationStore, deadline: Duration,
-    _ report: @escaping @Sendable (Element) async throws(StoreError) -> Report
+  /// - Throws: `StoreError` if the store itself fails.
+  static func read(
+    _ keys: [NamespacedKey], _ scope: KeyRecord.Scope, from store: any KeyStore, deadline: Duration
   ) async throws -> StatusResult {
-    try await withThrowingTaskGroup(of: (Int, Result<Report, StoreError>).self) { group in
-      var results = [Result<Report, StoreError>?](repeating: nil, count: elements.count)
-      for (index, element) in elements.enumerated() {
-        if index >= concurrencyLimit, let (done, result) = try await group.next() {
-          results[done] = result
+    try await withThrowingTaskGroup(of: (Int, Result<KeyRecord, StoreError>).self) { group in
+      var records = [Result<KeyRecord, StoreError>?](repeating: nil, count: keys.count)
+      for (index, key) in keys.enumerated() {
+        if index >= concurrencyLimit, let (done, record) = try await group.next() {
+          records[done] = record
         }
         group.addTask {
-          let result = try await store.isolatingKeyFailure(deadline: deadline) {
-            () throws(StoreError) in
-            try await report(element)
+          let record = try await store.backend.isolatingKeyFailure(deadline: deadline) {
+            () throws(StoreError) in try await store.read(key, scope, deadline: deadline)
           }
-          return (index, result)
+          return (index, record)
         }
       }
-      for try await (done, result) in group { results[done] = result }
-      return results.reduce(into: StatusResult()) { total, result in
-        if let result { total.add(result) }
+      for try await (done, record) in group { records[done] = record }
+      var result = StatusResult(store.resource)
+      for case (let key, let record?) in zip(keys, records) {
+        switch record {
+        case .success(let record): result.reports.append(KeyReport(key: key, record: record))
+        case .failure(let error): result.errors.append(error)
+        }
       }
+      return result
     }
   }
 
-  private mutating func add(_ result: Result<Report, StoreError>) {
-    switch result {
-    case .success(let report): reports.append(report)
-    case .failure(let error): errors.append(error)
-    }
-  }
-}
-
-extension StatusResult where Report: StatusReport {
   /// Returns the reports with the entries of `queue` among their waiters.
   func adding(_ queue: QueueSnapshot) -> StatusResult {
     var result = self
     for (index, report) in reports.enumerated() {
       result.reports[index].waiters = queue[report.key].waiters(
-        for: report.key, after: report.waiters, holders: report.holders)
+        for: report.key, after: report.waiters, holders: report.record.holders)
     }
     return result
   }

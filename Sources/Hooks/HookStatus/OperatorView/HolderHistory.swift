@@ -65,11 +65,9 @@ struct HolderHistory: Sendable {
 
   /// Records a read, and returns an event for each holder that came or went since the last one.
   ///
-  /// - Parameters:
-  ///   - isComplete: Whether `reports` has every key, so that a missing key is free.
-  ///   - permitLifetime: How long a permit lasts after a heartbeat.
+  /// - Parameter isComplete: Whether `reports` has every key, so that a missing key is free.
   mutating func record(
-    _ reports: [some KeyReport], isComplete: Bool, permitLifetime: Duration, at now: Int
+    _ reports: [KeyReport], isComplete: Bool, at now: Int
   ) -> [OperatorPage.Event] {
     var found: [HoldID: Hold] = [:]
     var waiting: Set<HoldID> = []
@@ -77,19 +75,18 @@ struct HolderHistory: Sendable {
     let lastHeld = Dictionary(
       current.map { ($0.key.key, $0.value.lastSeen) }, uniquingKeysWith: max)
     for report in reports where report.key.key.utf8.count <= Self.textLimit {
-      let holdings = report.holdings(permitLifetime: permitLifetime)
-      listsAllHolders[report.key] = holdings.count >= report.holderCount
+      listsAllHolders[report.key] = report.record.grants.count >= report.record.grantCount
       for podUID in report.waiters.prefix(Self.capacity.perKey).compactMap(\.podUID) {
         waiting.insert(HoldID(key: report.key, podUID: podUID))
       }
-      for (holder, timeLeft) in holdings {
+      for grant in report.record.grants {
         // Skip Pods without a UID: their entry also disappears when their sidecar starts.
-        guard let holder, let podUID = holder.podUID else { continue }
+        guard let holder = grant.holder, let podUID = holder.podUID else { continue }
         let id = HoldID(key: report.key, podUID: podUID)
         var start = min(holder.since, now)
         if let known = current[id], known.reportedStart == holder.since || start <= known.lastSeen {
           start = known.start
-        } else if report is LockReport {
+        } else if report.record.counts == nil {
           // A lock has one holder at a time, whatever the nodes' clocks say.
           let previousEnd = lastHeld[report.key] ?? previous[report.key]?.last?.lastSeen
           start = max(start, previousEnd ?? start)
@@ -98,7 +95,7 @@ struct HolderHistory: Sendable {
           pod: holder.displayName.truncated(toBytes: Self.textLimit),
           node: holder.node?.truncated(toBytes: Self.textLimit), reportedStart: holder.since,
           start: min(start, now), lastSeen: now,
-          expiry: timeLeft.map { now + Int($0.components.seconds) })
+          expiry: grant.timeLeft.map { now + Int($0.components.seconds) })
       }
     }
     var events: [OperatorPage.Event] = []

@@ -64,7 +64,7 @@ struct KeyTable {
     var facts: [String] = []
     if key.holders.total == 0, key.usage == nil { facts.append("free") }
     if let token = key.fencingToken { facts.append("fencing token \(token)") }
-    if let witness = key.witness { facts.append("witness: \(witness.rawValue)") }
+    if let witness = key.witness { facts.append("witness: \(witness)") }
     if key.waiting.total > 0 { facts.append("\(HumanFormat.count(key.waiting.total)) waiting") }
     return facts
   }

@@ -56,8 +56,8 @@ struct OperatorPage: Sendable {
     var namespace: String
     var name: String
     var fencingToken: UInt64?
-    /// Nil unless it is a held lock in a store with witnesses.
-    var witness: WitnessState?
+    /// See ``KeyReport/witnessState``.
+    var witness: String?
     var usage: Usage?
     var holders: Pods
     var waiting = Pods()

@@ -1,55 +1,62 @@
-import Coordination
-import Core
+package import Coordination
+package import Core
 import JSON
 import NIOHTTP1
-import PodContract
-import ServiceKit
+package import PodContract
+package import ServiceKit
 import ServiceLifecycle
 import StatusPage
 
-/// Serves a read-only view of a store's locks or semaphores, as an HTML page and as JSON.
-struct OperatorView<Report: KeyReport>: OperatorViewService {
-  private typealias Snapshot = StoreObserver<Report>.Snapshot
+/// Serves a read-only view of a store's locks or semaphores, as an HTML page and as JSON. It reads
+/// the store only while it runs.
+package struct OperatorView: Service {
+  private typealias Snapshot = StoreObserver.Snapshot
 
   /// The maximum number of holders or waiters shown per key.
-  private static var podLimits: (manyKeys: Int, singleKey: Int) { (5, 1000) }
+  private static let podLimits = (manyKeys: 5, singleKey: 1000)
   /// The maximum number of previous holders shown per key, if there are several keys.
-  private static var previousLimit: Int { 3 }
+  private static let previousLimit = 3
 
-  let events: RecentEvents
+  /// The page's list of events, to which the webhook adds its admissions.
+  package let events: RecentEvents
   private let component: String
   private let replica: String
   private let subject: OperatorPage.Subject
-  private let permitLifetime: Duration
   private let history: PermitHistory?
   private let time: any TimeSource
-  private let observer: StoreObserver<Report>
+  private let observer: StoreObserver
 
   /// - Parameters:
-  ///   - stores: The stores whose servers' health is shown.
-  ///   - permitLifetime: How long a permit lasts after a heartbeat.
-  init(
-    _ identity: HookIdentity, replica: String, _ subject: OperatorPage.Subject,
-    _ reader: StoreReader<Report>, stores: [any CoordinationStore],
-    permitLifetime: Duration = .zero, history: PermitHistory? = nil, time: any TimeSource
+  ///   - identity: Names the page.
+  ///   - replica: The name of this webhook Pod.
+  ///   - store: Has the keys.
+  ///   - backends: The stores whose servers' health is shown.
+  ///   - history: The recent usage of semaphores.
+  ///   - time: The store's clock.
+  ///   - queue: Returns the suspended Jobs and gated Pods.
+  package init(
+    _ identity: HookIdentity, replica: String, store: any KeyStore,
+    backends: [any CoordinationStore],
+    history: PermitHistory? = nil, time: any TimeSource,
+    queue: @escaping @Sendable () -> QueueSnapshot = QueueSnapshot.init
   ) {
     let name = identity.hookName
     component = identity.variant.map { "\(name) \($0)" } ?? name
     self.replica = replica
-    self.subject = subject
-    self.permitLifetime = permitLifetime
+    subject = store.resource == .lock ? .locks : .semaphores
     self.history = history
     self.time = time
     events = RecentEvents()
     observer = StoreObserver(
-      reader, stores: stores, permitLifetime: permitLifetime, events: events, time: time)
+      StoreReader(store: store, queue: queue), stores: backends, events: events, time: time)
   }
 
-  func run() async throws { try await observer.run() }
+  package func run() async throws { try await observer.run() }
 
   // MARK: - Routes
 
-  func addRoutes(to routes: inout MonitorRoutes, for access: ViewAccess) {
+  /// Adds the page at `/` and the JSON API under `/api/`, unless `access` is `off`.
+  package func addRoutes(to routes: inout MonitorRoutes, for access: ViewAccess) {
     if access == .off { return }
     routes.add("/") { request in
       if let refusal = access.refusal(of: request) { return .text(refusal, status: .forbidden) }
@@ -86,7 +93,7 @@ struct OperatorView<Report: KeyReport>: OperatorViewService {
       return Self.jsonError(reason, .serviceUnavailable)
     }
     let matching = snapshot.reports(matching: query)
-    let text = Report.json(Array(matching.prefix(query.limit)), now: time.unixSeconds)
+    let text = StatusJSON(now: time.unixSeconds).text(Array(matching.prefix(query.limit)))
     var response = MonitorResponse.json(Array(text.utf8))
     response.headers.add(name: "Cache-Control", value: "no-store")
     response.headers.add(name: "X-Total-Count", value: String(matching.count))
@@ -137,16 +144,16 @@ struct OperatorView<Report: KeyReport>: OperatorViewService {
         return key
       },
       matching: matching.count, total: snapshot.total,
-      holders: snapshot.reports.reduce(0) { $0 + $1.holderCount },
+      holders: snapshot.reports.reduce(0) { $0 + $1.record.grantCount },
       waiting: snapshot.reports.reduce(0) { $0 + $1.waitingCount },
       observed: snapshot.history.observed, keyErrors: snapshot.keyErrors,
-      delayedFailovers: snapshot.reports.compactMap { ($0 as? LockReport)?.delayedFailover })
+      delayedFailovers: snapshot.reports.compactMap(\.delayedFailover))
     return page
   }
 
   /// - Parameter readAt: When `report` was read, as Unix time in seconds.
   private func pageKey(
-    _ report: Report, _ holds: HolderHistory, readAt: Int, isStale: Bool, podLimit: Int
+    _ report: KeyReport, _ holds: HolderHistory, readAt: Int, isStale: Bool, podLimit: Int
   ) -> OperatorPage.Key {
     func pod(_ holder: Holder?, _ status: OperatorPage.Pod.Status) -> OperatorPage.Pod {
       OperatorPage.Pod(
@@ -154,21 +161,27 @@ struct OperatorView<Report: KeyReport>: OperatorViewService {
         period: holder.map { min(holds.start(of: $0, on: report.key) ?? $0.since, readAt)...readAt }
       )
     }
-    let holdings = report.holdings(permitLifetime: permitLifetime).sorted {
+    let grants = report.record.grants.sorted {
       ($0.holder?.since ?? 0, $0.holder?.pod ?? "") < ($1.holder?.since ?? 0, $1.holder?.pod ?? "")
     }
-    let holders = holdings.prefix(podLimit).map { holder, timeLeft in
-      var row = pod(holder, holder != nil && holder?.podUID == nil ? .starting : .holding)
-      if !isStale { row.timeLeft = timeLeft.map { Int($0.components.seconds) } }
+    let holders = grants.prefix(podLimit).map { grant in
+      var row = pod(grant.holder, grant.isClaim ? .starting : .holding)
+      if !isStale { row.timeLeft = grant.timeLeft.map { Int($0.components.seconds) } }
       return row
     }
     let waiters = report.waiters.prefix(podLimit).enumerated().map {
       pod($0.element, .waiting(position: $0.offset + 1))
     }
+    let usage = report.record.counts.map {
+      OperatorPage.Usage(
+        inUse: $0.inFlight, length: $0.length,
+        history: history?.values(of: report.key, at: time.now) ?? [],
+        stepAge: PermitHistory.stepAge(at: time.now))
+    }
     return OperatorPage.Key(
       namespace: report.key.namespace, name: report.key.key, fencingToken: report.fencingToken,
       witness: report.witnessState,
-      usage: report.usage(history, at: time.now), holders: .init(holders, of: report.holderCount),
+      usage: usage, holders: .init(holders, of: report.record.grantCount),
       waiting: .init(waiters, of: report.waitingCount))
   }
 

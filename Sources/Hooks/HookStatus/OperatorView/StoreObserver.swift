@@ -5,11 +5,11 @@ import ServiceLifecycle
 
 /// Reads the store for the status page: on demand, and slowly in the background, so that the
 /// timeline also covers the time in which the page is closed.
-struct StoreObserver<Report: KeyReport>: Service {
+struct StoreObserver: Service {
   /// The store's contents at the last successful read.
   struct Snapshot: Sendable {
     /// In display order.
-    var reports: [Report] = []
+    var reports: [KeyReport] = []
     /// The number of keys in the store, which can exceed the number of reports.
     var total = 0
     /// When the last successful read began; `nil` if there has been none.
@@ -32,18 +32,18 @@ struct StoreObserver<Report: KeyReport>: Service {
     }
 
     /// The reports that match `query`, ignoring its limit.
-    func reports(matching query: ViewQuery) -> [Report] {
+    func reports(matching query: ViewQuery) -> [KeyReport] {
       if query.key == nil, query.filter == nil { return reports }
       return reports.filter { query.matches($0.key.description) }
     }
   }
 
   /// The maximum number of unreadable keys to list.
-  private static var errorLimit: Int { 10 }
+  private static let errorLimit = 10
   /// The timeout for reading the whole store.
-  private static var readTimeout: Duration { .seconds(20) }
+  private static let readTimeout = Duration.seconds(20)
 
-  private let reader: StoreReader<Report>
+  private let reader: StoreReader
   private let time: any TimeSource
   private let snapshots: ThrottledSnapshot<Snapshot>
   /// Separate from `snapshots`, because a read of an unavailable store can take long to fail.
@@ -51,10 +51,9 @@ struct StoreObserver<Report: KeyReport>: Service {
 
   /// - Parameters:
   ///   - stores: The stores whose health is checked.
-  ///   - permitLifetime: How long a permit lasts after a heartbeat.
   ///   - events: Receives an event for each change of holder.
   init(
-    _ reader: StoreReader<Report>, stores: [any CoordinationStore], permitLifetime: Duration,
+    _ reader: StoreReader, stores: [any CoordinationStore],
     events: RecentEvents, time: any TimeSource
   ) {
     self.reader = reader
@@ -68,7 +67,7 @@ struct StoreObserver<Report: KeyReport>: Service {
       let start = time.now
       let unixTime = time.unixSeconds
       do {
-        let (result, total) = try await reader.read(start + Self.readTimeout)
+        let (result, total) = try await reader.read(deadline: start + Self.readTimeout)
         snapshot.reports = result.reports
         snapshot.total = total
         snapshot.time = (start, unixTime)
@@ -77,7 +76,7 @@ struct StoreObserver<Report: KeyReport>: Service {
         snapshot.keyErrors = result.errors.prefix(Self.errorLimit).map { "\($0)" }
         let changes = snapshot.history.record(
           result.reports, isComplete: result.reports.count == total,
-          permitLifetime: permitLifetime, at: unixTime)
+          at: unixTime)
         for event in changes.suffix(RecentEvents.capacity) { events.add(event) }
       } catch {
         snapshot.error = "\(error)"
@@ -110,7 +109,8 @@ struct StoreObserver<Report: KeyReport>: Service {
   /// - Parameter pause: The previous pause. It doubles after a failure.
   func sample(after pause: Duration) async -> Duration {
     let backoff = min(pause * 2, SamplingPolicy.maximumPause)
-    guard let count = try? await reader.count(time.now + Self.readTimeout) else { return backoff }
+    guard let count = try? await reader.store.keys(deadline: time.now + Self.readTimeout).count
+    else { return backoff }
     guard count <= SamplingPolicy.keyLimit else { return SamplingPolicy.maximumPause }
     let snapshot = await current()
     guard snapshot.error == nil else { return backoff }

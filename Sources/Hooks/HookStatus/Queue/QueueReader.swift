@@ -25,9 +25,9 @@ package struct QueueReader: Sendable {
   }
 
   /// Adds the suspended Jobs and gated Pods to the waiters, or a warning if they cannot be listed.
-  package func complete<Report: StatusReport>(
-    _ result: StatusResult<Report>
-  ) async -> StatusResult<Report> {
+  package func complete(
+    _ result: StatusResult
+  ) async -> StatusResult {
     guard let client, !result.reports.isEmpty else { return result }
     let time = SystemTime()
     do {

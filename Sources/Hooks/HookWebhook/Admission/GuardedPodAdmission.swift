@@ -8,7 +8,7 @@ import PodInjection
 /// Admits or refuses one Pod with valid hook annotations: acquires a claim (a lock or permit in the
 /// store, for the sidecar to take over) and builds the patch.
 struct GuardedPodAdmission {
-  let claims: any ClaimProvider
+  let claims: ClaimProvider
   /// `nil` if the webhook cannot look for Pods.
   let claimCollector: OrphanedClaimCollector?
   let injection: SidecarInjection
@@ -37,7 +37,7 @@ struct GuardedPodAdmission {
       pod.owner != nil
       ? []
       : await claims.disagreements(
-        key, annotations, deadline: min(time.now + PodAdmission.warningTimeout, deadline))
+        annotations, deadline: min(time.now + PodAdmission.warningTimeout, deadline))
     var verdict = try await admitOrRefuse()
     verdict.response.warnings += disagreements
     return verdict
@@ -45,7 +45,7 @@ struct GuardedPodAdmission {
 
   private func admitOrRefuse() async throws -> PodAdmission.Verdict {
     if queue != nil || deferralLabel != nil {
-      if !isDryRun { claims.didQueue(key) }
+      if !isDryRun { claims.hook.gauges?.track(key) }
       return try admitAsWaiter()
     }
     switch try await acquire() {
@@ -100,16 +100,14 @@ struct GuardedPodAdmission {
   }
 
   private func attempt() async throws -> ClaimResult {
-    isDryRun
-      ? try await claims.dryRunAcquire(key, annotations, for: requester, deadline: deadline)
-      : try await claims.acquire(key, annotations, for: requester, deadline: deadline)
+    try await claims.acquire(annotations, for: requester, isDryRun: isDryRun, deadline: deadline)
   }
 
   private func grant(_ token: Token, hasClaim: Bool, fencingToken: UInt64?)
     -> SidecarInjection.Grant
   {
     SidecarInjection.Grant(
-      key: key, token: token, terms: claims.terms(for: annotations), hasClaim: hasClaim,
+      key: key, token: token, terms: claims.hook.terms(annotations), hasClaim: hasClaim,
       fencingToken: fencingToken)
   }
 
@@ -152,7 +150,7 @@ struct GuardedPodAdmission {
       if case .refused = try await acquire() { hasClaim = false }
       guard hasClaim || annotations.policy == .wait else { return nil }
     } else {
-      let holder = try await claims.pendingHolder(key, token: token, deadline: deadline)
+      let holder = try await claims.pendingClaims(key, token: token, deadline: deadline)[token]
       hasClaim = holder?.pod == pod.name && holder?.isGeneratedName == pod.isGeneratedName
       guard hasClaim || (annotations.policy == .wait && injection.hasOwnSidecar) else { return nil }
     }

@@ -1,18 +1,18 @@
-package import Coordination
-package import Core
+import Coordination
+import Core
 import HookStatus
 import Kubernetes
-package import Logging
+import Logging
 import PodContract
 import ServiceKit
 import ServiceLifecycle
-package import StoreAccess
+import StoreAccess
 
 /// The numbers of permits that an administrator has set, and that Pods cannot change.
 ///
 /// The chart writes them into the ConfigMap `SERVICE-limits`. Each replica reads that every few
 /// seconds, and resizes the semaphores that are in use.
-package final class PermitLimits: Service {
+final class PermitLimits: Service {
   private static let interval = Duration.seconds(5)
   /// How often limits are applied although they have not changed. A sidecar can write to Redis.
   private static let reapplyInterval = Duration.seconds(60)
@@ -26,16 +26,17 @@ package final class PermitLimits: Service {
 
   /// Returns nil without access to the API server.
   ///
-  /// - Parameter service: The name of the webhook's Service.
-  package init?(
-    service: String, cluster: ClusterAccess, semaphore: Semaphore,
+  /// - Parameters:
+  ///   - service: The name of the webhook's Service.
+  ///   - allowsSharing: Whether the store lets namespaces share a key.
+  init?(
+    service: String, cluster: ClusterAccess, semaphore: Semaphore, allowsSharing: Bool,
     time: any TimeSource = SystemTime(), logger: Logger
   ) {
     guard let client = cluster.makeClient(maximumConnections: 1) else { return nil }
     read = { () throws(KubernetesError) in
       let limits = try await KeyLimits.read(ofService: service, in: cluster.namespace, with: client)
-      // In Redis, a namespace's credentials can be limited to its own keys.
-      guard limits.aliases.isEmpty || semaphore.store is LeaseSemaphoreStore else {
+      guard limits.aliases.isEmpty || allowsSharing else {
         throw KubernetesError(.malformed, "sharedWith needs permits in Leases")
       }
       return limits
@@ -56,7 +57,7 @@ package final class PermitLimits: Service {
   }
 
   /// Follows the ConfigMap until graceful shutdown or cancellation.
-  package func run() async throws {
+  func run() async throws {
     try? await cancelWhenGracefulShutdown { [self] in
       var applied: (lengths: [NamespacedKey: Int], at: Duration)?
       var lastProblem: String?

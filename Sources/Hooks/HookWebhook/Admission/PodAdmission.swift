@@ -40,7 +40,7 @@ struct PodAdmission: Sendable {
 
   let identity: HookIdentity
   let template: SidecarTemplate
-  let claims: any ClaimProvider
+  let claims: ClaimProvider
   /// `nil` if the webhook cannot look for Pods.
   var claimCollector: OrphanedClaimCollector?
   /// Told of each decision; `nil` if it is off.
@@ -96,7 +96,7 @@ struct PodAdmission: Sendable {
       let queue = queue(in: request.namespace)
       let annotations = try PodAnnotations(
         reading: guarded.annotations, in: request.namespace, of: identity,
-        by: claims.annotationRules,
+        by: claims.hook.annotationRules,
         defaultPolicy: queue != nil && guarded.isOfJob ? .wait : .deny)
       guard !request.namespace.isEmpty else {
         throw PodRefusal(.ambiguous, "the request has no namespace")
@@ -178,12 +178,12 @@ struct PodAdmission: Sendable {
     do {
       guard let pod = try guardedPod(podTemplate, isTemplate: true) else { return Preview() }
       let annotations = try PodAnnotations(
-        reading: pod.annotations, in: namespace, of: identity, by: claims.annotationRules)
+        reading: pod.annotations, in: namespace, of: identity, by: claims.hook.annotationRules)
       let plan = try await plan(
         pod.manifest, annotations, namespace: namespace, hasOtherRevision: false, isDryRun: true,
         deadline: deadline)
       let disagreements = await claims.disagreements(
-        annotations.key, annotations, deadline: min(time.now + Self.warningTimeout, deadline))
+        annotations, deadline: min(time.now + Self.warningTimeout, deadline))
       return Preview(
         warnings: warnings(plan, annotations) + disagreements, rolloutObstacle: plan.rolloutObstacle
       )
@@ -224,7 +224,7 @@ struct PodAdmission: Sendable {
   }
 
   private func warnings(_ plan: PodPlan, _ annotations: PodAnnotations) -> [String] {
-    (plan.warnings + claims.warnings(for: annotations)).map {
+    (plan.warnings + claims.hook.warnings(annotations)).map {
       $0.truncated(toBytes: Self.maximumWarningBytes)
     }
   }

@@ -5,28 +5,28 @@ enum RefusalMessage {
   /// - Parameters:
   ///   - podOwner: The owner of the refused Pod, as `Kind/name`.
   ///   - now: Unix time in seconds.
-  static func lockTaken(_ owner: LockOwnership, podOwner: String?, now: Int) -> String {
+  static func lockTaken(_ record: KeyRecord, podOwner: String?, now: Int) -> String {
     var text = "lock already taken"
-    if owner.isWaiting {
-      let name = owner.record.holder.map { "Pod \($0.displayName)" } ?? "another Pod"
+    guard let grant = record.grants.first else {
+      let name = record.waiters.first.map { "Pod \($0.displayName)" } ?? "another Pod"
       return text + ": it is free, but \(name) is first in the wait queue"
     }
     var details: [String] = []
-    if let holder = owner.record.holder {
+    if let holder = grant.holder {
       text += " by \(describe(holder))"
       details.append("acquired \(brief(seconds: now - holder.since)) ago")
     } else {
       text += " by an unknown holder"
     }
-    if let timeLeft = owner.timeLeft {
+    if let timeLeft = grant.timeLeft {
       details.append(
         "expires in \(brief(seconds: Int(timeLeft.components.seconds))) unless renewed")
     }
     if !details.isEmpty { text += " (\(details.joined(separator: ", ")))" }
-    if let holder = owner.record.holder, holder.podUID == nil, holder.owner != nil {
+    if let holder = grant.holder, holder.podUID == nil, holder.owner != nil {
       text += ". If that Pod does not exist, an earlier FailedCreate event says why"
     }
-    if let workload = sameWorkload(podOwner, owner.record.holder?.owner) {
+    if let workload = sameWorkload(podOwner, grant.holder?.owner) {
       text +=
         ". Both Pods belong to \(workload), so this one can start once the other has stopped. "
         + "To queue it in a rollout, set the annotation policy: wait. "
@@ -36,19 +36,20 @@ enum RefusalMessage {
   }
 
   /// Names no Pod in another namespace than that of `pod`.
-  static func noPermit(_ counts: SemaphoreCounts, length: Int, for pod: Holder) -> String {
+  static func noPermit(_ record: KeyRecord, length: Int, for pod: Holder) -> String {
     var text =
-      "no semaphore available: \(counts.inFlight) of \(length) "
+      "no semaphore available: \(record.grantCount) of \(length) "
       + (length == 1 ? "permit is in use" : "permits are in use")
-    if counts.waiting > 0 {
-      text += ", and \(counts.waiting) \(counts.waiting == 1 ? "Pod is" : "Pods are") waiting"
+    if record.waitingCount > 0 {
+      text +=
+        ", and \(record.waitingCount) \(record.waitingCount == 1 ? "Pod is" : "Pods are") waiting"
     }
-    guard let oldest = counts.oldest else { return text }
+    guard let oldest = record.grants.first else { return text }
     let holder =
       oldest.holder.map {
         $0.namespace == pod.namespace ? describe($0) : "a Pod in another namespace"
       } ?? "an unknown holder"
-    let age = brief(seconds: Int(oldest.heartbeatAge.components.seconds))
+    let age = brief(seconds: Int(oldest.renewalAge?.components.seconds ?? 0))
     return text + " (oldest heartbeat: \(holder), \(age) ago)"
   }
 

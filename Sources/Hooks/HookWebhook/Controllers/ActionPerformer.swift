@@ -11,8 +11,12 @@ import PodContract
 struct ActionPerformer: Sendable {
   private struct TooManyEvents: Error {}
 
+  /// How long the controller waits for the store. A slow etcd needs a few seconds.
+  private static let storeTimeout = Duration.seconds(5)
+
   let client: KubernetesClient
-  let store: HookStore
+  let store: any KeyStore
+  let notices: any NoticeBoard
   let identity: HookIdentity
   let cache: ClusterCache
   let waker: WorkloadWaker
@@ -23,7 +27,8 @@ struct ActionPerformer: Sendable {
   let time: any TimeSource
   let logger: Logger
 
-  private var deadline: Duration { time.now + HookStore.timeout }
+  /// When a request to the store that begins now must end.
+  var deadline: Duration { time.now + Self.storeTimeout }
 
   /// Performs actions in order, and passes each outcome to `didPerform`. It logs a failure. It stops when
   /// the leader changes or a prerequisite fails, and leaves out a server that does not respond.
@@ -53,9 +58,9 @@ struct ActionPerformer: Sendable {
   private func perform(_ action: KeyAction, _ key: NamespacedKey) async throws {
     switch action {
     case .release(let grant, let pod, let cause): try await release(grant, of: pod, cause, key)
-    case .post(let notice): try await store.notices.post(notice, deadline: deadline)
+    case .post(let notice): try await notices.post(notice, deadline: deadline)
     case .revokeCredentials(let pod):
-      try await store.lockLeases?.revokeCredentials(key, podUID: pod.uid, deadline: deadline)
+      try await store.revokeCredentials(key, podUID: pod.uid, deadline: deadline)
     case .setHolderLabel(let pod, let isHolder):
       try await client.setLabel(identity.holderLabel, to: isHolder ? "true" : nil, of: pod)
       if isHolder { logger.info("labeled the holder", metadata: Self.metadata(key, pod)) }
@@ -77,7 +82,7 @@ struct ActionPerformer: Sendable {
     case .join(let waiter, let holder):
       try await store.joinWaitQueue(key, waiter, as: holder, deadline: deadline)
     case .leave(let waiter):
-      try await store.waitQueue.leaveWaitQueue(key, waiter, deadline: deadline)
+      try await store.leaveWaitQueue(key, waiter, deadline: deadline)
     case .setLength(let length): try await store.setLength(length, of: key, deadline: deadline)
     case .setState(let entry, let state, let times):
       try await client.merge(
@@ -109,7 +114,10 @@ struct ActionPerformer: Sendable {
     _ grant: KeyRecord.Grant, of pod: ObjectReference, _ cause: KeyAction.ReleaseCause,
     _ key: NamespacedKey
   ) async throws {
-    guard try await store.release(grant, of: key, deadline: deadline) else { return }
+    let uid = grant.holder?.podUID
+    guard try await store.release(key, token: grant.token, podUID: uid, deadline: deadline) else {
+      return
+    }
     guard case .ended(let stage) = cause else {
       metrics.released(.unbound)
       return events.report(.gaveWay, pod, key: key)

@@ -35,7 +35,7 @@ final class ClusterCache: Service {
   private let nodes: Informer<KubernetesNode>
   private let client: KubernetesClient
   private let identity: HookIdentity
-  private let store: HookStore
+  private let store: any KeyStore
   private let limits: PermitLimits?
   private let issuer: String?
   private let metrics: ControllerMetrics
@@ -49,7 +49,7 @@ final class ClusterCache: Service {
   ///   - issuer: Marks this installation's Pods, if other clusters can share the store.
   init(
     client: KubernetesClient, nodes: Informer<KubernetesNode>, identity: HookIdentity,
-    store: HookStore, limits: PermitLimits?, maximumLength: Int, issuer: String?,
+    store: any KeyStore, limits: PermitLimits?, maximumLength: Int, issuer: String?,
     metrics: ControllerMetrics,
     time: any TimeSource, logger: Logger
   ) {
@@ -130,8 +130,10 @@ final class ClusterCache: Service {
     view.issuer = issuer
     view.hasAllPods = !pods.isListing
     if !isQueueKnown { view.queue = nil }
-    view.isStoreWatched = store.watch?.isCurrent == true
-    view.directRenewer = store.lockLeases?.directRenewer(of: key)
+    view.isStoreWatched = store.backend.watch?.isCurrent == true
+    if let holder = store.directRenewer(of: key), let uid = holder.podUID {
+      view.directRenewer = ObjectReference(namespace: key.namespace, name: holder.pod, uid: uid)
+    }
     return view
   }
 
@@ -185,7 +187,7 @@ final class ClusterCache: Service {
     try await pods.relist()
     update { state in
       state.setLeader(since: time.now)
-      for key in store.watch?.watchedKeys ?? [] { state.mark(key) }
+      for key in store.backend.watch?.watchedKeys ?? [] { state.mark(key) }
       metrics.pods.record(state.pods.count)
     }
     gaps.update { $0 += 1 }
@@ -241,7 +243,9 @@ final class ClusterCache: Service {
     var last = (isStoreWatched: false, isQueueKnown: false)
     while true {
       try await time.sleep(for: .seconds(1))
-      let next = (isStoreWatched: store.watch?.isCurrent == true, isQueueKnown: isQueueKnown)
+      let next = (
+        isStoreWatched: store.backend.watch?.isCurrent == true, isQueueKnown: isQueueKnown
+      )
       let concernsAll =
         last.isStoreWatched && !next.isStoreWatched || next.isQueueKnown != last.isQueueKnown
       update {
@@ -268,7 +272,7 @@ final class ClusterCache: Service {
       guard let self else { return }
       update { $0.apply(change, isWatched: !nodes.isListing, now: time.now) }
     }
-    store.watch?.subscribe { [weak self] key in self?.update { $0.mark(key) } }
+    store.backend.watch?.subscribe { [weak self] key in self?.update { $0.mark(key) } }
   }
 
   private func update<Result: Sendable>(_ change: (inout ClusterState) -> Result) -> Result {

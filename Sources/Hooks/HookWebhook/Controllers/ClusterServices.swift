@@ -1,3 +1,4 @@
+import CoreMetrics
 import HookStatus
 import Coordination
 import Core
@@ -36,8 +37,8 @@ struct ClusterServices: Sendable {
   ///   - isTrusted: Whether a sidecar with these CAs accepts the webhook's certificate.
   init?(
     makeClient: (_ connections: Int) -> KubernetesClient?, clientID: String?, server: String,
-    nodes: Informer<KubernetesNode>, identity: HookIdentity, claims: any ClaimProvider,
-    limits: PermitLimits?, store: HookStore, storePorts: [Int], replica: String,
+    nodes: Informer<KubernetesNode>, identity: HookIdentity, claims: ClaimProvider,
+    storePorts: [Int], replica: String,
     isTrusted: @escaping @Sendable (_ trustBundle: String) -> Bool, metrics: ControllerMetrics,
     time: any TimeSource, logger: Logger
   ) {
@@ -47,6 +48,7 @@ struct ClusterServices: Sendable {
       let backgroundClient = makeClient(2 * WorkQueue<NamespacedKey>.workers)
     else { return nil }
     issuer = clientID.map { "\($0)/\(identity.serviceName)" }
+    let store = claims.hook.store
     let label = identity.lockIDLabel
     let share = FairShare(
       "searches for Pods", slots: Self.podSearches, waitingPerKey: 4096, time: time)
@@ -69,9 +71,9 @@ struct ClusterServices: Sendable {
       }
     }
     cache = ClusterCache(
-      client: client, nodes: nodes, identity: identity, store: store, limits: limits,
-      maximumLength: claims.annotationRules.maximumLength,
-      issuer: store.directAccess == nil ? issuer : nil, metrics: metrics, time: time,
+      client: client, nodes: nodes, identity: identity, store: store, limits: claims.hook.limits,
+      maximumLength: claims.hook.annotationRules.maximumLength,
+      issuer: store.backend.directAccess == nil ? issuer : nil, metrics: metrics, time: time,
       logger: logger)
     func recorder(interval: Duration) -> PodEventRecorder {
       PodEventRecorder(
@@ -101,13 +103,15 @@ struct ClusterServices: Sendable {
         client: backgroundClient, identity: identity, isTrusted: isTrusted, time: time,
         logger: logger),
       actions: ActionPerformer(
-        client: client, store: store, identity: identity, cache: cache, waker: waker,
+        client: client, store: store, notices: claims.hook.notices, identity: identity,
+        cache: cache, waker: waker,
         events: events,
         queueEvents: recorder(interval: .milliseconds(20)), metrics: metrics, time: time,
         logger: logger),
       // Replicas of earlier versions use this name too.
       election: LeaderElection(
-        store.lockStore, of: identity.name("reaper"), candidate: replica, time: time, logger: logger
+        claims.hook.locks, of: identity.name("reaper"), candidate: replica, time: time,
+        logger: logger
       ),
       collector: claimCollector, time: time)
     policies = [

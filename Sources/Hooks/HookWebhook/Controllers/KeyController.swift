@@ -58,7 +58,7 @@ struct KeyController: Service {
       // Releases the claims of Pods that were deleted while no leader watched.
       while true {
         sweptAt = try await cache.gaps.first { [sweptAt] in $0 > sweptAt ? $0 : nil }
-        try await collector.sweep(actions.store)
+        try await collector.sweep()
       }
     }
   }

@@ -165,17 +165,17 @@ final class KeyReconciler: Sendable {
 
   /// Adds the store's answer to the view, or that the request has failed. `StoreMonitor` reports an outage.
   private func read(_ query: KeyView.Query, into view: inout KeyView) async {
-    let store = actions.store
     switch query {
     case .record(let allowsCached):
       view.reads.readAt = view.reads.readAt ?? time.now
-      let record = try? await store.read(view.key, allowsCached: allowsCached, time: time)
+      let record = try? await actions.store.read(
+        view.key, allowsCached ? .recent : .current, deadline: actions.deadline)
       // After a failure, no other rule waits for the store again.
       view.reads.records.updateValue(record, forKey: allowsCached && record != nil)
     case .wasRefused:
       let notice = Notice(.refused, key: view.key)
       view.reads.wasRefused = .some(
-        try? await store.notices.wasPosted(notice, deadline: time.now + HookStore.timeout))
+        try? await actions.notices.wasPosted(notice, deadline: actions.deadline))
     }
   }
 }

@@ -2,6 +2,7 @@ import Core
 import Kubernetes
 import Logging
 import PodContract
+import PodInjection
 
 /// Sends the request of a ``Lookup`` to the API server.
 struct LookupResolver: Sendable {

@@ -1,6 +1,5 @@
 import Coordination
 import Core
-import HookStatus
 import Logging
 import PodContract
 import Synchronization
@@ -36,7 +35,7 @@ final class OrphanedClaimCollector: Sendable {
   /// Marks the claims whose Pods `findPods` would find. Other clusters and variants of the hook
   /// can share the store.
   let issuer: String
-  private let claims: any ClaimProvider
+  private let claims: ClaimProvider
   private let findPods: FindPods
   private let metrics: ControllerMetrics
   private let time: any TimeSource
@@ -45,7 +44,7 @@ final class OrphanedClaimCollector: Sendable {
   private let createdIDs = Mutex<Set<String>>([])
 
   init(
-    _ claims: any ClaimProvider, issuer: String, findPods: @escaping FindPods,
+    _ claims: ClaimProvider, issuer: String, findPods: @escaping FindPods,
     metrics: ControllerMetrics, time: any TimeSource, logger: Logger
   ) {
     self.claims = claims
@@ -99,7 +98,8 @@ final class OrphanedClaimCollector: Sendable {
   /// what has failed.
   ///
   /// - Throws: Only `CancellationError`.
-  func sweep(_ store: HookStore) async throws {
+  func sweep() async throws {
+    let store = claims.hook.store
     createdIDs.withLock { $0 = [] }
     var remaining: [NamespacedKey]?
     while true {
@@ -115,9 +115,9 @@ final class OrphanedClaimCollector: Sendable {
   }
 
   /// Returns false if the key must be looked at again.
-  private func sweep(_ key: NamespacedKey, in store: HookStore) async throws -> Bool {
+  private func sweep(_ key: NamespacedKey, in store: any KeyStore) async throws -> Bool {
     let deadline = time.now + Self.sweepTimeout
-    guard try await store.holders(key, deadline: deadline).contains(where: { $0.podUID == nil })
+    guard try await store.read(key, .recent, deadline: deadline).grants.contains(where: \.isClaim)
     else { return true }
     let orphans = try await orphans(of: key, deadline: deadline)
     for token in orphans.keys { try await release(key, token: token, deadline: deadline) }
@@ -135,14 +135,14 @@ final class OrphanedClaimCollector: Sendable {
     let pending = try await claims.pendingClaims(key, deadline: deadline)
       .filter { $0.value.issuer == issuer }
     let unknown = createdIDs.withLock { ids in pending.filter { !ids.contains($0.key.publicID) } }
-    var suspects = unknown.sorted { $0.value.since < $1.value.since }.prefix(Self.batchSize).map {
+    var candidates = unknown.sorted { $0.value.since < $1.value.since }.prefix(Self.batchSize).map {
       (token: $0.key, namespace: $0.value.namespace ?? key.namespace, dueAt: dueTime(of: $0.value))
     }
     var pause = Duration.milliseconds(25)
-    while !suspects.isEmpty {
+    while !candidates.isEmpty {
       let now = time.now
       var found: Set<String> = []
-      for (namespace, group) in Dictionary(grouping: suspects, by: \.namespace) {
+      for (namespace, group) in Dictionary(grouping: candidates, by: \.namespace) {
         let ids = group.map(\.token.publicID)
         found.formUnion(try await findPods(namespace, ids, deadline - time.now))
       }
@@ -150,9 +150,9 @@ final class OrphanedClaimCollector: Sendable {
         if ids.count >= Self.maximumCreatedIDs { ids = [] }
         ids.formUnion(found)
       }
-      suspects.removeAll { found.contains($0.token.publicID) }
-      guard let next = suspects.first?.dueAt, now < next, next < deadline else {
-        let due = Set(suspects.filter { $0.dueAt <= now }.map(\.token))
+      candidates.removeAll { found.contains($0.token.publicID) }
+      guard let next = candidates.first?.dueAt, now < next, next < deadline else {
+        let due = Set(candidates.filter { $0.dueAt <= now }.map(\.token))
         return unknown.filter { due.contains($0.key) }
       }
       try await time.sleep(until: min(next, time.now + pause))

@@ -1,8 +1,8 @@
-package import Coordination
-package import Core
+import Coordination
+import Core
 import CoreMetrics
-package import HookStatus
-package import Logging
+import HookStatus
+import Logging
 import Metrics
 import PodContract
 import ServiceLifecycle
@@ -12,12 +12,12 @@ import Synchronization
 ///
 /// Every replica reports the same store-wide totals, such as permits reclaimed after missed
 /// heartbeats. Aggregate them with `max`, not `sum`.
-package final class SemaphoreGauges: Service {
+final class SemaphoreGauges: Service {
   private let store: any SemaphoreStore
   private let time: any TimeSource
   private let logger: Logger
   /// Recent usage, for the status web page.
-  package let history = PermitHistory()
+  let history = PermitHistory()
   private let tracked = Mutex<[NamespacedKey: TrackedSemaphore]>([:])
 
   /// The polling interval.
@@ -35,7 +35,7 @@ package final class SemaphoreGauges: Service {
     var last: SemaphoreCounts?
   }
 
-  package init(
+  init(
     store: any SemaphoreStore, time: any TimeSource = SystemTime(), logger: Logger
   ) {
     self.store = store
@@ -62,7 +62,7 @@ package final class SemaphoreGauges: Service {
     }
   }
 
-  package func run() async throws {
+  func run() async throws {
     await cancelWhenGracefulShutdown {
       var hasListedKeys = false
       repeat {

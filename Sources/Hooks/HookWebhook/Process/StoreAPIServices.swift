@@ -1,4 +1,3 @@
-import HookStatus
 import Coordination
 import Core
 import Kubernetes
@@ -26,8 +25,7 @@ struct StoreAPIServices: Sendable {
   ///   - nodes: The witness needs it, and the caller runs it.
   init(
     _ options: WebhookOptions, identity: HookIdentity, service name: String, cluster: ClusterAccess,
-    store: HookStore, witness witnessSettings: Witness.Settings?, nodes: Informer<KubernetesNode>?,
-    checking stores: [any CoordinationStore], limits: @escaping @Sendable () -> KeyLimits,
+    hook: Hook, witness witnessSettings: Witness.Settings?, nodes: Informer<KubernetesNode>?,
     share: FairShare, certificates: ServingCertificates,
     time: any TimeSource, logger: Logger
   ) throws {
@@ -44,33 +42,29 @@ struct StoreAPIServices: Sendable {
     // A client of its own, so that reviews of invalid tokens cannot delay renewals.
     let connections = StoreAPIServer.reviewConnections + StoreFactory.maximumTenantOperations
     guard let client = cluster.makeClient(maximumConnections: connections),
-      let leases = store.directAccess
+      let leases = hook.store.backend.directAccess
     else {
       throw cluster.missingAccess(for: "lock-mode", value: "kubernetes")
     }
-    if let witnessSettings, let nodes, let locks = store.lockLeases {
-      witness = try Witness(witnessSettings, store: locks, nodes: nodes, logger: logger)
+    if let witnessSettings, let nodes {
+      witness = try Witness.make(witnessSettings, for: hook.locks, nodes: nodes, logger: logger)
     } else {
       witness = nil
     }
-    let endpoint: StoreEndpoint =
-      switch store {
-      case .locks(let locks): .locks(locks, witness: witness)
-      case .semaphores(let permits, _, _): .permits(permits, limits: limits)
-      }
     let tokens = SidecarTokens(
       settings, client: client, leases: leases, time: time, logger: logger)
     server = StoreAPIServer(
       socket: try ListenSocket(
         .tcp(host: options.host, port: options.storePort), option: "store-port"),
       tls: try certificates.handlerFactory(server: "store API"),
-      endpoint: endpoint, notices: store.notices, tokens: tokens, share: share, time: time,
+      endpoint: hook.endpoint(witness), notices: hook.notices, tokens: tokens, share: share,
+      time: time,
       logger: logger)
     monitor = StoreRouteMonitor(
       serverName: serverName,
       check: {
         let request = HedgedRequest(time: time)
-        for store in stores { try await request.run { try await store.check(deadline: $0) } }
+        for store in hook.backends { try await request.run { try await store.check(deadline: $0) } }
         _ = try await request.run {
           try await client.review(
             token: "startup-check", audience: serverName, timeout: $0 - time.now)

@@ -1,7 +1,7 @@
-package import Coordination
+import Coordination
 import Core
 import CoreMetrics
-package import HookStatus
+import HookStatus
 import Kubernetes
 package import Logging
 import NIOPosix
@@ -9,7 +9,7 @@ import OTLP
 package import PodContract
 import PodInjection
 import ServiceKit
-package import ServiceLifecycle
+import ServiceLifecycle
 package import StoreAccess
 import TLS
 
@@ -42,26 +42,19 @@ package struct WebhookProcess {
       eventLoopGroup: MultiThreadedEventLoopGroup.singleton, logger: telemetry.logger)
   }
 
-  /// Returns the administrator's limits for a semaphore, or nil without access to the API server.
-  package func makeLimits(for semaphore: Coordination.Semaphore) -> PermitLimits? {
-    PermitLimits(service: serviceName, cluster: cluster, semaphore: semaphore, logger: logger)
-  }
+  /// Where an administrator's limits are: the name of the webhook's Service, and its cluster.
+  package var limitsSource: (service: String, cluster: ClusterAccess) { (serviceName, cluster) }
 
   /// Loads the certificates, binds the ports, and runs until SIGTERM or until a service fails.
   ///
   /// - Parameters:
-  ///   - claims: Acquires locks or permits at admission.
-  ///   - store: The stores that `claims` uses.
+  ///   - hook: Its stores and services run too.
   ///   - storeAccess: How the sidecars reach the stores.
   ///   - witness: Makes the replica a witness, if the store keeps locks in Leases.
-  ///   - limits: Those that `claims` uses. They run too.
-  ///   - services: Additional services that run while the stores do.
   /// - Throws: `FatalError` if a port or the certificates cannot be used, or `UsageError` if an
   ///   option needs the API server and there is none.
   package func run(
-    claims: any ClaimProvider, store: HookStore,
-    storeAccess: SidecarStoreAccess, witness: WitnessOptions? = nil, limits: PermitLimits? = nil,
-    services: [any Service] = []
+    _ hook: Hook, storeAccess: SidecarStoreAccess, witness: WitnessOptions? = nil
   ) async throws {
     // A tenant can make objects of several megabytes, and malloc must not keep that memory.
     LargeAllocations.returnToSystem()
@@ -69,7 +62,7 @@ package struct WebhookProcess {
     let share = FairShare(
       "store requests", slots: StoreFactory.maximumTenantOperations, waitingPerKey: 4096, time: time
     )
-    let claims = FairClaimProvider(base: claims, share: share)
+    let claims = ClaimProvider(hook: hook, claimTTL: options.claimTTL, share: share, time: time)
     let replica = ProcessEnvironment.current["HOSTNAME"] ?? ""
     let archive =
       options.registry.isEnabled
@@ -82,7 +75,7 @@ package struct WebhookProcess {
     template.warn(logger)
     let (certificates, certificateService) = try options.certificates.makeCertificates(
       service: serviceName, cluster: cluster, identity: identity, telemetry: telemetry)
-    let stores = claims.stores
+    let stores = hook.backends
     let metrics = ControllerMetrics()
     let nodes = cluster.makeClient(maximumConnections: 1).map {
       Informer.nodes($0, time: time, logger: logger) { metrics.watchFailures.increment() }
@@ -90,10 +83,8 @@ package struct WebhookProcess {
     let api =
       storeAccess.usesStoreAPI
       ? try StoreAPIServices(
-        options, identity: identity, service: serviceName, cluster: cluster, store: store,
+        options, identity: identity, service: serviceName, cluster: cluster, hook: hook,
         witness: witness?.settings(replica: replica, port: options.storePort), nodes: nodes,
-        checking: stores,
-        limits: { limits?.current ?? KeyLimits() },
         share: share, certificates: certificates, time: time, logger: logger) : nil
     if api?.witness != nil { template.storePorts = [options.storePort] }
     var control: ClusterServices?
@@ -101,8 +92,8 @@ package struct WebhookProcess {
       control = nodes.flatMap { nodes in
         ClusterServices(
           makeClient: { cluster.makeClient(maximumConnections: $0) }, clientID: cluster.clientID,
-          server: cluster.server, nodes: nodes, identity: identity, claims: claims, limits: limits,
-          store: store, storePorts: api == nil ? template.storePorts : [options.storePort],
+          server: cluster.server, nodes: nodes, identity: identity, claims: claims,
+          storePorts: api == nil ? template.storePorts : [options.storePort],
           replica: replica,
           isTrusted: { bundle in
             certificates.chain.map { CertificateSet.trustBundle(bundle, hasSigned: $0) } ?? true
@@ -130,13 +121,16 @@ package struct WebhookProcess {
       api.map { [$0.monitor.healthCheck] } ?? stores.map { storeCheck($0, time).healthCheck }
     let secretPath = try makeSecretPath(configuration: serviceName, time: time)
     let pathChecks = secretPath.map { [$0.healthCheck] } ?? []
-    let cacheChecks = [control?.cache.healthCheck, limits?.healthCheck].compactMap(\.self)
+    let cacheChecks = [control?.cache.healthCheck, hook.limits?.healthCheck].compactMap(\.self)
     let readiness = Readiness(
       checks: [certificates.healthCheck] + storeChecks + pathChecks + cacheChecks)
     let view =
       options.viewAccess == .off
       ? nil
-      : store.operatorView(identity: identity, replica: replica, time: time) { [control] in
+      : OperatorView(
+        identity, replica: replica, store: hook.store, backends: stores,
+        history: hook.gauges?.history, time: time
+      ) { [control] in
         control?.cache.queue ?? QueueSnapshot()
       }
     let admissionServer = AdmissionServer(
@@ -154,7 +148,8 @@ package struct WebhookProcess {
     if let nodes, control != nil || api?.witness != nil {
       entries.append(.init(nodes, name: "nodes"))
     }
-    for service in services + (control?.services ?? []) { entries.append(.init(service)) }
+    if let gauges = hook.gauges { entries.append(.init(gauges)) }
+    for service in control?.services ?? [] { entries.append(.init(service)) }
     if control != nil, let nodes, let client = cluster.makeClient(maximumConnections: 1) {
       let spreader = ReplicaSpreader(
         client: client, nodes: nodes, replica: replica, namespace: cluster.namespace,
@@ -162,7 +157,7 @@ package struct WebhookProcess {
         logger: logger)
       entries.append(.init(spreader, name: "replica spreader"))
     }
-    if let limits { entries.append(.init(limits, name: "limits")) }
+    if let limits = hook.limits { entries.append(.init(limits, name: "limits")) }
     if let view { entries.append(.init(view, name: "view")) }
     if let api {
       if let witness = api.witness { entries.append(.init(witness, name: "witness")) }
@@ -209,7 +204,7 @@ package struct WebhookProcess {
   }
 
   private func probeServer(
-    _ readiness: Readiness, _ view: (any OperatorViewService)?
+    _ readiness: Readiness, _ view: OperatorView?
   ) throws -> MonitorServer {
     var routes = MonitorRoutes()
     routes.addHealth()

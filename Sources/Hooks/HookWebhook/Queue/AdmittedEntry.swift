@@ -1,3 +1,4 @@
+import Coordination
 import HookStatus
 import Kubernetes
 import PodContract

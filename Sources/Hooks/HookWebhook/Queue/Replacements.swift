@@ -1,3 +1,4 @@
+import Coordination
 import Kubernetes
 
 /// Counts the permits that the successors of a key's ``LostHolders`` need.

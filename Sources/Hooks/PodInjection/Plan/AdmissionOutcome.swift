@@ -1,3 +1,5 @@
+package import PodContract
+
 /// The result of a Pod's admission by the lock or semaphore webhook. The raw value appears in logs
 /// and as the `outcome` metric label.
 package enum AdmissionOutcome: String, CaseIterable, Sendable {
@@ -36,6 +38,11 @@ package enum AdmissionOutcome: String, CaseIterable, Sendable {
   /// The namespace has too many requests in progress, or stores as much as it may.
   case throttled
   case storeUnavailable = "store_unavailable"
+
+  /// The outcome of a refusal because the key is in use.
+  package static func nothingFree(of resource: ResourceKind) -> Self {
+    resource == .lock ? .taken : .exhausted
+  }
 
   /// Whether the API server may create the Pod.
   package var isAllowed: Bool {

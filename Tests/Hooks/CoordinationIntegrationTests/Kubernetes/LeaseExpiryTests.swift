@@ -217,7 +217,7 @@ extension LeaseTests {
         }
         #expect(try await renewers() == "JTI=c,JTI=d,JTI=a,JTI=e")
         try await replica.locks.revokeCredentials(key, podUID: "other", deadline: later)
-        #expect(replica.locks.directRenewer(of: key)?.uid == "u1")
+        #expect(replica.locks.directRenewer(of: key)?.podUID == "u1")
         replica.clock.advance(by: ttl)
         #expect(try await replica.contend().grant != nil)
         #expect(try await renewers() == nil)

@@ -75,14 +75,16 @@ extension LeaseTests {
         let before = reads()
         let start = other.clock.now
         for _ in 0..<100 {
-          #expect(try await other.locks.recentHolder(key, deadline: later) == holder)
+          #expect(
+            try await other.locks.inspectRecent(key, deadline: later).owner?.record.holder == holder
+          )
         }
         #expect(reads() - before <= Int((other.clock.now - start) / .seconds(5)) + 1)
 
         _ = try await one.locks.release(
           key, token: grant.token, podUID: holder.podUID, deadline: later)
         other.clock.advance(by: .seconds(5))
-        #expect(try await other.locks.recentHolder(key, deadline: later) == nil)
+        #expect(try await other.locks.inspectRecent(key, deadline: later).owner == nil)
       }
     }
 

@@ -108,7 +108,7 @@ extension LeaseTests {
 
     @Test func aRevokedLockGetsNoPromiseAndNoNewWitness() async throws {
       try await withBoundLock { lock async throws in
-        #expect(lock.replica.locks.directRenewer(of: key)?.uid == "u1")
+        #expect(lock.replica.locks.directRenewer(of: key)?.podUID == "u1")
         try await lock.replica.locks.revokeCredentials(key, podUID: "u1", deadline: later)
         #expect(lock.promise() == .declined)
         #expect(try await !lock.isFreed(after: ttl * 0.5))

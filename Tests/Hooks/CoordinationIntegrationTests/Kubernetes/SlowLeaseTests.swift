@@ -158,7 +158,7 @@ extension LeaseTests {
         }
         other.clock.advance(by: .seconds(5))
         #expect(other.locks.storage.watchedState(key) == nil)
-        #expect(!other.locks.watch.isCurrent)
+        #expect(other.locks.watch?.isCurrent == false)
         _ = try await one.locks.take(NamespacedKey(namespace: "team", key: "another"))
         try await waitUntil("the cache counts again") {
           other.locks.storage.watchedState(key)?.owner?.holder == holder

@@ -25,6 +25,8 @@ import Testing
 
     func updateInBackground(_: NamespacedKey, _: @escaping StateChange<LockState, Bool>) {}
     func read(_: NamespacedKey, deadline: Duration) -> LockState { LockState() }
+    func cached(_ key: NamespacedKey) -> LockState? { nil }
+
     func readAll(deadline: Duration) -> [NamespacedKey: LockState] { [:] }
     func watch(_: NamespacedKey, _: Waiter, onWakeup: @escaping @Sendable () -> Void) {}
     func check(deadline: Duration) {}

@@ -12,14 +12,24 @@ import Testing
 
   private static func report(
     _ key: String, _ holder: Holder?, timeLeft: Duration?, fencingToken: UInt64 = 7
-  ) -> LockReport {
-    LockReport(
+  ) -> KeyReport {
+    KeyReport(
       key: NamespacedKey(namespace: "demo", key: key),
       snapshot: LockSnapshot(
         owner: LockOwnership(
           record: LockRecord(token: Token("secret-token"), holder: holder),
           timeLeft: timeLeft),
         fencingToken: fencingToken))
+  }
+
+  /// A lock in a store with witnesses.
+  private static func held(timeLeft: Duration) -> LockSnapshot {
+    let holder = Holder(pod: "web-1", podUID: "uid", node: "node-1", since: 0)
+    let owner = LockOwnership(
+      record: LockRecord(token: Token("t"), holder: holder), timeLeft: timeLeft)
+    var snapshot = LockSnapshot(owner: owner, fencingToken: 7)
+    snapshot.supportsWitness = true
+    return snapshot
   }
 
   private static let reports = [
@@ -32,17 +42,17 @@ import Testing
       "starting", Holder(pod: "job-", isGeneratedName: true, since: now + 5),
       timeLeft: .seconds(120), fencingToken: 12),
     report("foreign", nil, timeLeft: nil, fencingToken: 0),
-    LockReport(
+    KeyReport(
       key: NamespacedKey(namespace: "demo", key: "free"),
       snapshot: LockSnapshot(owner: nil, fencingToken: 3)),
   ]
 
   @Test func aDelayedFailoverNamesItsCauseAndItsRemedy() {
-    var snapshot = Self.reports[0].snapshot
+    var snapshot = Self.held(timeLeft: .seconds(41))
     snapshot.witness = "hook-1"
     snapshot.isFailoverDelayed = true
-    let report = LockReport(key: Self.reports[0].key, snapshot: snapshot)
-    let text = LockReport.table([report], now: Self.now)
+    let report = KeyReport(key: Self.reports[0].key, snapshot: snapshot)
+    let text = StatusTables(of: .lock, now: Self.now).text([report])
     for part in [
       "Failover is delayed: demo/web: Pod web-1 and its witness hook-1",
       "Nodes of both are deleted",
@@ -50,26 +60,25 @@ import Testing
     ] {
       #expect(text.contains(part), "\(part)")
     }
-    #expect(LockReport.json([report], now: Self.now).contains(#""failoverDelayed":true"#))
+    #expect(StatusJSON(now: Self.now).text([report]).contains(#""failoverDelayed":true"#))
   }
 
   @Test(arguments: [(nil, false, "no"), ("hook-1", false, "yes"), ("hook-1", true, "silent")])
   func aStoreWithWitnessesHasAColumnForThem(witness: String?, isDelayed: Bool, cell: String) {
-    var snapshot = Self.report(
-      "web", Holder(pod: "web-1", podUID: "uid", since: 0), timeLeft: .zero
-    ).snapshot
-    snapshot.supportsWitness = true
+    var snapshot = Self.held(timeLeft: .zero)
     snapshot.witness = witness
     snapshot.isFailoverDelayed = isDelayed
-    let lines = LockReport.table([LockReport(key: Self.reports[0].key, snapshot: snapshot)], now: 0)
-      .split(separator: "\n").map { $0.split(separator: " ").map(String.init) }
+    let lines = StatusTables(of: .lock, now: 0).text([
+      KeyReport(key: Self.reports[0].key, snapshot: snapshot)
+    ])
+    .split(separator: "\n").map { $0.split(separator: " ").map(String.init) }
     #expect(lines[0].last == "WITNESS")
     #expect(lines[1].suffix(3) == ["unknown", "7", cell])
   }
 
   @Test func textIsAlignedUnderAHeader() {
     #expect(
-      LockReport.table(Self.reports, now: Self.now) == """
+      StatusTables(of: .lock, now: Self.now).text(Self.reports) == """
         KEY             POD                NODE     AGE   TIME LEFT   FENCING TOKEN
         demo/web        web-1              node-1   62m   41s         7
         demo/starting   job-… (starting)   -        0s    2m          12
@@ -78,13 +87,15 @@ import Testing
 
         """)
     #expect(
-      LockReport.table([], now: 0)
+      StatusTables(of: .lock, now: 0).text([])
         == "KEY   POD   NODE   AGE   TIME LEFT   FENCING TOKEN\n")
   }
 
   @Test func wideTableAddsOwnerAndUID() {
     #expect(
-      LockReport.table([Self.reports[0], Self.reports[3]], now: Self.now, .init(isWide: true))
+      StatusTables(of: .lock, now: Self.now, .init(isWide: true)).text([
+        Self.reports[0], Self.reports[3],
+      ])
         == """
         KEY         POD      NODE     AGE   TIME LEFT   FENCING TOKEN   OWNER            POD UID
         demo/web    web-1    node-1   62m   41s         7               ReplicaSet/web   uid
@@ -94,7 +105,7 @@ import Testing
   }
 
   @Test func jsonHasOneObjectForEachLock() throws {
-    let text = LockReport.json(Self.reports, now: Self.now)
+    let text = StatusJSON(now: Self.now).text(Self.reports)
     #expect(text.hasSuffix("]\n"))
     #expect(
       try JSONValue(parsing: text) == [
@@ -116,13 +127,13 @@ import Testing
         ["key": "demo/foreign", "held": true, "fencingToken": 0, "waiting": []],
         ["key": "demo/free", "held": false, "fencingToken": 3, "waiting": []],
       ])
-    #expect(LockReport.json([], now: 0) == "[]\n")
+    #expect(StatusJSON(now: 0).text([]) == "[]\n")
   }
 
   /// The token is a secret, because it allows releasing the lock.
   @Test func theTokenIsNotShown() {
-    #expect(!LockReport.table(Self.reports, now: 0).contains("secret-token"))
-    #expect(!LockReport.json(Self.reports, now: 0).contains("secret-token"))
+    #expect(!StatusTables(of: .lock, now: 0).text(Self.reports).contains("secret-token"))
+    #expect(!StatusJSON(now: 0).text(Self.reports).contains("secret-token"))
   }
 
   @Test(arguments: [
@@ -132,7 +143,7 @@ import Testing
   ])
   func timesAreInUTC(since: Int, text: String) throws {
     let report = Self.report("k", Holder(pod: "p", since: since), timeLeft: nil)
-    let json = try JSONValue(parsing: LockReport.json([report], now: since))
+    let json = try JSONValue(parsing: StatusJSON(now: since).text([report]))
     #expect(json.array?.first?["holder"]?["since"] == .string(text))
   }
 }

@@ -12,8 +12,8 @@ import Testing
   private static func report(
     _ key: String, length: Int?, queue: Int, stale: Int = 0, reclaimed: Int = 0, lost: Int = 0,
     overLength: Duration = .zero, _ permits: [Permit] = []
-  ) -> SemaphoreReport {
-    SemaphoreReport(
+  ) -> KeyReport {
+    KeyReport(
       key: NamespacedKey(namespace: "demo", key: key),
       counts: SemaphoreCounts(
         length: length, free: queue, inFlight: permits.count, stale: stale,
@@ -44,7 +44,7 @@ import Testing
 
   @Test func textHasATableOfSemaphoresAndOneOfHolders() {
     #expect(
-      SemaphoreReport.table(Self.reports, now: Self.now) == """
+      StatusTables(of: .permit, now: Self.now).text(Self.reports) == """
         KEY           LENGTH   FREE   IN USE   STALE   RECLAIMED
         demo/web      12       9      3        1       4
         demo/unused   -        0      0        0       0
@@ -59,19 +59,19 @@ import Testing
 
   @Test func withoutHoldersThereIsOneTable() {
     #expect(
-      SemaphoreReport.table([Self.reports[1]], now: Self.now) == """
+      StatusTables(of: .permit, now: Self.now).text([Self.reports[1]]) == """
         KEY           LENGTH   FREE   IN USE   STALE   RECLAIMED
         demo/unused   -        0      0        0       0
 
         """)
     #expect(
-      SemaphoreReport.table([], now: 0)
+      StatusTables(of: .permit, now: 0).text([])
         == "KEY   LENGTH   FREE   IN USE   STALE   RECLAIMED\n")
   }
 
   @Test func wideTablesHaveExtraColumns() {
     #expect(
-      SemaphoreReport.table(Self.reports, now: Self.now, .init(isWide: true)) == """
+      StatusTables(of: .permit, now: Self.now, .init(isWide: true)).text(Self.reports) == """
         KEY           LENGTH   FREE   IN USE   STALE   RECLAIMED   LOST   OVER LENGTH
         demo/web      12       9      3        1       4           2      3s
         demo/unused   -        0      0        0       0           0      0s
@@ -85,7 +85,7 @@ import Testing
   }
 
   @Test func jsonHasOneObjectForEachSemaphore() throws {
-    let text = SemaphoreReport.json(Self.reports, now: Self.now)
+    let text = StatusJSON(now: Self.now).text(Self.reports)
     #expect(text.hasSuffix("]\n"))
     #expect(
       try JSONValue(parsing: text) == [
@@ -110,12 +110,12 @@ import Testing
           "overLengthMilliseconds": 0, "waitingCount": 0, "waiting": [], "holders": [],
         ],
       ])
-    #expect(SemaphoreReport.json([], now: 0) == "[]\n")
+    #expect(StatusJSON(now: 0).text([]) == "[]\n")
   }
 
   /// The token is a secret, because it allows releasing the permit.
   @Test func theTokenIsNotShown() {
-    #expect(!SemaphoreReport.table(Self.reports, now: 0).contains("secret-token"))
-    #expect(!SemaphoreReport.json(Self.reports, now: 0).contains("secret-token"))
+    #expect(!StatusTables(of: .permit, now: 0).text(Self.reports).contains("secret-token"))
+    #expect(!StatusJSON(now: 0).text(Self.reports).contains("secret-token"))
   }
 }

@@ -23,11 +23,11 @@ import Testing
 
     func change(_ body: (inout State) -> Void) { state.withLock { body(&$0) } }
 
-    @Sendable func read() throws -> StatusResult<LockReport> {
+    @Sendable func read() throws -> StatusResult {
       try state.withLock { state in
         if state.isUnavailable { throw StoreError(.noQuorum, key: nil, quorum: 1, members: 1) }
         let reports = state.held.map {
-          LockReport(
+          KeyReport(
             key: NamespacedKey(namespace: "demo", key: $0),
             snapshot: LockSnapshot(
               owner: LockOwnership(
@@ -35,7 +35,7 @@ import Testing
                 timeLeft: .seconds(9)),
               fencingToken: 1))
         }
-        return StatusResult(reports)
+        return StatusResult(.lock, reports)
       }
     }
 

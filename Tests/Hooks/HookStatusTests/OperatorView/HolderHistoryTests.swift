@@ -8,11 +8,11 @@ import Testing
   private static let key = NamespacedKey(namespace: "demo", key: "k")
 
   /// A lock with 10 seconds of its TTL left.
-  private static func lock(_ pod: String, since: Int, key: NamespacedKey = key) -> LockReport {
+  private static func lock(_ pod: String, since: Int, key: NamespacedKey = key) -> KeyReport {
     let holder = Holder(pod: pod, podUID: "uid-\(pod)", since: since)
     let owner = LockOwnership(
       record: LockRecord(token: Token("token"), holder: holder), timeLeft: .seconds(10))
-    return LockReport(
+    return KeyReport(
       key: key, snapshot: LockSnapshot(owner: owner, fencingToken: 1))
   }
 
@@ -96,8 +96,8 @@ import Testing
 extension HolderHistory {
   @discardableResult
   fileprivate mutating func read(
-    _ locks: [LockReport], isComplete: Bool = true, at now: Int
+    _ locks: [KeyReport], isComplete: Bool = true, at now: Int
   ) -> [OperatorPage.Event] {
-    record(locks, isComplete: isComplete, permitLifetime: .zero, at: now)
+    record(locks, isComplete: isComplete, at: now)
   }
 }

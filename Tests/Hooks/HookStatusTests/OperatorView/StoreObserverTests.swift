@@ -20,9 +20,9 @@ import Testing
       key, as: holder, ttl: .seconds(60), deadline: time.now + .seconds(1))
   }
 
-  private func observe(_ body: (StoreObserver<LockReport>) async throws -> Void) async throws {
-    let observer = StoreObserver<LockReport>(
-      .locks(store), stores: [store], permitLifetime: .zero, events: RecentEvents(),
+  private func observe(_ body: (StoreObserver) async throws -> Void) async throws {
+    let observer = StoreObserver(
+      StoreReader(store: Locks(store, time: time)), stores: [store], events: RecentEvents(),
       time: time)
     let outcome = try await ServiceOutcome.of(observer) { group in
       try await body(observer)

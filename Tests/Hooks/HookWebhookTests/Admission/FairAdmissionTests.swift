@@ -15,9 +15,11 @@ import Testing
     var fixture = AdmissionFixture()
     let time = fixture.time
     let share = FairShare("store requests", slots: 2, waitingPerKey: 1, time: time)
+    var claims = fixture.hook.claims
+    claims.share = share
     fixture.hook = PodAdmission(
       identity: fixture.identity, template: AdmissionFixture.template,
-      claims: FairClaimProvider(base: fixture.hook.claims, share: share), time: time)
+      claims: claims, time: time)
     let webhook = fixture
     let fields: [String: JSONValue] = ["dryRun": isDryRun ? true : false]
 

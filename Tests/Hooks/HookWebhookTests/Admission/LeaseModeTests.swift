@@ -86,11 +86,7 @@ import Testing
   }
 
   @Test func aSidecarGetsAnExpirationOfAtMostAnHour() async throws {
-    var webhook = AdmissionFixture()
-    webhook.hook = PodAdmission(
-      identity: webhook.identity, template: AdmissionFixture.template,
-      claims: LockClaimProvider(store: webhook.store, claimTTL: .seconds(120), usesLeases: true),
-      time: webhook.time)
+    let webhook = AdmissionFixture(traits: .leases)
     let sidecar = try await webhook.admit(Pods.pod(expiration: "31536000")).sidecar
     #expect(sidecar.argument("--expiration-seconds") == "3600")
   }
@@ -107,19 +103,16 @@ import Testing
   func aPodCanOnlyLowerItsOutageTolerance(
     wanted: String?, expiration: String, granted: String?, warning: String
   ) async throws {
-    var webhook = AdmissionFixture()
-    let claims = LockClaimProvider(
-      store: webhook.store, claimTTL: .seconds(120), usesLeases: true, maximumTolerance: 900)
-    webhook.hook = PodAdmission(
-      identity: webhook.identity, template: AdmissionFixture.template, claims: claims,
-      time: webhook.time)
+    let webhook = AdmissionFixture(traits: .leases, maximumTolerance: 900)
+    let claims = webhook.hook.claims
     let pod = Pods.pod(
       expiration: expiration, annotations: ["outage-tolerance": wanted.map(JSONValue.string)])
     #expect(try await webhook.admit(pod).sidecar.argument("--outage-tolerance-seconds") == granted)
     let annotations = try JSONDocument(parsing: pod.encoded).root.field("metadata", "annotations")
-    let warnings = claims.warnings(
-      for: try PodAnnotations(
-        reading: #require(annotations), in: "demo", of: webhook.identity, by: claims.annotationRules
+    let warnings = claims.hook.warnings(
+      try PodAnnotations(
+        reading: #require(annotations), in: "demo", of: webhook.identity,
+        by: claims.hook.annotationRules
       ))
     #expect(warnings.map { $0.hasPrefix(warning) } == (warning.isEmpty ? [] : [true]))
   }
@@ -147,15 +140,13 @@ import Testing
       let pod = Pods.pod(
         expiration: expiration, annotations: ["length": length.map(JSONValue.string)])
       let root = try JSONDocument(parsing: pod.encoded).root
-      let locks = LockClaimProvider(
-        store: AdmissionFixture().store, claimTTL: .seconds(120), usesLeases: true)
-      let permits = PermitAdmissionFixture(usesLeases: true).hook.claims
-      let claims: any ClaimProvider = length == nil ? locks : permits
+      let locks = AdmissionFixture(traits: .leases).hook.claims
+      let claims = length == nil ? locks : PermitAdmissionFixture(traits: .leases).hook.claims
       let annotations = try #require(try root.field("metadata", "annotations"))
-      return claims.warnings(
-        for: try PodAnnotations(
+      return claims.hook.warnings(
+        try PodAnnotations(
           reading: annotations, in: "demo", of: .exactlyOne(variant: nil),
-          by: claims.annotationRules))
+          by: claims.hook.annotationRules))
     }
     #expect(try read("59").first?.hasPrefix("expiration 59 is short for Leases") == true)
     #expect(try read("3601").first?.hasPrefix("expiration 3601 is reduced to 3600") == true)

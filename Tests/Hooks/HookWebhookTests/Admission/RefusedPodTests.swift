@@ -35,7 +35,7 @@ import Testing
     if kind == .lock {
       hook = PodAdmission(
         identity: .exactlyOne(variant: nil), template: AdmissionFixture.template,
-        claims: LockClaimProvider(store: locks, claimTTL: .seconds(120), time: time))
+        claims: ClaimProvider(Hook(locks: locks, time: time), time: time))
     }
     hook.time = time
     hook.claimCollector = OrphanedClaimCollector(
@@ -53,7 +53,7 @@ import Testing
     within timeLimit: Duration = .milliseconds(4500)
   ) async throws -> PodAdmission.Verdict {
     let pod =
-      hook.claims is LockClaimProvider
+      hook.claims.hook.store.resource == .lock
       ? Pods.pod(name: name, annotations: ["policy": policy])
       : Pods.permitPod(name: name, length: "1", annotations: ["policy": policy])
     let request = try Reviews.request(Reviews.creation(of: pod, ["dryRun": .bool(isDryRun)]))

@@ -1,3 +1,4 @@
+import PodContract
 import JSON
 import Kubernetes
 import Testing

@@ -20,11 +20,13 @@ import Testing
 
   /// Runs the view and passes `body` a function that sends it requests.
   private func watch(
-    _ viewed: HookStore? = nil, for access: ViewAccess = .all,
+    _ viewed: (any KeyStore)? = nil, for access: ViewAccess = .all,
     _ body: (@Sendable (MonitorRequest) async -> MonitorResponse) async throws -> Void
   ) async throws {
-    let view = (viewed ?? .locks(store)).operatorView(
-      identity: webhookFixture.identity, replica: "hook-1", time: time)
+    let viewed = viewed ?? Locks(store, time: time)
+    let view = OperatorView(
+      webhookFixture.identity, replica: "hook-1", store: viewed, backends: [viewed.backend],
+      time: time)
     var routes = MonitorRoutes()
     view.addRoutes(to: &routes, for: access)
     let ending = try await ServiceOutcome.of(view) { [routes] group in
@@ -142,7 +144,7 @@ import Testing
     let queue = ScriptedQueue(time: time)
     let others = try await queue.occupy(length: 3)
     queue.releaseOccupied(others[0], of: 1)
-    let viewed = HookStore.semaphores(queue, locks: store, history: PermitHistory())
+    let viewed = Semaphores(queue, time: time)
     try await watch(viewed) { fetch in
       let page = text(await fetch(page))
       #expect(page.contains("<b>2</b> of 3 permits") && page.contains("\"Time left\">2 min<"))

@@ -26,15 +26,15 @@ struct AdmissionFixture: WebhookFixture {
   ///   - change: Changes `template`.
   init(
     _ template: SidecarTemplate = Self.template, images: StubImages? = nil, variant: String? = nil,
-    identity: HookIdentity? = nil,
+    identity: HookIdentity? = nil, traits: StoreTraits = .external, maximumTolerance: Int = 0,
     change: (inout SidecarTemplate) -> Void = { _ in }
   ) {
     var template = template
     change(&template)
     self.identity = identity ?? .exactlyOne(variant: variant)
-    store = ScriptedStore(time: time)
-    let claims = LockClaimProvider(
-      store: store, claimTTL: .seconds(120), time: time)
+    store = ScriptedStore(time: time, traits: traits)
+    let claims = ClaimProvider(
+      Hook(locks: store, maximumTolerance: maximumTolerance, time: time), time: time)
     hook = PodAdmission(
       identity: self.identity, template: template, claims: claims, images: images,
       canLabelHolders: true, time: time)
@@ -73,6 +73,13 @@ struct AdmissionFixture: WebhookFixture {
     let result = try await store.memory.acquire(key, as: holder, ttl: ttl, deadline: .zero)
     guard case .granted(let grant) = result else { throw UnexpectedStoreResult() }
     return grant.token
+  }
+}
+
+extension ClaimProvider {
+  /// Creates a provider whose claims last two minutes.
+  init(_ hook: Hook, time: any TimeSource) {
+    self.init(hook: hook, claimTTL: .seconds(120), time: time)
   }
 }
 

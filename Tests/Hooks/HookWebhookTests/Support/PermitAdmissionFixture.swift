@@ -16,7 +16,6 @@ struct PermitAdmissionFixture: WebhookFixture {
   let time: ManualTime
   let queue: ScriptedQueue
   let locks: ScriptedStore
-  let gauges: SemaphoreGauges
   let hook: PodAdmission
   let identity: HookIdentity
 
@@ -28,18 +27,17 @@ struct PermitAdmissionFixture: WebhookFixture {
     claimTTL: Duration = .seconds(120), heartbeatInterval: Duration = .seconds(30),
     staleAfter: Duration = .seconds(120),
     time: ManualTime = ManualTime(unixSeconds: Example.today),
-    locks: ScriptedStore? = nil, usesLeases: Bool = false
+    locks: ScriptedStore? = nil, traits: StoreTraits = .external
   ) {
     self.time = time
     self.locks = locks ?? ScriptedStore(time: time)
     identity = .atLeastSemaphore(variant: variant)
-    queue = ScriptedQueue(staleAfter: staleAfter, time: time)
-    gauges = SemaphoreGauges(
-      store: queue, time: time, logger: Logger(label: "gauges") { _ in SwiftLogNoOpLogHandler() })
-    let claims = PermitClaimProvider(
-      semaphore: Semaphore(store: queue, locks: self.locks, name: "at-least", time: time),
-      stores: [self.locks, queue], claimTTL: claimTTL, heartbeatInterval: heartbeatInterval,
-      gauges: gauges, usesLeases: usesLeases)
+    queue = ScriptedQueue(staleAfter: staleAfter, traits: traits, time: time)
+    let permits = Hook(
+      permits: queue, locks: self.locks, name: "at-least", heartbeatInterval: heartbeatInterval,
+      time: time,
+      logger: Logger(label: "gauges") { _ in SwiftLogNoOpLogHandler() })
+    let claims = ClaimProvider(hook: permits, claimTTL: claimTTL, time: time)
     hook = PodAdmission(
       identity: identity, template: template, claims: claims, time: time)
   }

@@ -69,7 +69,8 @@ struct ReplayWebhook: Sendable {
     let tokens = Tokens(
       real: SidecarTokens(
         .init(identity: exchange.identity, namespace: hook, service: hook, lifetime: .seconds(600)),
-        client: client, leases: isLock ? locks.directAccess : permits.directAccess, time: time,
+        client: client, leases: try #require(isLock ? locks.directAccess : permits.directAccess),
+        time: time,
         logger: logger),
       issued: exchange["issuedToken"].flatMap { ServiceAccountToken(RecordedCluster.token($0)) })
     let endpoint: StoreEndpoint = isLock ? .locks(locks, witness: witness) : .permits(permits)

@@ -120,6 +120,16 @@ package final class Witness: Service {
       client: storage.apiServer, nodes: nodes, time: time, logger: logger)
   }
 
+  /// Returns nil if the locks of `store` cannot have a witness. See ``init(_:store:nodes:logger:)``.
+  ///
+  /// - Throws: If the key cannot be saved.
+  package static func make(
+    _ settings: Settings, for store: any LockStore, nodes: Informer<KubernetesNode>, logger: Logger
+  ) throws(FatalError) -> Witness? {
+    guard let leases = store as? LeaseLockStore else { return nil }
+    return try Witness(settings, store: leases, nodes: nodes, logger: logger)
+  }
+
   /// Frees the locks of silent holders. On graceful shutdown, hands the other locks back.
   package func run() async throws {
     await cancelWhenGracefulShutdown { [self] in

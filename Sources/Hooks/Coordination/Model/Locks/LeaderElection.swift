@@ -95,7 +95,8 @@ package struct LeaderElection: Sendable {
   private func acquire() async -> LockGrant? {
     do throws(StoreError) {
       // A failed attempt costs etcd and Redis writes. With Leases, this read costs no request.
-      let leader = try await store.recentHolder(key, deadline: time.now + Self.storeTimeout)
+      let leader = try await store.inspectRecent(key, deadline: time.now + Self.storeTimeout).owner?
+        .record.holder
       guard leader == nil else { return nil }
       let result = try await store.acquire(
         key, as: holder, ttl: Self.ttl, deadline: time.now + Self.storeTimeout)

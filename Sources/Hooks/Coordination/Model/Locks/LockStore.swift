@@ -15,19 +15,37 @@ package protocol LockStore: LockHolderStore, CoordinationStore {
     _ key: NamespacedKey, _ waiter: Waiter, as holder: Holder, deadline: Duration
   ) async throws(StoreError) -> (position: QueuePosition, isFree: Bool)
 
-  /// Returns the lock's holder, for callers that poll. It may be a few seconds out of date.
-  ///
-  /// - Returns: Nil if the lock is free, or another implementation holds it.
-  func recentHolder(_ key: NamespacedKey, deadline: Duration) async throws(StoreError) -> Holder?
+  /// Reads a lock as it was a few seconds ago or later, for callers that poll.
+  func inspectRecent(_ key: NamespacedKey, deadline: Duration) async throws(StoreError)
+    -> LockSnapshot
+
+  /// Whether a lock was held when the store's watch last reported, or else now. With a watch, this never
+  /// sends a request.
+  func wasHeld(_ key: NamespacedKey, deadline: Duration) async throws(StoreError) -> Bool
+
+  /// The holder, if it may keep its lock without the store API's renewals, as the watch last showed
+  /// it: it has tokens for the API server, or a witness. This sends no request.
+  func directRenewer(of key: NamespacedKey) -> Holder?
+
+  /// Ends the direct renewals and the promises of the lock, if this Pod holds it. It stays until it expires.
+  func revokeCredentials(_ key: NamespacedKey, podUID: String, deadline: Duration)
+    async throws(StoreError)
 
   /// Returns all locked keys, sorted. It scans the whole store, so use it only for diagnostics.
   func keys(deadline: Duration) async throws(StoreError) -> [NamespacedKey]
 }
 
 extension LockStore {
-  package func recentHolder(
-    _ key: NamespacedKey, deadline: Duration
-  ) async throws(StoreError) -> Holder? {
-    try await inspect(key, deadline: deadline).owner?.record.holder
+  package func inspectRecent(_ key: NamespacedKey, deadline: Duration) async throws(StoreError)
+    -> LockSnapshot
+  {
+    try await inspect(key, deadline: deadline)
   }
+
+  package func wasHeld(_ key: NamespacedKey, deadline: Duration) async throws(StoreError) -> Bool {
+    try await inspect(key, deadline: deadline).owner != nil
+  }
+
+  package func directRenewer(of key: NamespacedKey) -> Holder? { nil }
+  package func revokeCredentials(_ key: NamespacedKey, podUID: String, deadline: Duration) {}
 }

@@ -24,7 +24,6 @@ package struct LockNoticeBoard: NoticeBoard {
 
   package func wasPosted(_ notice: Notice, deadline: Duration) async throws(StoreError) -> Bool {
     // Every sidecar asks, and most notices do not exist. That must not load the API server.
-    if let leases = store as? LeaseLockStore { return leases.isCachedAsHeld(notice.storageKey) }
-    return try await store.inspect(notice.storageKey, deadline: deadline).owner != nil
+    try await store.wasHeld(notice.storageKey, deadline: deadline)
   }
 }

@@ -3,21 +3,32 @@ package import PodContract
 /// Keeps counting semaphores. It adds what the controllers and the status commands need to the
 /// operations of a holder.
 package protocol SemaphoreStore: PermitHolderStore, CoordinationStore {
+  /// Nil if notices must be kept as locks.
+  var noticeBoard: (any NoticeBoard)? { get }
+
   /// Returns the waiting Pods in arrival order. A long queue is truncated.
   func waiters(_ key: NamespacedKey, deadline: Duration) async throws(StoreError) -> [Holder]
 
-  /// Returns the holders of all permits, for callers that poll. They may be a few seconds out of
-  /// date.
-  func recentHolders(_ key: NamespacedKey, deadline: Duration) async throws(StoreError) -> [Holder]
+  /// Reads the permits, the waiters and the counts.
+  ///
+  /// - Parameter allowsCached: Whether the result may be a few seconds old, for callers that poll.
+  func inspect(_ key: NamespacedKey, allowsCached: Bool, deadline: Duration)
+    async throws(StoreError) -> SemaphoreSnapshot
 
   /// Returns all keys that have free or in-flight permits, sorted. It scans the whole store.
   func keys(deadline: Duration) async throws(StoreError) -> [NamespacedKey]
 }
 
 extension SemaphoreStore {
-  package func recentHolders(
-    _ key: NamespacedKey, deadline: Duration
-  ) async throws(StoreError) -> [Holder] {
-    try await permits(key, deadline: deadline).compactMap(\.holder)
+  package var noticeBoard: (any NoticeBoard)? { nil }
+
+  package func inspect(_ key: NamespacedKey, allowsCached: Bool, deadline: Duration)
+    async throws(StoreError) -> SemaphoreSnapshot
+  {
+    // In this order, a Pod that gets a permit in between is not missed.
+    let waiters = try await waiters(key, deadline: deadline)
+    let permits = try await permits(key, deadline: deadline)
+    return SemaphoreSnapshot(
+      try await counts(key, deadline: deadline), permits: permits, waiters: waiters)
   }
 }

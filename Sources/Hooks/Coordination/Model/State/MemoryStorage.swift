@@ -48,6 +48,10 @@ package final class MemoryStorage<State: KeyState>: StateStorage {
     states.withLock { $0[key] } ?? State()
   }
 
+  package var traits: StoreTraits { .memory }
+
+  package func cached(_ key: NamespacedKey) -> State? { states.withLock { $0[key] } }
+
   package func readAll(deadline: Duration) async throws(StoreError) -> [NamespacedKey: State] {
     states.withLock { $0 }
   }

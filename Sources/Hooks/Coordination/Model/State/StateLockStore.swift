@@ -8,6 +8,10 @@ package struct StateLockStore<Storage: StateStorage<LockState>>: LockStore {
   /// Whether other machines decide on expiry, whose clocks may run faster.
   let allowsForClockDrift: Bool
 
+  package var traits: StoreTraits { storage.traits }
+  package var watch: (any LeaseWatch)? { storage.watch }
+  package var directAccess: (any DirectLeaseAccess)? { storage.directAccess }
+
   package func acquire(
     _ key: NamespacedKey, as holder: Holder, ttl: Duration, waiter: Waiter?, deadline: Duration
   ) async throws(StoreError) -> LockAcquisition {
@@ -84,10 +88,30 @@ package struct StateLockStore<Storage: StateStorage<LockState>>: LockStore {
     return snapshot
   }
 
-  package func recentHolder(
-    _ key: NamespacedKey, deadline: Duration
-  ) async throws(StoreError) -> Holder? {
-    try await storage.readRecent(key, deadline: deadline).ownership(now: time.now)?.record.holder
+  package func inspectRecent(_ key: NamespacedKey, deadline: Duration) async throws(StoreError)
+    -> LockSnapshot
+  {
+    try await storage.readRecent(key, deadline: deadline).snapshot(now: time.now)
+  }
+
+  package func wasHeld(_ key: NamespacedKey, deadline: Duration) -> Bool {
+    storage.cached(key)?.ownership(now: time.now) != nil
+  }
+
+  package func directRenewer(of key: NamespacedKey) -> Holder? {
+    guard let owner = storage.cached(key)?.owner else { return nil }
+    let hasPromises = owner.witness != nil && owner.isRevoked != true
+    return owner.credentialIDs != nil || hasPromises ? owner.holder : nil
+  }
+
+  package func revokeCredentials(_ key: NamespacedKey, podUID: String, deadline: Duration)
+    async throws(StoreError)
+  {
+    try await storage.update(key, deadline: deadline) { state, _ in
+      guard state.owner?.holder.podUID == podUID else { return }
+      state.owner?.credentialIDs = nil
+      state.owner?.isRevoked = true
+    }
   }
 
   package func keys(deadline: Duration) async throws(StoreError) -> [NamespacedKey] {

@@ -8,6 +8,10 @@ package struct StateSemaphoreStore<Storage: StateStorage<SemaphoreState>>: Semap
   package let staleAfter: Duration
   let time: any TimeSource
 
+  package var traits: StoreTraits { storage.traits }
+  package var watch: (any LeaseWatch)? { storage.watch }
+  package var directAccess: (any DirectLeaseAccess)? { storage.directAccess }
+
   package func reconcile(
     _ key: NamespacedKey, length: Int, deadline: Duration
   ) async throws(StoreError) -> SemaphoreCounts {
@@ -95,10 +99,18 @@ package struct StateSemaphoreStore<Storage: StateStorage<SemaphoreState>>: Semap
     try await storage.read(key, deadline: deadline).permits(staleAfter: staleAfter, now: time.now)
   }
 
-  package func recentHolders(
-    _ key: NamespacedKey, deadline: Duration
-  ) async throws(StoreError) -> [Holder] {
-    try await storage.readRecent(key, deadline: deadline).inFlight.map(\.holder)
+  package func inspect(_ key: NamespacedKey, allowsCached: Bool, deadline: Duration)
+    async throws(StoreError) -> SemaphoreSnapshot
+  {
+    let state =
+      allowsCached
+      ? try await storage.readRecent(key, deadline: deadline)
+      : try await storage.read(key, deadline: deadline)
+    let now = time.now
+    return SemaphoreSnapshot(
+      state.counts(staleAfter: staleAfter, now: now),
+      permits: state.permits(staleAfter: staleAfter, now: now),
+      waiters: state.waitQueue.waitingPods(now: now))
   }
 
   package func keys(deadline: Duration) async throws(StoreError) -> [NamespacedKey] {

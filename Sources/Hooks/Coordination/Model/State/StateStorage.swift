@@ -31,6 +31,9 @@ package protocol StateStorage<State>: CoordinationStore {
   /// Returns a state that was current a few seconds ago or later.
   func readRecent(_ key: NamespacedKey, deadline: Duration) async throws(StoreError) -> State
 
+  /// Returns the last state that this process has seen, however old. This sends no request.
+  func cached(_ key: NamespacedKey) -> State?
+
   /// Makes sure that a waiter's next cached result is not older than the change that woke it. This is
   /// best effort.
   func catchUp(_ key: NamespacedKey, for waiter: Waiter, deadline: Duration) async

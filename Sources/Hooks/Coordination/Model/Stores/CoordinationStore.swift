@@ -1,6 +1,12 @@
-/// The health checks that lock stores and semaphore stores share. A store is a set of Kubernetes
+/// What lock stores and semaphore stores share. A store is a set of Kubernetes
 /// Leases, Redis servers, an etcd cluster, or this process's memory.
 package protocol CoordinationStore: RunnableStore {
+  var traits: StoreTraits { get }
+  /// Reports each change. Nil if the store must be polled.
+  var watch: (any LeaseWatch)? { get }
+  /// What lets holders bypass the webhook's store API. Nil if sidecars always reach the store themselves.
+  var directAccess: (any DirectLeaseAccess)? { get }
+
   /// Succeeds if enough servers accept writes for the store to grant a lock or a permit.
   ///
   /// Changes no data.
@@ -16,6 +22,9 @@ package protocol CoordinationStore: RunnableStore {
 }
 
 extension CoordinationStore {
+  package var traits: StoreTraits { .external }
+  package var watch: (any LeaseWatch)? { nil }
+  package var directAccess: (any DirectLeaseAccess)? { nil }
   package func findings(deadline: Duration) async -> [StoreFinding] { [] }
   package func members(deadline: Duration) async -> [StoreMember] { [] }
 

@@ -33,6 +33,7 @@ package final class RedisSemaphoreStore: SemaphoreStore, NoticeBoard {
   private let logger: Logger
 
   package var staleAfter: Duration { configuration.staleAfter }
+  package var noticeBoard: (any NoticeBoard)? { self }
 
   /// Creates a store.
   ///

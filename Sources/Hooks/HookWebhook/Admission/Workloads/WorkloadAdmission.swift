@@ -77,7 +77,7 @@ struct WorkloadAdmission: Sendable {
     guard check.guardedKey(of: workload) != nil, let node = check.templateAnnotations(of: workload)
     else { return nil }
     return try? PodAnnotations(
-      reading: node, in: namespace, of: identity, by: pods.claims.annotationRules,
+      reading: node, in: namespace, of: identity, by: pods.claims.hook.annotationRules,
       defaultPolicy: defaultPolicy)
   }
 
@@ -192,7 +192,7 @@ struct WorkloadAdmission: Sendable {
   private func warning(_ problem: RolloutCheck.Problem, capacity: Int, _ obstacle: String?)
     -> String?
   {
-    let resource = pods.claims.annotationRules.length == nil ? "the lock" : "a permit"
+    let resource = pods.claims.hook.annotationRules.length == nil ? "the lock" : "a permit"
     let standby = "annotate the Pod template with \(identity.standbyAnnotation): ready"
     return switch problem {
     case .surgingSingleReplica where obstacle != nil:

@@ -1,3 +1,4 @@
+import Coordination
 import Kubernetes
 
 /// Keeps the holder label on exactly those `standby: ready` Pods that hold their lock or a permit,

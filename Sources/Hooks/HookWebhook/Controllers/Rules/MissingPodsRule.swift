@@ -68,7 +68,7 @@ struct MissingPodsRule: KeyRule {
     if let record {
       let vacancies = record.vacancies(now: view.unixMilliseconds / 1000)
       let canBeRefused = workloads.values.contains { !$0.hasWaitPolicy }
-      if canBeRefused { isRefused = try view.now < noticeAt || view.wasRefused() == true }
+      if canBeRefused { isRefused = view.now < noticeAt ? true : try view.wasRefused() == true }
       if isRefused, vacancies == 0 {
         blockedAt = view.now
         postNotice(view, &decision)
@@ -78,7 +78,7 @@ struct MissingPodsRule: KeyRule {
       blockedAt = view.now
     }
     // No Pod is missed while another cluster runs the application.
-    let isReported = try record == nil || !view.isHeldElsewhere()
+    let isReported = record == nil ? true : try !view.isHeldElsewhere()
     decision.actions.append(export(isReported ? workloads : [:], isRefused: isRefused, view))
     return decision
   }
@@ -136,7 +136,7 @@ struct MissingPodsRule: KeyRule {
   private func export(
     _ workloads: [WorkloadReference: WorkloadMissingPods], isRefused: Bool, _ view: KeyView
   ) -> KeyAction {
-    let refusal = view.resource == .lock ? AdmissionOutcome.taken : .exhausted
+    let refusal = AdmissionOutcome.nothingFree(of: view.resource)
     var counts: [KeyGauges.Series: Int] = [:]
     for (reference, workload) in workloads where workload.isReported {
       guard let since = progress[reference]?.since, view.now >= since + Self.reportDelay else {

@@ -1,3 +1,5 @@
+import Coordination
+
 /// Releases the claims of Pods that have found no node, as far as waiters need them. A Pod that is
 /// scheduled later waits in its turn.
 struct UnschedulableRule: KeyRule {

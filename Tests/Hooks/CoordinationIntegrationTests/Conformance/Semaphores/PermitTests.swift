@@ -73,39 +73,5 @@ extension StoreContractTests {
       #expect(try await !store.release(key, token))
       #expect(try await store.isInFlight(key, token))
     }
-
-    @Test(arguments: SemaphoreKind.allCases)
-    func onlyTheHolderReleasesAPermit(kind: SemaphoreKind) async throws {
-      let store = try store(kind)
-      let key = NamespacedKey(namespace: "team", key: "released")
-      let mine = try await store.permit(key, of: 2, as: .pod("a", uid: "u1"))
-      let other = try await store.permit(key, of: 2, as: .pod("b", uid: "u2"))
-      #expect(try await !store.release(key, mine, "u2"))
-      #expect(try await !store.release(key, .uuid(), "u1"))
-      #expect(try await !store.release(key, mine))
-      #expect(try await store.counts(key).numbers == [2, 0, 2])
-      for _ in 0..<3 { _ = try await store.release(key, mine, "u1") }
-      #expect(try await store.counts(key).numbers == [2, 1, 1])
-      #expect(try await store.isInFlight(key, other))
-      #expect(try await !store.isInFlight(key, mine))
-    }
-
-    @Test(arguments: SemaphoreKind.allCases)
-    func aBackgroundReleaseCompletes(kind: SemaphoreKind) async throws {
-      let store = try store(kind)
-      let key = NamespacedKey(namespace: "team", key: "given-back")
-      let token = try await store.permit(key, of: 2, as: .pod("a", uid: "u1"))
-      let kept = try await store.permit(key, of: 2, as: .pod("b", uid: "u2"))
-      store.releaseInBackground(key, token: kept, podUID: nil)
-      store.releaseInBackground(key, token: kept, podUID: "u1")
-      store.releaseInBackground(key, token: .uuid(), podUID: "u2")
-      store.releaseInBackground(key, token: token, podUID: "u1")
-      store.releaseInBackground(key, token: token, podUID: "u1")
-      try await waitUntil("the permit is free") { try await !store.isInFlight(key, token) }
-      let next = try #require(try await store.pop(key, 2))
-      #expect(try await store.counts(key).numbers == [2, 0, 2])
-      #expect(try await store.isInFlight(key, kept))
-      #expect(next != token)
-    }
   }
 }

@@ -12,7 +12,7 @@ import TestSupport
 /// One webhook of a ``ModelCluster``: its real cache and rules, and a real store in memory.
 final class ModelHook {
   let identity: HookIdentity
-  let store: HookStore
+  let store: any KeyStore
   var state = ClusterState()
   var leader = ModelLeader()
   var gauges: [String: Int] = [:]
@@ -21,6 +21,8 @@ final class ModelHook {
   /// The objects whose last version the cache lacks.
   var changed: [String] = []
   private(set) var limit: Int
+  private let locks: MemoryLockStore
+  private let permits: MemorySemaphoreStore
   private var cachedJobs: [String: QueueEntry] = [:]
   private var cachedPods: [String: ClusterState.WatchedPod] = [:]
 
@@ -28,9 +30,9 @@ final class ModelHook {
   init(limit: Int?, time: ManualTime) throws {
     self.limit = limit ?? 1
     identity = limit == nil ? .exactlyOne(variant: nil) : .atLeastSemaphore(variant: nil)
-    let locks = MemoryLockStore(time: time)
-    let permits = MemorySemaphoreStore(staleAfter: .seconds(100_000), time: time)
-    store = limit == nil ? .locks(locks) : .semaphores(permits, locks: locks, history: .init())
+    locks = MemoryLockStore(time: time)
+    permits = MemorySemaphoreStore(staleAfter: .seconds(100_000), time: time)
+    store = limit == nil ? Locks(locks, time: time) : Semaphores(permits, time: time)
     let urgent = #"{"metadata": {"name": "urgent"}, "value": 10}"#
     state.apply(
       .updated(try PriorityClass(JSONDocument(parsing: Array(urgent.utf8)).root), old: nil))
@@ -47,7 +49,7 @@ final class ModelHook {
   }
 
   func read(_ time: ManualTime) async throws -> KeyRecord {
-    try await store.read(ModelCluster.key, allowsCached: false, time: time)
+    try await store.read(ModelCluster.key, .current, deadline: time.now)
   }
 
   // MARK: The webhook
@@ -115,14 +117,14 @@ final class ModelHook {
     holder.claimID = pod.name
     holder.setNamespace(pod.namespace, for: key)
     let waiter = Waiter(id: pod.name, arrival: ignoresArrivals ? nil : pod[self].arrival)
-    switch store {
-    case .locks(let locks):
+    switch store.resource {
+    case .lock:
       let ttl = Duration.seconds(100_000)
       switch try await locks.acquire(key, as: holder, ttl: ttl, waiter: waiter, deadline: .zero) {
       case .granted(let grant): pod[self].token = grant.token
       case .taken(let owner): pod[self].arrival = owner.position?.arrival
       }
-    case .semaphores(let permits, _, _):
+    case .permit:
       let (position, counts) = try await permits.joinWaitQueue(
         key, waiter, as: holder, deadline: .zero)
       pod[self].arrival = position.arrival
@@ -139,10 +141,9 @@ final class ModelHook {
   func release(for pod: ModelPod) async throws {
     let key = ModelCluster.key
     if exchange(&pod[self].arrival, with: nil) != nil {
-      try await store.waitQueue.leaveWaitQueue(key, Waiter(id: pod.name), deadline: .zero)
+      try await store.leaveWaitQueue(key, Waiter(id: pod.name), deadline: .zero)
     }
     guard let token = exchange(&pod[self].token, with: nil) else { return }
-    let grant = KeyRecord.Grant(token: token, holder: Holder(pod: "", podUID: pod.name, since: 0))
-    _ = try await store.release(grant, of: key, deadline: .zero)
+    _ = try await store.release(key, token: token, podUID: pod.name, deadline: .zero)
   }
 }

@@ -77,7 +77,7 @@ struct ModelLeader {
     case .join(var waiter, let holder):
       if cluster.ignoresArrivals, identity.isLock { waiter.arrival = nil }
       try await store.joinWaitQueue(key, waiter, as: holder, deadline: .zero)
-    case .leave(let waiter): try await store.waitQueue.leaveWaitQueue(key, waiter, deadline: .zero)
+    case .leave(let waiter): try await store.leaveWaitQueue(key, waiter, deadline: .zero)
     case .setLength(let length): try await store.setLength(length, of: key, deadline: .zero)
     case .setState(let entry, let state, let times):
       try cluster.merge(

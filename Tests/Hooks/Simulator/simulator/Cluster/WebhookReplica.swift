@@ -1,6 +1,5 @@
 import Coordination
 import Core
-import HookStatus
 @testable import HookWebhook
 import Kubernetes
 import PodContract
@@ -43,14 +42,16 @@ struct WebhookReplica: Sendable {
   ) {
     let identity = scenario.identity
     let logger = process.logger
-    let (claims, store) = Self.makeClaims(process, scenario, stores)
+    let hook = Self.makeHook(process, scenario, stores)
+    let store = hook.store.backend
     let share = FairShare("store requests", slots: 64, waitingPerKey: 4096, time: process)
+    let claims = ClaimProvider(hook: hook, claimTTL: scenario.claimTTL, share: share, time: process)
     let client = api.makeClient(for: process)
     let nodes = Informer.nodes(client, time: process, logger: logger)
     guard
       let control = ClusterServices(
         makeClient: { _ in api.makeClient(for: process) }, clientID: "cluster", server: "api",
-        nodes: nodes, identity: identity, claims: claims, limits: nil, store: store, storePorts: [],
+        nodes: nodes, identity: identity, claims: claims, storePorts: [],
         replica: process.name, isTrusted: { _ in true }, metrics: ControllerMetrics(),
         time: process,
         logger: logger)
@@ -59,30 +60,26 @@ struct WebhookReplica: Sendable {
     template.usesNativeSidecar = scenario.usesNativeSidecar
     if store.directAccess == nil { template.issuer = control.issuer }
     var admission = PodAdmission(
-      identity: identity, template: template, claims: FairClaimProvider(base: claims, share: share),
+      identity: identity, template: template, claims: claims,
       claimCollector: control.claimCollector, controller: control.controller,
       queuedCount: { control.cache.waitingCount(in: $0) },
       isRequeued: control.cache.isRequeued,
       time: process)
-    var services: [any Service] = claims.stores + [nodes, control.cache, control.controller]
+    var services: [any Service] = hook.backends + [nodes, control.cache, control.controller]
     if let leases = store.directAccess {
       let settings = Webhooks.tokenSettings(scenario)
       let tokens = SidecarTokens(
         settings, client: client, leases: leases, time: process, logger: logger)
-      let witness = store.lockLeases.map {
-        Self.makeWitness(process, on: node, store: $0, nodes: nodes, volume: volume)
-      }
+      let witness =
+        scenario.kind.hook == .lock
+        ? Self.makeWitness(process, on: node, store: hook.locks, nodes: nodes, volume: volume) : nil
       if let witness { services.append(witness) }
-      let endpoint: StoreEndpoint =
-        switch store {
-        case .locks(let locks): .locks(locks, witness: witness)
-        case .semaphores(let permits, _, _): .permits(permits)
-        }
       storeAPI = StoreAPIHandler(
-        endpoint: endpoint, notices: store.notices, tokens: tokens, share: share, time: process)
+        endpoint: hook.endpoint(witness), notices: hook.notices, tokens: tokens, share: share,
+        time: process)
       let monitor = StoreRouteMonitor(
         serverName: settings.serverName,
-        check: { try await store.lockStore.check(deadline: process.now + .seconds(5)) },
+        check: { try await hook.locks.check(deadline: process.now + .seconds(5)) },
         probeTokens: { await tokens.probe() }, findAddress: { .tcp(host: "webhook", port: 9444) },
         trustBundle: { "CA" }, time: process, logger: logger)
       admission.storeRoutes = monitor
@@ -96,39 +93,30 @@ struct WebhookReplica: Sendable {
   }
 
   private static func makeWitness(
-    _ process: SimulatedProcess, on node: String, store: LeaseLockStore,
+    _ process: SimulatedProcess, on node: String, store: any LockStore,
     nodes: Informer<KubernetesNode>,
     volume: String
-  ) -> Witness {
+  ) -> Witness? {
     let settings = Witness.Settings(
       replica: process.name, node: node, host: process.name, port: 9444,
       directory: volume, maximumToleranceSeconds: LockTerms.toleranceRange.upperBound)
     do {
-      return try Witness(settings, store: store, nodes: nodes, logger: process.logger)
+      return try Witness.make(settings, for: store, nodes: nodes, logger: process.logger)
     } catch {
       preconditionFailure("\(error)")
     }
   }
 
-  private static func makeClaims(
-    _ process: SimulatedProcess, _ scenario: Scenario, _ stores: Stores
-  ) -> (any ClaimProvider, HookStore) {
+  private static func makeHook(_ process: SimulatedProcess, _ scenario: Scenario, _ stores: Stores)
+    -> Hook
+  {
     let locks = stores.makeLockStore(for: process)
-    let usesLeases = scenario.kind.store == .leases
     if scenario.kind.hook == .lock {
-      let claims = LockClaimProvider(
-        store: locks, claimTTL: scenario.claimTTL, usesLeases: usesLeases,
-        maximumTolerance: Int(scenario.tolerance.components.seconds), time: process)
-      return (claims, .locks(locks))
+      return Hook(
+        locks: locks, maximumTolerance: Int(scenario.tolerance.components.seconds), time: process)
     }
-    let permits = stores.makePermitStore(for: process)
-    let gauges = SemaphoreGauges(store: permits, time: process, logger: process.logger)
-    let semaphore = Semaphore(
-      store: permits, locks: scenario.kind.store == .redis ? locks : nil, name: "webhook",
-      time: process)
-    let claims = PermitClaimProvider(
-      semaphore: semaphore, stores: [locks, permits], claimTTL: scenario.claimTTL,
-      heartbeatInterval: scenario.lifetime / 4, gauges: gauges, usesLeases: usesLeases)
-    return (claims, .semaphores(permits, locks: locks, history: gauges.history))
+    return Hook(
+      permits: stores.makePermitStore(for: process), locks: locks, name: "webhook",
+      heartbeatInterval: scenario.lifetime / 4, time: process, logger: process.logger)
   }
 }

@@ -1,0 +1,71 @@
+package import Coordination
+package import Core
+package import PodContract
+import ServiceKit
+
+/// Implements the `status` and `release` commands.
+package struct KeyInspection: Sendable {
+  /// The timeout for a whole operation.
+  private static let timeout = Duration.seconds(10)
+  private static let maximumAttempts = 3
+
+  private let store: any KeyStore
+  private let time: any TimeSource
+
+  package init(store: any KeyStore, time: any TimeSource = SystemTime()) {
+    self.store = store
+    self.time = time
+  }
+
+  /// Reads the selected locks or semaphores.
+  ///
+  /// - Throws: `StoreError` if the store is unavailable. An unreadable key is part of the result.
+  package func status(_ selector: KeySelector) async throws -> StatusResult {
+    if case .one(let key) = selector {
+      return StatusResult(store.resource, [try await report(key)])
+    }
+    let deadline = time.now + Self.timeout
+    let keys = try await store.keys(deadline: deadline).filter(selector.contains)
+    return try await .read(keys, .current, from: store, deadline: deadline)
+  }
+
+  /// Reads one lock or semaphore.
+  ///
+  /// - Throws: `StoreError`.
+  package func report(_ key: NamespacedKey) async throws -> KeyReport {
+    KeyReport(
+      key: key, record: try await store.read(key, .current, deadline: time.now + Self.timeout))
+  }
+
+  /// Releases the lock or permit with this token, whichever Pod has it.
+  ///
+  /// - Returns: What was released, or `nil` if nothing has that token.
+  /// - Throws: `StoreError`, or `FatalError` if the grant keeps changing.
+  package func release(_ key: NamespacedKey, token: Token) async throws -> KeyRecord.Grant? {
+    let deadline = time.now + Self.timeout
+    for _ in 0..<Self.maximumAttempts {
+      guard let grant = try await store.grants(key, token: token, deadline: deadline).first else {
+        return nil
+      }
+      let isReleased = try await store.release(
+        key, token: token, podUID: grant.holder?.podUID, deadline: deadline)
+      if isReleased { return grant }
+      // The holder's sidecar has just bound the grant to its Pod. Retry with its UID.
+    }
+    throw FatalError("not released: \(key) keeps changing, try again")
+  }
+
+  /// Releases all that the named Pod holds of a key.
+  ///
+  /// - Parameter pod: The name that `status` shows.
+  /// - Returns: What was released.
+  /// - Throws: `StoreError`, or `FatalError` if a grant keeps changing.
+  package func release(_ key: NamespacedKey, pod: String) async throws -> [KeyRecord.Grant] {
+    var releases: [KeyRecord.Grant] = []
+    for grant in try await store.grants(key, token: nil, deadline: time.now + Self.timeout)
+    where grant.holder?.displayName == pod {
+      if let released = try await release(key, token: grant.token) { releases.append(released) }
+    }
+    return releases
+  }
+}
