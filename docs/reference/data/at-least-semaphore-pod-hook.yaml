@@ -7,7 +7,7 @@ tables:
       at-least-semaphore-pod: "`\"true\"` guards the Pod. Any other value does not."
       key: "The name of the semaphore, at most 4096 bytes. Keys are scoped to the namespace, unless a limit in the chart's values has `sharedWith`."
       length: "The number of permits, from 1 to 100000, or to 200 with Leases. It is optional, and ignored, for a key in the chart's `semaphore.limits`."
-      expiration: "From 1 to 3600. The default is 10. It does not affect how long a permit lasts. With permits in Redis, it is the seconds until the semaphore's internal lock expires after a webhook crash. The other stores need no such lock."
+      expiration: "From 1 to 3600. The default is 10. It does not affect how long a permit lasts. With permits in Redis, the semaphore's internal lock expires 5 seconds after a webhook crash, or after this many if that is less."
       policy: "`deny` refuses the Pod while no permit is free. `wait` admits and queues it. The default is `wait` for Jobs and for the new Pods of a rolling update, and otherwise `deny`."
   Endpoints:
     note: "The sidecar listens on port 65530, or the next lower free port. In a `hostNetwork` Pod it has no TCP port."

@@ -14,7 +14,8 @@ package struct PermitSidecarOptions: ParsableArguments, Sendable {
 
   @Option(
     "lock-seconds", .seconds(in: PermitTerms.expirationRange),
-    help: "The TTL of the lock that protects the permit queue in Redis, in seconds.")
+    help:
+      "The TTL of the lock that protects the permit queue in Redis, in seconds. At most 5 apply.")
   private var lockTTL = Duration.seconds(PermitTerms().lockSeconds)
 
   @OptionGroup var sidecar: SidecarOptions

@@ -4,6 +4,9 @@ import ServiceLifecycle
 
 /// The distributed lock under which a ``Semaphore`` reconciles permits that are kept in Redis.
 struct ReconciliationLock: Sendable {
+  /// The lock is needed for milliseconds. After a crash of its holder, it keeps free permits from everyone,
+  /// so it must expire within the time of one admission.
+  private static let maximumTTL = Duration.seconds(5)
   /// The delays between attempts to take the lock. Jitter separates competing replicas.
   private static let backoff = Backoff(.milliseconds(5) ... .milliseconds(50), jitter: 0.5...1)
 
@@ -28,12 +31,15 @@ struct ReconciliationLock: Sendable {
 
   /// Acquires the lock, retrying while another client holds it.
   ///
-  /// - Parameter onWait: Called with the lock's owner before each retry.
+  /// - Parameters:
+  ///   - ttl: Only a value below ``maximumTTL`` has an effect.
+  ///   - onWait: Called with the lock's owner before each retry.
   func acquire(
     _ key: NamespacedKey, ttl: Duration, deadline: Duration, onWait: (LockOwnership?) -> Void
   ) async throws(SemaphoreError) -> Token {
     isUsed.update { $0 = true }
     let holder = Holder(pod: "", owner: name, since: time.unixSeconds)
+    let ttl = min(ttl, Self.maximumTTL)
     var backoff = Self.backoff
     var owner: LockOwnership?
     while true {

@@ -63,7 +63,8 @@ package final class Semaphore: RunnableStore {
   /// - Parameters:
   ///   - key: The semaphore.
   ///   - length: The number of permits. If callers disagree, the last value wins.
-  ///   - lockTTL: How long the lock, if there is one, lives if this process crashes.
+  ///   - lockTTL: How long the lock, if there is one, lives if this process crashes. More than 5
+  ///     seconds count as 5.
   ///   - holder: The Pod that the permit is for.
   ///   - lifetime: How long the permit lives without a heartbeat.
   ///   - ahead: The number of waiters ahead of the caller, or nil to rank behind all of them.

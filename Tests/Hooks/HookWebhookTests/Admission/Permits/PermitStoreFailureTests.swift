@@ -119,6 +119,22 @@ import Testing
     #expect(refusal?.message.hasPrefix("try again: ") == true)
   }
 
+  /// An admission that never goes on stands for a webhook that was killed.
+  @Test(arguments: [("600", 5), ("3600", 5), ("2", 2)])
+  func theLockOfAnAbandonedAdmissionSoonExpires(expiration: String, seconds: Int) async throws {
+    let killed = PermitAdmissionFixture()
+    killed.queue.hold(.reconcile)
+    async let abandoned = killed.create(
+      Pods.permitPod(annotations: ["expiration": .string(expiration)]))
+    await killed.queue.called(.reconcile)
+    #expect(try await killed.locks.owner(Example.key)?.timeLeft == .seconds(seconds))
+    killed.time.advance(by: .seconds(seconds))
+    let other = PermitAdmissionFixture(time: killed.time, locks: killed.locks)
+    #expect(try await other.create(Pods.permitPod()).outcome == .granted)
+    killed.queue.unblock()
+    _ = try await abandoned
+  }
+
   /// A Pod that turns out to be unreadable after the permit was taken must not keep it.
   @Test func unreadablePodLeaksNoClaim() async throws {
     let webhookFixture = PermitAdmissionFixture()
