@@ -78,7 +78,7 @@ final class ScriptedStore: LockStore, Scripted {
     _ key: NamespacedKey, token: Token, podUID: String?, deadline: Duration
   ) async throws(StoreError) -> Bool {
     releases.update { $0.append((token, podUID)) }
-    try script.enter(.release)
+    try await script.pass(.release)
     return try await memory.release(key, token: token, podUID: podUID, deadline: deadline)
   }
 
