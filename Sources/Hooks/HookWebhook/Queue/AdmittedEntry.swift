@@ -7,6 +7,9 @@ import PodContract
 struct AdmittedEntry: Sendable {
   typealias Pod = (entry: QueueEntry, state: ManagedPod)
 
+  /// The Job controller tries at least this often to create a Pod.
+  private static let longestJobBackoff = Duration.seconds(60)
+
   let entry: QueueEntry
   /// The Pods that can still run, and that hold the lock or a permit.
   let holders: [ManagedPod]
@@ -30,6 +33,9 @@ struct AdmittedEntry: Sendable {
   let ranUntil: Int?
   /// How many of its Pods cannot be created, because a ResourceQuota has no room for them.
   let overQuotaCount: Int
+  /// How many permits it lends to the Pods that may have its quota. It waits until no Pod of the key has
+  /// changed for a minute, because Pods that are ending free their quota by themselves.
+  let lentCount: Int
   /// Whether it is a Job that can be suspended without harm, once its Pods are barred.
   let canBeSuspended: Bool
   /// When its start timeout began, in Unix milliseconds. ``StartTimers`` sets this while the timeout runs.
@@ -91,6 +97,8 @@ struct AdmittedEntry: Sendable {
     heldCount = holders.count + max(min(all.count(where: holds) - holders.count, lacking), 0)
     let isOverQuota = view.jobsOverQuota.contains(entry.reference.uid)
     overQuotaCount = isOverQuota ? max(demand - max(live.count, heldCount), 0) : 0
+    let isSettled = view.podsChangedAt.map { view.now - $0 > Self.longestJobBackoff } ?? true
+    lentCount = isSettled && record.usedCount < entry.length ? overQuotaCount : 0
     // No permit stays free for an entry that has given way, so it starts with the free ones.
     size = min(demand, entry.size <= room && entry.times.requeuedAt == nil ? entry.size : 1)
 

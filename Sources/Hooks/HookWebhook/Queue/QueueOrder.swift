@@ -31,8 +31,6 @@ struct QueueOrder {
 
   /// The milliseconds between two tries of requeued entries on a busy key.
   private static let retryInterval = 3_600_000
-  /// The Job controller tries at least this often to create a Pod.
-  private static let longestJobBackoff = Duration.seconds(60)
 
   /// Whether anything waits that has not given way.
   private(set) var isBusy = false
@@ -116,9 +114,7 @@ struct QueueOrder {
   /// timeout ends that for a Job that runs nothing, so only one that runs lends to a requeued entry.
   private static func lend(to candidates: Candidates, in plan: inout QueuePlan) {
     let view = candidates.view
-    guard let lender = candidates.turns.first(where: { $0.overQuotaCount > 0 }),
-      view.podsChangedAt.map({ view.now - $0 > longestJobBackoff }) ?? true
-    else { return }
+    guard let lender = candidates.turns.first(where: { $0.lentCount > 0 }) else { return }
     let pods = view.pods.filter {
       !$0.hasEnded && $0.reference.namespace == lender.entry.reference.namespace
     }
@@ -134,6 +130,6 @@ struct QueueOrder {
     }
     let requeued = lender.runningCount > 0 ? candidates.queue.firstRequeued(where: canBorrow) : nil
     guard let borrower = candidates.queue.fronts(where: canBorrow).first ?? requeued else { return }
-    plan.lend(lender.overQuotaCount, to: borrower)
+    plan.lend(lender.lentCount, to: borrower)
   }
 }

@@ -62,7 +62,7 @@ struct QueuePlan {
       let placed =
         min(share, ready.count) + ready.dropFirst(share).count(where: \.state.isSidecarRunning)
       // A Pod on a node may have the quota that a running Job lacks, or the lock of the Pod that has it.
-      let wanted = turn.demand - turn.heldCount - (turn.runningCount > 0 ? turn.overQuotaCount : 0)
+      let wanted = turn.demand - turn.heldCount - (turn.runningCount > 0 ? turn.lentCount : 0)
       hold((replacements.isPending ? min(share, wanted) : wanted) - placed, for: turn.entry)
     }
     admissions = chosen.map(\.entry).filter(\.isWaiting)
@@ -113,7 +113,7 @@ struct QueuePlan {
   /// Keeps the permits of running Jobs from the Pods that wait on nodes, for when one of theirs ends. While
   /// a permit is free for those Pods, that would keep it from them too. Call this before adding anything.
   mutating func protect(_ turns: [AdmittedEntry]) {
-    let lent = turns.filter { $0.runningCount > 0 }.map(\.overQuotaCount).reduce(
+    let lent = turns.filter { $0.runningCount > 0 }.map(\.lentCount).reduce(
       replacements.reservedCount, +)
     for turn in turns where turn.entry.kind == .job && used - lent >= turn.entry.length {
       let count = min(turn.heldCount, turn.demand)
