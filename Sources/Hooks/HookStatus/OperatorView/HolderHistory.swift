@@ -86,7 +86,7 @@ struct HolderHistory: Sendable {
         var start = min(holder.since, now)
         if let known = current[id], known.reportedStart == holder.since || start <= known.lastSeen {
           start = known.start
-        } else if report.record.counts == nil {
+        } else if report.record.isLock {
           // A lock has one holder at a time, whatever the nodes' clocks say.
           let previousEnd = lastHeld[report.key] ?? previous[report.key]?.last?.lastSeen
           start = max(start, previousEnd ?? start)

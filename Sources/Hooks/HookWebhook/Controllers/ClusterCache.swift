@@ -28,15 +28,15 @@ final class ClusterCache: Service {
   /// Counts the gaps in which this replica may have missed deletions: before it became the
   /// leader, and before each further list of the Pods while it is.
   let gaps = Observed(0)
-  private let lookups: WorkQueue<LookupRequest>
+  /// The lookups that only explain something have their own workers, so that they delay no handover.
+  private let lookups: (deciding: WorkQueue<LookupRequest>, explaining: WorkQueue<LookupRequest>)
   private let pods: Informer<ClusterState.WatchedPod>
   private let jobs: Informer<QueueEntry>
   private let priorityClasses: Informer<PriorityClass>
   private let nodes: Informer<KubernetesNode>
   private let client: KubernetesClient
   private let identity: HookIdentity
-  private let store: any KeyStore
-  private let limits: PermitLimits?
+  private let hook: Hook
   private let issuer: String?
   private let metrics: ControllerMetrics
   private let time: any TimeSource
@@ -45,14 +45,14 @@ final class ClusterCache: Service {
 
   /// - Parameters:
   ///   - nodes: The caller runs it.
-  ///   - maximumLength: The most permits that admission allows a key, or 1 for a lock.
   ///   - issuer: Marks this installation's Pods, if other clusters can share the store.
   init(
     client: KubernetesClient, nodes: Informer<KubernetesNode>, identity: HookIdentity,
-    store: any KeyStore, limits: PermitLimits?, maximumLength: Int, issuer: String?,
+    hook: Hook, issuer: String?,
     metrics: ControllerMetrics,
     time: any TimeSource, logger: Logger
   ) {
+    let maximumLength = hook.annotationRules.maximumLength
     func informer<Object>(
       _ selector: ObjectSelector, _ decode: @escaping @Sendable (JSONNode) throws -> Object?
     ) -> Informer<Object> {
@@ -73,14 +73,16 @@ final class ClusterCache: Service {
     }
     priorityClasses = informer(.priorityClasses) { try PriorityClass($0) }
     changedKeys = WorkQueue(time: time, namespace: \.namespace)
-    lookups = WorkQueue(time: time, namespace: \.key.namespace)
+    lookups = (
+      WorkQueue(time: time, namespace: \.key.namespace),
+      WorkQueue(time: time, namespace: \.key.namespace)
+    )
     self.client = client
     self.issuer = issuer
     self.identity = identity
     self.logger = logger
     self.nodes = nodes
-    self.store = store
-    self.limits = limits
+    self.hook = hook
     self.metrics = metrics
     self.time = time
     subscribe()
@@ -137,8 +139,10 @@ final class ClusterCache: Service {
     return view
   }
 
+  private var store: any KeyStore { hook.store }
+
   private var isQueueKnown: Bool {
-    pods.isSynced && jobs.isSynced && priorityClasses.isSynced && limits?.isKnown != false
+    pods.isSynced && jobs.isSynced && priorityClasses.isSynced && hook.limits?.isKnown != false
   }
 
   // MARK: Changing
@@ -153,16 +157,19 @@ final class ClusterCache: Service {
   /// Begins a lookup, unless it is in progress. Its answer has the key reconciled.
   func begin(_ lookup: Lookup, for key: NamespacedKey) {
     guard state.withLock({ $0.begin(lookup, for: key) }) else { return }
-    lookups.add(LookupRequest(lookup: lookup, key: key))
+    let queue = lookup.onlyExplains ? lookups.explaining : lookups.deciding
+    queue.add(LookupRequest(lookup: lookup, key: key))
   }
 
   /// Answers the lookups until the task is cancelled. Namespaces take turns.
   func runLookups(with resolver: LookupResolver) async throws {
-    try await lookups.run { [self] request in
+    @Sendable func resolve(_ request: LookupRequest) async -> Duration? {
       let answer = await resolver.answer(request.lookup, for: request.key)
       update { $0.finish(request.lookup, for: request.key, with: answer) }
       return nil
     }
+    async let _ = lookups.explaining.run(resolve)
+    try await lookups.deciding.run(resolve)
   }
 
   func run() async throws {
@@ -212,9 +219,11 @@ final class ClusterCache: Service {
   }
 
   private func followWorkloads(_ kind: BuiltInKind) async throws {
+    // Whether a Pod needs a length depends on the limits.
+    while hook.limits?.isKnown == false { try await time.sleep(for: .seconds(1)) }
     // The queue's informer has the other Jobs.
-    try await follow(kind == .job ? .jobs(label: "!\(identity.queueLabel)") : kind.all) {
-      try GuardedWorkload($0, kind: kind, of: $1)
+    try await follow(kind == .job ? .jobs(label: "!\(identity.queueLabel)") : kind.all) { [hook] in
+      try GuardedWorkload($0, kind: kind, of: $1, by: hook.annotationRules)
     } apply: { state, change, isListing in
       state.apply(change, of: kind, isWatched: !isListing)
     }
@@ -277,7 +286,7 @@ final class ClusterCache: Service {
 
   private func update<Result: Sendable>(_ change: (inout ClusterState) -> Result) -> Result {
     // A Pod can come and go within a second of the limit that admitted it.
-    let limits = limits?.current ?? KeyLimits()
+    let limits = hook.limits?.current ?? KeyLimits()
     let (result, keys) = state.withLock { state in
       state.setLimits(limits)
       return (change(&state), state.takeChangedKeys())

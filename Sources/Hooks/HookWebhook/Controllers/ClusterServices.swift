@@ -45,7 +45,7 @@ struct ClusterServices: Sendable {
     // Admissions, lookups and wakes have their own connections, so that they cannot hold up a rule.
     guard let client = makeClient(KeyController.connectionCount + ClusterCache.watchCount),
       let admissionClient = makeClient(Self.podSearches + 2),
-      let backgroundClient = makeClient(2 * WorkQueue<NamespacedKey>.workers)
+      let backgroundClient = makeClient(3 * WorkQueue<NamespacedKey>.workers)
     else { return nil }
     issuer = clientID.map { "\($0)/\(identity.serviceName)" }
     let store = claims.hook.store
@@ -71,9 +71,8 @@ struct ClusterServices: Sendable {
       }
     }
     cache = ClusterCache(
-      client: client, nodes: nodes, identity: identity, store: store, limits: claims.hook.limits,
-      maximumLength: claims.hook.annotationRules.maximumLength,
-      issuer: store.backend.directAccess == nil ? issuer : nil, metrics: metrics, time: time,
+      client: client, nodes: nodes, identity: identity, hook: claims.hook,
+      issuer: store.backend.traits.canSpanClusters ? issuer : nil, metrics: metrics, time: time,
       logger: logger)
     func recorder(interval: Duration) -> PodEventRecorder {
       PodEventRecorder(
@@ -94,7 +93,7 @@ struct ClusterServices: Sendable {
         let name = "\(workload.namespace)/\(workload.name)"
         logger.warning(
           "a workload could not be woken", metadata: ["name": "\(name)", "reason": "\(error)"])
-        return 0
+        return nil
       }
     }
     controller = KeyController(

@@ -1,6 +1,7 @@
 import JSON
 import Kubernetes
 import PodContract
+import PodInjection
 
 /// What the leader keeps about a workload that wants guarded Pods. Its size is bounded, whatever the object's.
 struct GuardedWorkload: Sendable, Equatable {
@@ -11,8 +12,8 @@ struct GuardedWorkload: Sendable, Equatable {
   let version: String
   /// The key in its own namespace. The name is empty if admission would refuse it.
   let key: NamespacedKey
-  /// Whether its Pods are admitted while nothing is free.
-  let hasWaitPolicy: Bool
+  /// Nil if admission would refuse the annotations of its Pods.
+  let policy: PodAnnotations.Policy?
   /// How many Pods it wants now; at least 1.
   let replicas: Int
   /// How many Pods its status shows.
@@ -31,15 +32,19 @@ struct GuardedWorkload: Sendable, Equatable {
   let isRollingOut: Bool
   /// Whether its controller has seen the last change of its spec.
   let isObserved: Bool
+  /// Whether it is a StatefulSet that creates a Pod only once those before it are Ready.
+  private let isOrdered: Bool
 
   var workload: WorkloadReference { WorkloadReference(kind, reference) }
 
   /// Returns nil if the workload has not opted in, wants no Pod, or is being deleted.
   ///
   /// - Throws: `JSONError` if a field that it reads appears twice.
-  init?(_ object: JSONNode, kind: BuiltInKind, of identity: HookIdentity) throws(JSONError) {
-    let annotations = try object.field("spec", "template", "metadata", "annotations")
-    guard let name = identity.guardedKey(in: annotations),
+  init?(
+    _ object: JSONNode, kind: BuiltInKind, of identity: HookIdentity, by rules: PodAnnotations.Rules
+  ) throws(JSONError) {
+    guard let annotations = try object.field("spec", "template", "metadata", "annotations"),
+      let name = identity.guardedKey(in: annotations),
       let metadata = try object.field("metadata"), try metadata.field("deletionTimestamp") == nil
     else { return nil }
     func text(_ name: String) throws(JSONError) -> String { try metadata.field(name)?.string ?? "" }
@@ -63,9 +68,11 @@ struct GuardedWorkload: Sendable, Equatable {
       namespace: try text("namespace"), name: try text("name"), uid: try text("uid"))
     version = try text("resourceVersion")
     key = NamespacedKey(namespace: reference.namespace, key: name)
-    let isStandbyReady = try annotations?.field(identity.standbyAnnotation)?.string == "ready"
-    let policy = try annotations?.field(identity.policyAnnotation)?.string
-    hasWaitPolicy = policy == "wait" || isStandbyReady
+    let valid = try? PodAnnotations(
+      reading: annotations, in: key.namespace, of: identity, by: rules)
+    policy = valid?.policy
+    let management = try object.field("spec", "podManagementPolicy")?.string
+    isOrdered = kind == .statefulSet && management != "Parallel"
     availableCount = try count("availableReplicas")
     hasFailedPods = try count("failed") > 0
     owner = try WorkloadReference(ownerIn: metadata)
@@ -77,7 +84,19 @@ struct GuardedWorkload: Sendable, Equatable {
     let isRolling = try object.field("spec", "strategy", "type")?.string == "RollingUpdate"
     let isPaused = try object.field("spec", "paused")?.bool == true
     let hasOldPods = try podCount > count("updatedReplicas")
-    isRollingOut = isRolling && hasOldPods && !isPaused && !isStandbyReady
+    isRollingOut = isRolling && hasOldPods && !isPaused && valid?.standby != .ready
+  }
+
+  /// Whether its controller would create a Pod now.
+  ///
+  /// - Parameter pods: Those of its key.
+  func isMissingPods(beside pods: [ManagedPod]) -> Bool {
+    guard kind != .deployment, podCount < replicas else { return false }
+    guard isOrdered else { return true }
+    let own = pods.filter { $0.controller == workload }
+    let readiness = Dictionary(own.map { ($0.reference.name, $0.isReady) }) { $1 }
+    let next = (0...own.count).map { "\(reference.name)-\($0)" }.first { readiness[$0] != true }
+    return next.map { readiness[$0] == nil } ?? true
   }
 
   /// How many Pods a Job would run at once now.

@@ -37,6 +37,14 @@ enum Lookup: Sendable, Hashable {
     var isServing = false
   }
 
+  /// Whether only an Event or a gauge waits for the answer.
+  var onlyExplains: Bool {
+    switch self {
+    case .warning, .hasObsoleteCA: true
+    case .isGone, .unguardedPods: false
+    }
+  }
+
   /// What the scheduler or, once the Pod has a node, Kubernetes has last said against starting it.
   static func warning(about pod: ManagedPod) -> Lookup {
     // The sidecar's own probe fails whenever it waits.

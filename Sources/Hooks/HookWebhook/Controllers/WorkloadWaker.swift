@@ -7,8 +7,8 @@ import Synchronization
 /// A wake rewrites the whole object, and its event delays the watches that all namespaces share. So a
 /// namespace rewrites at most 1 MiB per second, and its workloads take turns.
 final class WorkloadWaker: Sendable {
-  /// Wakes a workload, and returns its size in bytes.
-  typealias Wake = @Sendable (WorkloadReference) async -> Int
+  /// Wakes a workload, and returns its size in bytes, or nil after a failure.
+  typealias Wake = @Sendable (WorkloadReference) async -> Int?
 
   private struct Backlog {
     /// When each workload was added.
@@ -18,6 +18,8 @@ final class WorkloadWaker: Sendable {
   }
 
   private static let bytesPerSecond = 1 << 20
+  /// What a failed wake counts as. The API server may still have processed a large object.
+  private static let failureBytes = 1 << 19
 
   private let wake: Wake
   private let time: any TimeSource
@@ -55,7 +57,7 @@ final class WorkloadWaker: Sendable {
       return (first, nil)
     }
     guard let workload else { return resumesAt }
-    let byteCount = await wake(workload)
+    let byteCount = await wake(workload) ?? Self.failureBytes
     let next = time.now + .seconds(1) * byteCount / Self.bytesPerSecond
     backlogs.withLock {
       $0[namespace]?.workloads[workload] = nil

@@ -1,6 +1,7 @@
 import JSON
 import Kubernetes
 import PodContract
+import PodInjection
 
 @testable import HookWebhook
 
@@ -48,7 +49,7 @@ enum Deployments {
     let identity = WatchedPods.identity
     let annotations: JSONValue = [
       identity.guardAnnotation: "true", identity.keyAnnotation: "k",
-      identity.policyAnnotation: .string(policy),
+      identity.policyAnnotation: .string(policy), identity.expirationAnnotation: "60",
     ]
     var object: JSONValue = [
       "metadata": ["namespace": "demo", "name": .string(name), "uid": .string(name)],
@@ -59,6 +60,8 @@ enum Deployments {
       "status": ["replicas": .number(String(pods))],
     ]
     edit(&object)
-    return try GuardedWorkload(JSONDocument(parsing: object.encoded).root, kind: kind, of: identity)
+    return try GuardedWorkload(
+      JSONDocument(parsing: object.encoded).root, kind: kind, of: identity,
+      by: PodAnnotations.Rules(expiration: LockTerms.expirationRange))
   }
 }

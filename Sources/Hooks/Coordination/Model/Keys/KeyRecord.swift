@@ -108,6 +108,9 @@ package struct KeyRecord: Sendable {
     waitingCount = semaphore.counts.waiting
   }
 
+  /// Whether it is the record of a lock.
+  package var isLock: Bool { counts == nil }
+
   /// How many grants there are. A summary may list fewer.
   package var grantCount: Int { max(counts?.inFlight ?? 0, grants.count) }
 

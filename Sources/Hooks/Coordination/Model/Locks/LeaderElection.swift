@@ -43,7 +43,7 @@ package struct LeaderElection: Sendable {
   /// This replica as the lock's holder. In a Lease, `since` is the time of the last renewal.
   private var holder: Holder {
     var holder = candidate
-    if store is LeaseLockStore { holder.since = time.unixSeconds }
+    if store.traits.measuresExpiryLocally { holder.since = time.unixSeconds }
     return holder
   }
 
@@ -83,7 +83,7 @@ package struct LeaderElection: Sendable {
   /// start, so that a wrong clock can cause no more than one change of the leader.
   private func releaseAbandonedLock() async {
     let deadline = time.now + Self.storeTimeout
-    guard store is LeaseLockStore,
+    guard store.traits.measuresExpiryLocally,
       let record = try? await store.inspect(key, deadline: deadline).owner?.record,
       let leader = record.holder,
       .seconds(time.unixSeconds - leader.since) > Self.ttl + Self.interval

@@ -8,6 +8,10 @@ package struct StoreTraits: Sendable {
   package var needsAPIServer = false
   /// Whether namespaces can share a key. In Redis, a namespace's credentials can be limited to its own.
   package var canShareKeys = false
+  /// Whether the hooks of other clusters can use the same keys.
+  package var canSpanClusters = true
+  /// Whether a grant expires only once this process has watched it for its whole lifetime.
+  var measuresExpiryLocally = false
   /// Whether other implementations can use the same permits. They expect a lock around each semaphore.
   var sharesPermits = true
 
@@ -17,5 +21,5 @@ package struct StoreTraits: Sendable {
   package static let leases = StoreTraits(
     maximumExpiration: LeaseStoreConfiguration.maximumExpiration,
     maximumPermits: LeaseStoreConfiguration.maximumPermits, needsAPIServer: true,
-    canShareKeys: true, sharesPermits: false)
+    canShareKeys: true, canSpanClusters: false, measuresExpiryLocally: true, sharesPermits: false)
 }

@@ -89,7 +89,7 @@ struct NoticeRule: KeyRule {
     if let pod = view.directRenewer, !known.contains(pod.uid), missing[pod.uid] == nil {
       missing[pod.uid] = MissingPod(reference: pod, overdueAt: view.now + Self.margin)
     }
-    let isMissingPods = view.workloads.contains { $0.podCount < $0.replicas }
+    let isMissingPods = view.workloads.contains { $0.isMissingPods(beside: view.pods) }
     let isWanted =
       isMissingPods || view.refusedUntil != nil || pods.contains { $0.stage == .starting }
     guard let issuer = view.issuer, isWanted, decision.hasReached(searchAt, now: view.now) else {

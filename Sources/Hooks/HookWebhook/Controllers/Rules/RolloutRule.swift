@@ -63,7 +63,10 @@ struct RolloutRule: KeyRule {
       next.lookup = nil
       let isOverdue = view.now - next.changedAt >= Self.reportDelay
       switch try step(of: next.deployment, view) {
-      case .scaleDown(let revision): decision.actions.append(.scaleDown(revision))
+      case .scaleDown(let revision):
+        // The Deployment's status shows this only later.
+        next.changedAt = view.now
+        decision.actions.append(.scaleDown(revision))
       case .blocked(let note) where isOverdue: decision.actions += Self.report(note, &next, view)
       case .explain(let lookup) where isOverdue:
         next.lookup = lookup

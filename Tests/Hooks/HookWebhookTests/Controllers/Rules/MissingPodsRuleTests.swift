@@ -64,6 +64,24 @@ import Testing
     #expect(runner.decide(at: 5) == ["wake b", "no series"])
   }
 
+  /// The first one's Pod gets a claim each time, and is then refused by a quota.
+  @Test func aWorkloadThatWastesItsVacancyGoesBehindTheOthers() throws {
+    var runner = try makeRunner(Self.full, wasRefused: true)
+    runner.decide()
+    runner.view.workloads.append(try #require(try Deployments.workload(.replicaSet, "b")))
+    runner.decide(at: 1)
+    runner.record = Self.free
+    #expect([10, 20, 30].map { runner.decide(at: $0).first } == ["wake a", "wake b", "wake a"])
+  }
+
+  /// The notice may be about another Pod.
+  @Test func aRefusalMustBeConfirmedAfterTwentyMinutes() throws {
+    var runner = try makeRunner(Self.full, wasRefused: true)
+    #expect(writes(&runner, until: 1219.5).last == "1196: post refused")
+    runner.wasRefused = false
+    #expect(writes(&runner, until: 1220) == ["1220: wake a"])
+  }
+
   @Test(arguments: [full, nil])
   func aWorkloadIsWokenHoweverLongTheStoreHasKeptItOut(record: KeyRecord?) throws {
     var runner = try makeRunner(record, wasRefused: true)
@@ -95,7 +113,9 @@ import Testing
     _ = runner.run(until: 100)
     #expect(writes(&runner, until: 180).count == 10)
     _ = runner.run(until: 1204)
-    #expect(writes(&runner, until: 3600) == [])
+    let reads = runner.queries.count
+    #expect(writes(&runner, until: 3604) == [])
+    #expect(runner.queries.count - reads == 120)
   }
 
   /// Whether a replica has posted a refusal, who holds the key, and the series.
@@ -118,12 +138,30 @@ import Testing
     #expect(runner.run(until: 60).last == "60: no series")
   }
 
-  @Test func anInvalidKeyIsReportedWithoutARequest() throws {
-    var runner = RuleRunner(MissingPodsRule())
-    runner.view = KeyView(key: .init(namespace: "demo", key: ""), resource: .lock, now: .zero)
-    runner.view.workloads = [try #require(try Deployments.workload(.replicaSet, "a"))]
-    #expect(writes(&runner, until: 20) == [])
-    #expect(runner.run(until: 21).last == "21:  other 1")
+  @Test func invalidAnnotationsAreReportedWithoutARequest() throws {
+    var runner = try makeRunner(Self.full, policy: "perhaps", wasRefused: true)
+    #expect(runner.run(until: 21) == ["1: no series", "21: k other 1"])
     #expect(runner.queries == [])
+  }
+
+  /// Whether the first two Pods are Ready, or nil if one does not exist.
+  @Test(
+    arguments: [([true, false], false), ([true, true], true), ([nil, false], true)]
+      as [([Bool?], Bool)])
+  func anOrderedStatefulSetIsMissingNoPodWhileItWaitsForAnEarlierOne(
+    readiness: [Bool?], isWoken: Bool
+  ) throws {
+    var runner = try makeRunner(Self.full)
+    runner.view.pods = try readiness.enumerated().compactMap { index, isReady in
+      try isReady.map { isReady in
+        try .running("db-\(index)", owner: "StatefulSet/db") {
+          $0["status"]?["conditions"] = [["type": "Ready", "status": isReady ? "True" : "False"]]
+        }
+      }
+    }
+    let set = try Deployments.workload(
+      .statefulSet, "db", replicas: 3, pods: runner.view.pods.count, policy: "wait")
+    runner.view.workloads = [try #require(set)]
+    #expect(writes(&runner, until: 4) == (isWoken ? ["4: wake db"] : []))
   }
 }
