@@ -23,11 +23,11 @@ rules:
   - apiGroups: [""]
     resources: [nodes]
     verbs: [get, list, watch]
-  # Wakes controllers whose Pods were refused. A policy limits `patch` to one annotation of guarded ones,
+  # Wakes workloads that are missing Pods. A policy limits `patch` to one annotation of guarded ones,
   # and to lowering the replicas of a guarded ReplicaSet by one, which ends an old Pod in a rollout.
   - apiGroups: [apps]
     resources: [daemonsets, replicasets, statefulsets]
-    verbs: [get, list, patch]
+    verbs: [get, list, watch, patch]
   # That policy also lets the webhook resume the Jobs that it has queued, and suspend those that have not started.
   - apiGroups: [batch]
     resources: [jobs]
@@ -49,7 +49,7 @@ rules:
     verbs: [list, watch]
   - apiGroups: [""]
     resources: [replicationcontrollers]
-    verbs: [get, list, patch]
+    verbs: [get, list, watch, patch]
   # A namespace owns the ConfigMap with its saved image commands.
   - apiGroups: [""]
     resources: [namespaces]

@@ -84,7 +84,7 @@ groups:
         # If nothing runs for the key, AtLeastSemaphoreNothingRuns fires instead.
         expr: |
           max by (namespace, key) (label_replace(
-            (key_workloads_missing_pods{outcome!~"taken|exhausted|granted|waiting|reinvoked"} and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
+            (key_workloads_missing_pods{outcome="other"} and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
             and on (exported_namespace, key) (key_running_pods > 0 and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"}),
             "namespace", "$1", "exported_namespace", "(.*)"
           ))
@@ -96,7 +96,7 @@ groups:
         annotations:
           summary: Pods with the key {{ $labels.key }} cannot be created in {{ $labels.namespace }}
           description: >-
-            An application runs for this key, but a controller's further Pods are refused for another reason than that. Run:
+            An application runs for this key, but a workload is missing Pods for another reason than that. Run:
             kubectl -n {{ $labels.namespace }} get events --field-selector reason=FailedCreate
           runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#a-deployment-or-job-has-no-pod
 
