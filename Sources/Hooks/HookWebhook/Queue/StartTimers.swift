@@ -69,10 +69,10 @@ struct StartTimers {
   /// Returns the entries that give way now.
   ///
   /// If a Job lacks its Pod because another has the quota, that one gives way first, and the Job gets a
-  /// new timeout unless it has run.
+  /// new timeout: in its first turn unless it has run, and in a later one unless that delays a new entry.
   ///
   /// - Parameters:
-  ///   - delaysNewEntries: Whether an entry waits that has not given way. No retry then gets more time.
+  ///   - delaysNewEntries: Whether an entry waits that has not given way.
   ///   - isAwaited: Whether a Pod or Job other than this one waits, or was refused.
   mutating func expire(
     _ entries: [AdmittedEntry], now: Int, delaysNewEntries: Bool,
@@ -89,9 +89,8 @@ struct StartTimers {
       }
       guard try blocked.isEmpty ? isAwaited(turn) : true else { continue }
       expired.append(turn)
-      restarted.formUnion(
-        blocked.filter { $0.lacksPod && !$0.hasRun && !($0.isRetry && delaysNewEntries) }.map(\.uid)
-      )
+      let deserving = blocked.filter { $0.isRetry ? !delaysNewEntries : !$0.hasRun }
+      restarted.formUnion(deserving.filter(\.lacksPod).map(\.uid))
     }
     for uid in restarted { turns[uid]?.idleSince = now }
     return expired.filter { !restarted.contains($0.uid) }

@@ -275,6 +275,22 @@ struct StartTimeoutTests {
     try await cluster.expect(["long", "small"], within: 5)
   }
 
+  /// Without a second timeout, each of its tries would begin and end just after one of a broken Job.
+  @Test(arguments: 1...4)
+  func aJobThatHasCrashedGetsTheQuotaAmongBrokenJobs(brokenCount: Int) async throws {
+    let cluster = try ModelCluster(limit: 2)
+    cluster.quota = 1
+    cluster.controllerLag = 3
+    let job = ModelJob("crash") { $0.crashes = 5 }
+    job.startTimeout = 60
+    cluster.submit(job)
+    for number in 0..<brokenCount {
+      cluster.submit(
+        "broken\(number)", defect: number == 1 ? .noServiceAccount : .noScheduler, timeout: 60)
+    }
+    #expect(try await cluster.run(within: 3000) { job.isComplete })
+  }
+
   @Test func anOwnerCanRestoreAJobsPlace() async throws {
     let cluster = try ModelCluster(limit: nil)
     cluster.submit("first", defect: .noVolume, timeout: 10)
