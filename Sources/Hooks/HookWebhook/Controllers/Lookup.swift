@@ -48,7 +48,10 @@ enum Lookup: Sendable, Hashable {
   /// What the scheduler or, once the Pod has a node, Kubernetes has last said against starting it.
   static func warning(about pod: ManagedPod) -> Lookup {
     // The sidecar's own probe fails whenever it waits.
-    let own = ["CannotStart", "HolderNeverEnds", "Requeued", "LockGivenUp", "PermitGivenUp"]
+    let own = [
+      "CannotStart", "HolderNeverEnds", "Requeued", "LockGivenUp", "PermitGivenUp", "LockLost",
+      "PermitLost",
+    ]
     let onNode = (own + ["FailedScheduling", "Unhealthy"])
       .map { "reason!=\($0)" }.joined(separator: ",")
     return .warning(pod.reference, filter: pod.node == nil ? "reason=FailedScheduling" : onNode)

@@ -8,7 +8,8 @@ struct CannotStartRule: KeyRule {
     var turn: AdmittedEntry
     var dueAt: Duration
     var reported: (note: String, at: Duration)?
-    var isOverdue = false
+    /// Whether the entry has given way without a warning, and gets one last check.
+    var hasGivenWay = false
   }
 
   /// Why an entry may not run.
@@ -33,24 +34,26 @@ struct CannotStartRule: KeyRule {
 
   mutating func decide(_ view: KeyView) -> Decision {
     var decision = Decision()
-    // An entry that has just given way still gets the warning that was being looked up.
-    var next = stalled.filter { $1.isOverdue && $1.dueAt <= view.now }
+    var next: [String: Progress] = [:]
+    // Kubernetes may have reported the cause only just before the timeout ended.
+    for (uid, var progress) in stalled
+    where progress.reported == nil && view.queue?.entries[uid]?.times.isRequeued == true {
+      if !exchange(&progress.hasGivenWay, with: true) { progress.dueAt = view.now + Self.delay }
+      next[uid] = progress
+    }
     for turn in view.turns where turn.entry.obstacle == nil {
-      next[turn.uid] = nil
       guard turn.runningCount < turn.demand || turn.holders.contains(where: \.runs.lacksContainer)
       else { continue }
-      var progress = stalled[turn.uid] ?? Progress(turn: turn, dueAt: view.now + Self.delay)
-      // Its Pods may be deleted next, and the cause would be hard to find.
-      let isOverdue = turn.givesWayAt ?? .max <= view.unixMilliseconds
-      if isOverdue, !progress.isOverdue, progress.reported == nil { progress.dueAt = view.now }
-      progress.isOverdue = isOverdue
-      progress.turn = turn
-      next[turn.uid] = progress
+      let known = stalled[turn.uid]
+      next[turn.uid] = Progress(
+        turn: turn, dueAt: known?.dueAt ?? view.now + Self.delay, reported: known?.reported)
     }
     for (uid, var progress) in next {
-      if view.now >= progress.dueAt { decision.actions += Self.check(&progress, view) }
+      let isDue = view.now >= progress.dueAt
+      if isDue { decision.actions += Self.check(&progress, view) }
+      let isChecked = isDue && view.now < progress.dueAt
+      next[uid] = isChecked && progress.hasGivenWay ? nil : progress
       if view.now < progress.dueAt { decision.decideAgain(at: progress.dueAt) }
-      next[uid] = progress
     }
     stalled = next
     return decision
@@ -67,7 +70,8 @@ struct CannotStartRule: KeyRule {
       return []
     }
     progress.dueAt = view.now + reportedInterval
-    let note = "\(text) \(outlook(of: turn, view))"
+    let outlook = progress.hasGivenWay ? "So it gives way to the others." : outlook(of: turn, view)
+    let note = "\(text) \(outlook)"
     if let last = progress.reported, last.note == note,
       view.now - last.at < PodEventReporter.repeatInterval
     {

@@ -155,8 +155,9 @@ struct QueueRule: KeyRule {
     var times = turn.runningCount > 0 ? QueueTimes() : turn.entry.times
     if let since = turn.idleSince, now >= since + storeDelay {
       times.idleSince = max(since, times.idleSince ?? 0)
-      if !turn.isRetry { times.requeuedAt = nil }
     }
+    // A kubelet may report only the end of a short run.
+    if !turn.isRetry { times.requeuedAt = nil }
     let job = turn.entry.job
     let hasStarted = turn.hasRun && job?.isStarted == false && job?.isSuspended == false
     guard hasStarted || times != turn.entry.times else { return nil }

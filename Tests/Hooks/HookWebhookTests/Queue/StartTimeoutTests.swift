@@ -136,6 +136,17 @@ struct StartTimeoutTests {
     #expect(cluster.reasons(of: "broken").contains("CannotStart"))
   }
 
+  @Test(arguments: [17.0, 19.5, 21])
+  func aCauseThatIsReportedAsTheTimeoutEndsIsStillRepeated(reportedAt: Double) async throws {
+    let cluster = try ModelCluster(limit: nil)
+    cluster.submit("broken", defect: .noKubelet, timeout: 20)
+    cluster.submit(ModelJob("next") { $0.seconds = 60 })
+    try await cluster.run(seconds: reportedAt)
+    cluster.lateWarning = "the pull has failed"
+    try await cluster.run(seconds: 30)
+    #expect(cluster.events.count { $0.note.contains("the pull has failed") } == 1)
+  }
+
   @Test func aListOfEventsThatHangsDelaysNoHandover() async throws {
     var times: [Double] = []
     for isHanging in [false, true] {

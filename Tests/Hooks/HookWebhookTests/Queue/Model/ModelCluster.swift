@@ -39,6 +39,8 @@ final class ModelCluster {
   var ignoresArrivals = false
   var isNodeReady = true
   var isEventListHanging = false
+  /// What Kubernetes reports about every object, also after its deletion.
+  var lateWarning: String?
   /// How far the webhooks' wall clocks are ahead of all others.
   var clockSkew = 0.0
   /// The replicas of each Deployment and StatefulSet.
@@ -278,6 +280,7 @@ final class ModelCluster {
   }
 
   func warning(about name: String, since: Int) -> String? {
+    if let lateWarning { return lateWarning }
     let pod = pods.first { $0.name == name }
     let job = jobs.first { $0.name == name }
     if let defect = job?.defect ?? pod?.defect { return defect.isReported ? "\(defect)" : nil }
