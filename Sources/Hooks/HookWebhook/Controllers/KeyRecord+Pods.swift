@@ -1,3 +1,4 @@
+import PodContract
 import Coordination
 import Kubernetes
 
@@ -14,8 +15,8 @@ extension KeyRecord {
 
   /// A wait queue of this length may be truncated.
   private static let longQueue = 100
-  /// From this age in seconds, a claim's Pod has probably been refused by a later admission step.
-  private static let orphanAge = 10
+  /// From this age in seconds, a claim without a Pod has been refused by a later admission step.
+  private static let orphanAge = 3
 
   /// Returns the claim that still waits for a Pod's sidecar.
   func claim(of pod: ManagedPod) -> Grant? { claim(withID: pod.claimID) }
@@ -32,10 +33,17 @@ extension KeyRecord {
 
   /// About how many Pods an admission would let in now.
   ///
-  /// - Parameter now: Unix time in seconds.
-  func vacancies(now: Int) -> Int {
+  /// - Parameters:
+  ///   - pods: Those of the key.
+  ///   - now: Unix time in seconds.
+  func vacancies(beside pods: [ManagedPod], now: Int) -> Int {
     let free = (length ?? .max) - usedCount - waitingCount
+    guard free <= 0 else { return free }
     // An admission takes over a claim whose Pod was never created.
-    return free > 0 ? free : holders.count { $0.podUID == nil && $0.since < now - Self.orphanAge }
+    let ids = Set(pods.map(\.claimID))
+    return grants.count {
+      $0.isClaim && $0.holder?.since ?? now < now - Self.orphanAge
+        && !ids.contains($0.token.publicID)
+    }
   }
 }

@@ -32,12 +32,13 @@ import Testing
     let pod = try ManagedPod(WatchedPods.pod("a", claim: token))
     var record = try await store.read(key, .current, deadline: .zero)
     #expect(record.role(of: pod) == (isBound ? .holder : .claimant))
-    #expect(record.vacancies(now: time.unixSeconds) == 0)
-    #expect(record.vacancies(now: time.unixSeconds + 11) == (isBound ? 0 : 1))
+    #expect(record.vacancies(beside: [], now: time.unixSeconds) == 0)
+    #expect(record.vacancies(beside: [], now: time.unixSeconds + 4) == (isBound ? 0 : 1))
+    #expect(record.vacancies(beside: [pod], now: time.unixSeconds + 4) == 0)
     time.advance(by: .seconds(61))
     record = try await store.read(key, .current, deadline: .zero)
     #expect(record.role(of: pod) == .absent)
-    #expect(record.vacancies(now: time.unixSeconds) == 1)
+    #expect(record.vacancies(beside: [], now: time.unixSeconds) == 1)
   }
 
   @Test func aPodMayBeInAWaitQueueThatIsTruncated() {

@@ -64,11 +64,12 @@ struct MissingPodsRule: KeyRule {
     var isServedElsewhere = false
     if workloads.values.contains(where: { $0.policy != nil }) {
       if let record = try view.record(allowsCached: true) {
-        let vacancies = record.vacancies(now: view.unixMilliseconds / 1000)
+        let vacancies = record.vacancies(beside: view.pods, now: view.unixMilliseconds / 1000)
         try followRefusals(view)
         let isBelieved = refusedSince.map { view.now < $0 + Self.lifetime } == true
         if isBelieved, vacancies == 0 { postNotice(view, &decision) }
-        decision.actions += wake(vacancies: vacancies, view)
+        decision.actions += wake(
+          vacancies: vacancies, hasClaims: record.grants.contains(where: \.isClaim), view)
         isServedElsewhere = try view.isHeldElsewhere()
       } else {
         blockedAt = view.now
@@ -125,16 +126,21 @@ struct MissingPodsRule: KeyRule {
   }
 
   /// Each vacancy goes to one workload, and the first to the one that has waited longest.
-  private mutating func wake(vacancies: Int, _ view: KeyView) -> [KeyAction] {
+  private mutating func wake(vacancies: Int, hasClaims: Bool, _ view: KeyView) -> [KeyAction] {
     var actions: [KeyAction] = []
     var left = vacancies
     let due = workloads.filter { view.now >= $1.since && canWake($1, now: view.now) }
     let line = due.sorted { $0.value.turnAt ?? $0.value.since < $1.value.turnAt ?? $1.value.since }
+    // A Pod that may wait takes a vacancy too, even if a later admission step then refuses it.
+    let mayGetClaim = vacancies > 0 || hasClaims
+    let isContended = mayGetClaim && due.values.contains { $0.policy == .deny }
     for (reference, var workload) in line {
-      let needsVacancy = workload.policy == .deny
+      let needsVacancy = workload.policy == .deny || isContended
       if needsVacancy, vacancies == 0 {
         // The only purpose of this wake is a refusal, which shows that the key is wanted.
-        guard refusedSince == nil, view.now >= workload.probeAt else { continue }
+        guard workload.policy == .deny, refusedSince == nil, view.now >= workload.probeAt else {
+          continue
+        }
         workload.probeAt = view.now + Self.probeBackoff.baseDelay(forRetry: workload.probeCount)
         workload.probeCount += 1
       } else {

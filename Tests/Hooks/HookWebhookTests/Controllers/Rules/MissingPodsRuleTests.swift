@@ -74,6 +74,30 @@ import Testing
     #expect([10, 20, 30].map { runner.decide(at: $0).first } == ["wake a", "wake b", "wake a"])
   }
 
+  /// Each wake gets its workload a claim, and a quota then refuses the Pod.
+  @Test(arguments: ["wait", "deny"], 1...5)
+  func workloadsOverTheirQuotaDoNotKeepTheKeyFromAnother(policy: String, count: Int) throws {
+    var runner = try makeRunner(Self.full, wasRefused: true)
+    let healthy = exchange(&runner.view.workloads, with: [])
+    for number in 0..<count {
+      runner.view.workloads.append(
+        try #require(try Deployments.workload(.replicaSet, "over\(number)", policy: policy)))
+    }
+    runner.decide()
+    runner.view.workloads += healthy
+    runner.decide(at: 10)
+    var claimedAt = 100
+    let second = (100..<200).first { second in
+      let claim = KeyRecord.Grant(token: Token("t"), holder: Holder(pod: "over", since: claimedAt))
+      runner.record = KeyRecord(grants: [claim], waiters: [])
+      runner.view.unixMilliseconds = second * 1000
+      let wakes = runner.decide(at: Double(second)).filter { $0.hasPrefix("wake") }
+      if !wakes.isEmpty { claimedAt = second }
+      return wakes.first == "wake a"
+    }
+    #expect(try #require(second) <= 100 + 4 * (count + 1))
+  }
+
   /// The notice may be about another Pod.
   @Test func aRefusalMustBeConfirmedAfterTwentyMinutes() throws {
     var runner = try makeRunner(Self.full, wasRefused: true)
