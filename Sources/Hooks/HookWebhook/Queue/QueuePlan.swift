@@ -59,8 +59,11 @@ struct QueuePlan {
       let share = shares[turn.uid] ?? 0
       let ready = turn.waitingPods.filter { $0.entry.obstacle != .earlierQueue }
       if turn.entry.job?.isSuspended != true { chosen += ready.prefix(share) }
-      let placed =
-        min(share, ready.count) + ready.dropFirst(share).count(where: \.state.isSidecarRunning)
+      let placed = ready.enumerated().count { index, pod in
+        guard pod.state.isSidecarRunning else { return index < share }
+        // A kubelet can report the end of a sidecar some time after its release.
+        return turn.entry.kind == .pod || record.hasWaiter(pod.state.reference.uid)
+      }
       // A Pod on a node may have the quota that a running Job lacks, or the lock of the Pod that has it.
       let wanted = turn.demand - turn.heldCount - (turn.runningCount > 0 ? turn.lentCount : 0)
       hold((replacements.isPending ? min(share, wanted) : wanted) - placed, for: turn.entry)

@@ -29,12 +29,15 @@ struct Replacements {
       let holders = view.pods.filter {
         $0.controller?.workload == workload && [.holder, .claimant].contains(record.role(of: $0))
       }
-      let staying = holders.count { !lost.contains($0.reference.uid) }
-      let replicas = view.workloads.first { $0.workload == workload }?.replicas
+      let staying = holders.filter { !lost.contains($0.reference.uid) }
+      let listed = view.workloads.first { $0.workload == workload }?.replicas
       // A workload that has not been listed yet may still want its Pods.
-      let expected = min(losses.count, (replicas ?? (view.hasAllWorkloads ? 0 : .max)) - staying)
-      if expected > 0 { isPending = true } else { unwanted.formUnion(lost) }
-      reservedCount += max(expected - (holders.count - staying), 0)
+      let replicas = listed ?? (view.hasAllWorkloads ? 0 : .max)
+      let expected = min(losses.count, replicas - staying.count)
+      if expected > 0 { isPending = true }
+      // A successor that is deleted before it has started needs a successor too.
+      if replicas <= staying.count(where: { $0.stage == .started }) { unwanted.formUnion(lost) }
+      reservedCount += max(expected - (holders.count - staying.count), 0)
     }
   }
 }

@@ -12,6 +12,35 @@ import Testing
 struct QueueRuleTests {
   // MARK: Order
 
+  @Test(arguments: [nil, 1, 2], [1.5, 15])
+  func aJobKeepsItsTurnWhileItsKubeletIsLateWithAPodsEnd(limit: Int?, lag: Double) async throws {
+    let cluster = try ModelCluster(limit: limit)
+    cluster.statusLag = lag
+    let job = ModelJob("job") { $0.completions = 4 }
+    job.parallelism = limit ?? 1
+    cluster.submit(job)
+    try await cluster.run(within: 10) { cluster.starts.count == job.parallelism }
+    cluster.deploy("server")
+    try await cluster.expect(["job", "job", "job", "job", "server"], within: 150)
+  }
+
+  @Test func aSuccessorThatIsDeletedBeforeItHasStartedIsReplacedFirstToo() async throws {
+    let cluster = try ModelCluster(limit: nil)
+    let first = cluster.deploy("db-1", of: ("StatefulSet", "db"))
+    try await cluster.run(seconds: 3)
+    cluster.submit("job")
+    try await cluster.delete(first)
+    // It has the lock, and its kubelet has yet to report that.
+    let second = cluster.deploy("db-2", of: ("StatefulSet", "db"))
+    try await cluster.run(within: 5) { second.phase == .acquired }
+    cluster.hooks[0].leader.dueAt = .zero
+    try await cluster.hooks[0].reconcile(in: cluster)
+    #expect(second.phase == .acquired)
+    try await cluster.delete(second)
+    try await cluster.run(seconds: 10)
+    #expect(cluster.jobs[0].resumptions == 0)
+  }
+
   @Test(arguments: [nil, 1])
   func statusDoesNotListARunningJobAsAWaiter(limit: Int?) async throws {
     let cluster = try ModelCluster(limit: limit)

@@ -27,6 +27,8 @@ final class ModelCluster {
   var gpus = 1
   /// How long the Job controller takes to see a change of `suspend`.
   var controllerLag = 0.0
+  /// How long a kubelet takes to report that an application has ended. Its sidecar releases at once.
+  var statusLag = 0.0
   /// Until when the scheduler sees no new Pods, as after an outage of the API server.
   var schedulerResumesAt = 0.0
   /// The same for the kubelet. Its node stays ready.
@@ -427,6 +429,7 @@ final class ModelCluster {
     case .holding: try await work(pod, for: tick)
     case .exited:
       for hook in pod.hooks { try await hook.release(for: pod) }
+      guard now >= pod.since + statusLag else { return }
       set(pod, to: .ended)
       if pod.hasFailed, let job = pod.job { countFailure(of: job) }
     }
@@ -458,7 +461,11 @@ final class ModelCluster {
     pod.finishedAt = time.unixMilliseconds
     guard let job = pod.job, job.crashed < job.crashes else {
       pod.job?.finished += 1
-      return set(pod, to: .exited)
+      guard statusLag > 0 else { return set(pod, to: .exited) }
+      pod.phase = .exited
+      pod.since = now
+      changedAt = now
+      return
     }
     pod.hasFailed = !job.restartsInPlace
     pod.restartAt = job.restartsInPlace ? now + Self.backoff(after: job.crashed) : nil

@@ -31,6 +31,7 @@ final class QueueHistory {
     if mishaps.contains(.lag) {
       cluster.controllerLag = [0, 1, 3, 12].randomElement(using: &random) ?? 0
       cluster.staleness = 0.2
+      cluster.statusLag = seed.isMultiple(of: 2) ? 1.5 : 0
     }
     if mishaps.contains(.quota) { cluster.quota = .random(in: 1...lowestLimit + 1, using: &random) }
     cluster.gpus = .random(in: 1...lowestLimit, using: &random)
