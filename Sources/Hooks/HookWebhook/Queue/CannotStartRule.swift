@@ -8,8 +8,8 @@ struct CannotStartRule: KeyRule {
     var turn: AdmittedEntry
     var dueAt: Duration
     var reported: (note: String, at: Duration)?
-    /// Whether the entry has given way without a warning, and gets one last check.
-    var hasGivenWay = false
+    /// When the entry gave way without a warning.
+    var gaveWayAt: Duration?
   }
 
   /// Why an entry may not run.
@@ -23,6 +23,8 @@ struct CannotStartRule: KeyRule {
   private static let delay = Duration.seconds(5)
   private static let interval = Duration.seconds(10)
   private static let reportedInterval = Duration.seconds(30)
+  /// For how long Kubernetes may still report the cause after an entry has given way, as when a pull fails.
+  private static let lateWarningTime = Duration.seconds(60)
 
   /// The entries that lack a running Pod, by UID.
   private var stalled: [String: Progress] = [:]
@@ -35,11 +37,11 @@ struct CannotStartRule: KeyRule {
   mutating func decide(_ view: KeyView) -> Decision {
     var decision = Decision()
     var next: [String: Progress] = [:]
-    // Kubernetes may have reported the cause only just before the timeout ended.
     for (uid, var progress) in stalled
     where progress.reported == nil && view.queue?.entries[uid]?.times.isRequeued == true {
-      if !exchange(&progress.hasGivenWay, with: true) { progress.dueAt = view.now + Self.delay }
-      next[uid] = progress
+      let gaveWayAt = progress.gaveWayAt ?? view.now
+      progress.gaveWayAt = gaveWayAt
+      if view.now < gaveWayAt + Self.lateWarningTime { next[uid] = progress }
     }
     for turn in view.turns where turn.entry.obstacle == nil {
       guard turn.runningCount < turn.demand || turn.holders.contains(where: \.runs.lacksContainer)
@@ -49,11 +51,9 @@ struct CannotStartRule: KeyRule {
         turn: turn, dueAt: known?.dueAt ?? view.now + Self.delay, reported: known?.reported)
     }
     for (uid, var progress) in next {
-      let isDue = view.now >= progress.dueAt
-      if isDue { decision.actions += Self.check(&progress, view) }
-      let isChecked = isDue && view.now < progress.dueAt
-      next[uid] = isChecked && progress.hasGivenWay ? nil : progress
+      if view.now >= progress.dueAt { decision.actions += Self.check(&progress, view) }
       if view.now < progress.dueAt { decision.decideAgain(at: progress.dueAt) }
+      next[uid] = progress
     }
     stalled = next
     return decision
@@ -70,7 +70,8 @@ struct CannotStartRule: KeyRule {
       return []
     }
     progress.dueAt = view.now + reportedInterval
-    let outlook = progress.hasGivenWay ? "So it gives way to the others." : outlook(of: turn, view)
+    let outlook =
+      progress.gaveWayAt != nil ? "So it gives way to the others." : outlook(of: turn, view)
     let note = "\(text) \(outlook)"
     if let last = progress.reported, last.note == note,
       view.now - last.at < PodEventReporter.repeatInterval

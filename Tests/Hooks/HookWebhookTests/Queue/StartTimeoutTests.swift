@@ -136,11 +136,11 @@ struct StartTimeoutTests {
     #expect(cluster.reasons(of: "broken").contains("CannotStart"))
   }
 
-  @Test(arguments: [17.0, 19.5, 21])
+  @Test(arguments: [17.0, 19.5, 21, 27, 45])
   func aCauseThatIsReportedAsTheTimeoutEndsIsStillRepeated(reportedAt: Double) async throws {
     let cluster = try ModelCluster(limit: nil)
     cluster.submit("broken", defect: .noKubelet, timeout: 20)
-    cluster.submit(ModelJob("next") { $0.seconds = 60 })
+    cluster.submit(ModelJob("next") { $0.seconds = 90 })
     try await cluster.run(seconds: reportedAt)
     cluster.lateWarning = "the pull has failed"
     try await cluster.run(seconds: 30)
