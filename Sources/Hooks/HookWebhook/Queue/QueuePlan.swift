@@ -116,9 +116,10 @@ struct QueuePlan {
   /// Keeps the permits of running Jobs from the Pods that wait on nodes, for when one of theirs ends. While
   /// a permit is free for those Pods, that would keep it from them too. Call this before adding anything.
   mutating func protect(_ turns: [AdmittedEntry]) {
-    let lent = turns.filter { $0.runningCount > 0 }.map(\.lentCount).reduce(
-      replacements.reservedCount, +)
-    for turn in turns where turn.entry.kind == .job && used - lent >= turn.entry.length {
+    let lent = turns.filter { $0.runningCount > 0 }.map(\.lentCount).reduce(0, +)
+    // A permit that is kept for a successor is free for it, whatever the turns want.
+    let taken = replacements.reservedCount > 0 ? record.usedCount : used - lent
+    for turn in turns where turn.entry.kind == .job && taken >= turn.entry.length {
       let count = min(turn.heldCount, turn.demand)
       hold(count, for: turn.entry, from: turn.demand - count)
     }

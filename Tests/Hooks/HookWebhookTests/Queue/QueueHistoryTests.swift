@@ -3,7 +3,7 @@ import Testing
 
 @Suite("Queue: random histories")
 struct QueueHistoryTests {
-  /// By default, 28 histories are tried. With `SOAK` set, as in `make soak`, there are 2,500.
+  /// By default, 29 histories are tried. With `SOAK` set, as in `make soak`, there are 2,500.
   private static let isThorough = ProcessEnvironment.current["SOAK"] != nil
 
   private func expectNoViolation(_ mishaps: Set<QueueHistory.Mishap>, seeds: Range<UInt64>)
@@ -26,7 +26,7 @@ struct QueueHistoryTests {
     for seed in part * count..<(part + 1) * count { try await expectNoViolation(seed: seed) }
   }
 
-  @Test(arguments: [1023, 1168] as [UInt64])
+  @Test(arguments: [246, 1023, 1168] as [UInt64])
   func thePromisesHoldInHistoriesThatOnceBrokeThem(seed: UInt64) async throws {
     try await expectNoViolation(seed: seed)
   }
