@@ -29,7 +29,7 @@ struct Replacements {
       let holders = view.pods.filter {
         $0.controller?.workload == workload && [.holder, .claimant].contains(record.role(of: $0))
       }
-      let staying = holders.filter { !lost.contains($0.reference.uid) }
+      let staying = holders.filter { !lost.contains($0.reference.uid) && !$0.isBeingDeleted }
       let listed = view.workloads.first { $0.workload == workload }?.replicas
       // A workload that has not been listed yet may still want its Pods.
       let replicas = listed ?? (view.hasAllWorkloads ? 0 : .max)

@@ -82,8 +82,9 @@ final class ModelCluster {
 
   /// Whether the leader, the Job controller, the scheduler, the kubelet or admission is out of action.
   var isLagging: Bool {
-    now < max(electedAt, schedulerResumesAt, kubeletResumesAt, webhookResumesAt)
-      || jobs.contains { !$0.unseen.isEmpty }
+    let isStatusLate = statusLag > 0 && pods.contains { $0.phase == .exited }
+    return now < max(electedAt, schedulerResumesAt, kubeletResumesAt, webhookResumesAt)
+      || jobs.contains { !$0.unseen.isEmpty } || isStatusLate
   }
   func holders(of hook: ModelHook) -> [ModelPod] { pods.filter { $0[hook].token != nil } }
   func pods(of job: ModelJob) -> [ModelPod] { pods.filter { $0.job === job && $0.phase < .ended } }
