@@ -34,7 +34,12 @@ struct WaitQueueState: Sendable, Equatable, Codable {
   /// forward. If the queue is full, the waiter ranks behind all others and is not stored.
   mutating func join(_ waiter: Waiter, _ pod: Holder, _ context: ChangeContext) -> QueuePosition {
     removeExpired(now: context.now)
-    entries.removeAll { $0.id == waiter.id && waiter.arrival ?? .max < $0.arrival }
+    // An entry that would overtake none stays as it is, which saves a write.
+    if let arrival = waiter.arrival, let index = entries.firstIndex(where: { $0.id == waiter.id }),
+      arrival < entries[index].arrival, index > 0, entries[index - 1].arrival >= arrival
+    {
+      entries.remove(at: index)
+    }
     let renewal = Renewal(ttl: context.waiterLifetime, context)
     if let index = entries.firstIndex(where: { $0.id == waiter.id }) {
       let lifetime = livenessCheck?.ttl ?? context.waiterLifetime
