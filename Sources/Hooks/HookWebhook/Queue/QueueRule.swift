@@ -52,7 +52,7 @@ struct QueueRule: KeyRule {
     turns = timers.sorted(admitted.filter { $0.hasTurn && canUngate($0, view) }, now: now)
     replacements.update(record, view)
     var plan = QueuePlan(turns, record, replacements)
-    timers.update(&turns, shares: plan.shares, now: now)
+    timers.update(&turns, of: admitted, shares: plan.shares, now: now)
     let candidates = QueueOrder.Candidates(
       queue: queue, turns: turns, refusals: refusals, permanentCount: permanentCount, view: view)
     try order.add(candidates, to: &plan, places, record)

@@ -1,3 +1,4 @@
+import Coordination
 import Core
 import HookStatus
 import Kubernetes
@@ -11,12 +12,16 @@ struct StartTimers {
     /// How much of its timeout it had used when another Pod got its permit.
     var spent = 0
     var isRetry = false
+    /// Its timeout begins no earlier than this.
+    var notBefore = 0
   }
 
   /// The entries that have their turn and want permits, by UID.
   private var turns: [String: Turn] = [:]
   /// The UIDs of the entries that are paused. Their annotations are outdated when they return.
   private var paused: Set<String> = []
+  /// The UIDs of the entries that have given way, and are not suspended.
+  private var lapsed: Set<String> = []
   /// The difference between Unix time and the monotonic clock, in milliseconds.
   private var clockOffset: Int?
 
@@ -42,7 +47,12 @@ struct StartTimers {
   }
 
   /// Sets ``AdmittedEntry/idleSince`` of each entry that could run, and does not.
-  mutating func update(_ entries: inout [AdmittedEntry], shares: [String: Int], now: Int) {
+  ///
+  /// - Parameter admitted: All entries that are not suspended or gated, also those that have given way.
+  mutating func update(
+    _ entries: inout [AdmittedEntry], of admitted: [AdmittedEntry], shares: [String: Int], now: Int
+  ) {
+    let wereLapsed = exchange(&lapsed, with: Set(admitted.filter { !$0.hasTurn }.map(\.uid)))
     let known = exchange(&turns, with: [:])
     let returned = exchange(&paused, with: Set(entries.filter { $0.demand == 0 }.map(\.uid)))
     for (index, turn) in entries.enumerated() where turn.demand > 0 {
@@ -53,12 +63,16 @@ struct StartTimers {
       if turn.runningCount > 0 || turn.entry.obstacle != nil || next.isRetry && !turn.isRetry {
         next = Turn(beganAt: next.beganAt)
       }
+      // An owner has restored its place, and its Pods stay barred for a while.
+      if wereLapsed.contains(turn.uid), !turn.isRetry, turn.runningCount == 0 {
+        next = Turn(beganAt: now, notBefore: now + Int(Notice.lifetime.inMilliseconds))
+      }
       next.isRetry = turn.isRetry
       if turn.heldCount + shares[turn.uid, default: 0] == 0 {
         next.spent = next.idleSince.map { now - $0 } ?? next.spent
         next.idleSince = nil
       } else if turn.runningCount == 0, turn.entry.obstacle == nil {
-        let since = next.idleSince ?? now - next.spent
+        let since = max(next.idleSince ?? now - next.spent, next.notBefore)
         next.idleSince = min(max(since, turn.entry.idleSince ?? 0, turn.ranUntil ?? 0), now)
       }
       entries[index].idleSince = next.idleSince

@@ -313,6 +313,20 @@ struct StartTimeoutTests {
     #expect(cluster.starts == ["long", "first", "last"])
   }
 
+  @Test(arguments: [0.0, 1, 2, 6])
+  func aPlaceCanBeRestoredAtAnyTimeAfterTheJobHasGivenWay(delay: Double) async throws {
+    let cluster = try ModelCluster(limit: nil)
+    cluster.submit("first", defect: .wrongImage, timeout: 20)
+    cluster.submit(ModelJob("long") { $0.seconds = 8 }, ModelJob("last"))
+    let job = cluster.jobs[0]
+    try await cluster.run(within: 30) { cluster.jobs[1].resumptions == 1 }
+    try await cluster.run(seconds: delay)
+    job.metadata.annotations[ModelMetadata.requeuedAt] = nil
+    cluster.repair(job)
+    try await cluster.run(seconds: 60)
+    #expect(cluster.starts == ["long", "first", "last"])
+  }
+
   @Test func restoringAJobsPlaceDuringItsTryRestartsItsTimeout() async throws {
     let cluster = try ModelCluster(limit: nil)
     cluster.submit("first", defect: .noServiceAccount, timeout: 20)
