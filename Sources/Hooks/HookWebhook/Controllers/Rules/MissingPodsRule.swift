@@ -130,11 +130,13 @@ struct MissingPodsRule: KeyRule {
     var actions: [KeyAction] = []
     var left = vacancies
     let due = workloads.filter { view.now >= $1.since && canWake($1, now: view.now) }
-    let line = due.sorted { $0.value.turnAt ?? $0.value.since < $1.value.turnAt ?? $1.value.since }
+    let waitQueue = due.sorted {
+      $0.value.turnAt ?? $0.value.since < $1.value.turnAt ?? $1.value.since
+    }
     // A Pod that may wait takes a vacancy too, even if a later admission step then refuses it.
     let mayGetClaim = vacancies > 0 || hasClaims
     let isContended = mayGetClaim && due.values.contains { $0.policy == .deny }
-    for (reference, var workload) in line {
+    for (reference, var workload) in waitQueue {
       let needsVacancy = workload.policy == .deny || isContended
       if needsVacancy, vacancies == 0 {
         // The only purpose of this wake is a refusal, which shows that the key is wanted.
