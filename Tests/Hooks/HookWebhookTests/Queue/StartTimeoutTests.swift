@@ -194,6 +194,8 @@ struct StartTimeoutTests {
     #expect(cluster.jobs.map(\.resumptions) == [1, 1])
   }
 
+  /// The gang's first Pod waits for its second, that for the quota of the crashing Job's Pod, and that for a
+  /// permit. No Pod may be interrupted, so they would wait for ever if the gang kept both permits.
   @Test func anIndexedJobLendsAPermitToTheRequeuedJobThatHasItsQuota() async throws {
     let cluster = try ModelCluster(limit: 2)
     cluster.quota = 2

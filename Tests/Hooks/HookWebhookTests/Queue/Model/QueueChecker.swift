@@ -1,6 +1,9 @@
 import PodContract
 
 /// Checks what docs/concepts/queue.md promises, from what really happens in a ``ModelCluster``.
+///
+/// Two promises conflict where a running Job lacks the quota that a waiting Pod has: the Job cannot keep all its
+/// permits unless both wait for ever. There, and only there, the waiting Pod may go first.
 struct QueueChecker {
   /// What has happened to a Job in the queue.
   private struct Record {
@@ -120,7 +123,8 @@ struct QueueChecker {
       fail("\(job.name) is admitted during the turn of \(owners.map(\.name))")
     }
     for other in others where isNext(other, in: hook) && other.namespace == job.namespace {
-      let isKnown = now - max(other.submittedAt, self[other].admittedAt) > 3
+      // No controller can know what its watch has yet to deliver.
+      let isKnown = !hook.changed.contains(other.name)
       guard isKnown, fitsBesideOtherPods(other, in: hook, cluster) else { continue }
       if self[job].gaveWayAt != nil {
         let hasQuota = cluster.exceedsQuota(other) && keepsSomething
@@ -143,15 +147,14 @@ struct QueueChecker {
     if self[job].turns.count == job.hooks.count { self[job].resumedAt = now }
   }
 
-  /// Checks that a Pod that has been waiting on its node has not taken what a Job has. Only a leader keeps
-  /// places, and only a holder's successor goes first.
+  /// Checks that a Pod has not taken what another Job has. Only a leader keeps places, and only a holder's successor goes first.
   mutating func checkAcquisition(by pod: ModelPod, in hook: ModelHook, _ cluster: ModelCluster) {
     now = cluster.now
-    let hasWaited = !pod.wasGated && now > pod.since + 2
-    guard hasWaited, cluster.electedAt == 0 || now > cluster.electedAt + 5 else { return }
+    // Places expire while there is no leader, and the next one needs a tick to take them again.
+    guard cluster.electedAt == 0 || now > cluster.electedAt + ModelCluster.longTick else { return }
     if cluster.isExpectingSuccessor, pod.owner != nil { return }
     let owners = cluster.jobs.filter {
-      hasTurn($0, in: hook) && idleTime(of: $0) ?? 0 < $0.timeout - 1
+      $0 !== pod.job && hasTurn($0, in: hook) && idleTime(of: $0) ?? 0 < $0.timeout - 1
     }
     let needed = owners.map { owner in
       let pods = cluster.pods(of: owner)
@@ -184,10 +187,9 @@ struct QueueChecker {
       self[job].turns = Set(job.hooks.map(\.identity.hookName))
       self[job].resumedAt = self[job].resumedAt ?? now
     }
-    // Nobody can act while Kubernetes or the leader is unavailable, whichever Jobs there are.
-    guard !cluster.isLagging else { return }
     for job in jobs { checkWarning(of: job, cluster) }
-    checkDelays(of: jobs, by: tick, cluster)
+    // Without a leader no Job is resumed, whichever Jobs there are.
+    if now >= cluster.electedAt { checkDelays(of: jobs, by: tick, cluster) }
   }
 
   private mutating func checkWarning(of job: ModelJob, _ cluster: ModelCluster) {
