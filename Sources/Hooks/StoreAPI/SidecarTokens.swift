@@ -60,6 +60,7 @@ package final class SidecarTokens: TokenAuthority {
   private let settings: Settings
   private let client: KubernetesClient
   private let leases: any DirectLeaseAccess
+  private let cachedSidecar: @Sendable (ObjectReference) -> AdmittedSidecar?
   private let time: any TimeSource
   private let logger: Logger
   private let status = Mutex(Status())
@@ -69,13 +70,17 @@ package final class SidecarTokens: TokenAuthority {
   private let isHealthy = Gauge(label: "sidecar_tokens_available")
 
   /// Issues no tokens until ``probe()`` has run.
+  ///
+  /// `cachedSidecar` returns the sidecar of a Pod that a watch has shown.
   package init(
     _ settings: Settings, client: KubernetesClient, leases: any DirectLeaseAccess,
+    cachedSidecar: @escaping @Sendable (ObjectReference) -> AdmittedSidecar? = { _ in nil },
     time: any TimeSource, logger: Logger
   ) {
     self.settings = settings
     self.client = client
     self.leases = leases
+    self.cachedSidecar = cachedSidecar
     self.time = time
     self.logger = logger
   }
@@ -102,10 +107,10 @@ package final class SidecarTokens: TokenAuthority {
     }
     guard let user else { return nil }
     guard let podAudience else {
-      guard let reference = user.pod, let pod = try await client.pod(reference),
-        try pod.annotation(settings.identity.guardAnnotation) == "true"
-      else { return nil }
-      return try admitted(pod)
+      guard let reference = user.pod, let sidecar = try await read(reference).sidecar else {
+        return nil
+      }
+      return sidecar.isAnnotated ? sidecar.pod : nil
     }
     // Any tenant can request any audience for its own service accounts.
     let parts = podAudience.dropFirst(prefix.count).split(separator: "/").map(String.init)
@@ -113,32 +118,28 @@ package final class SidecarTokens: TokenAuthority {
       user.serviceAccount == account(for: parts[0])
     else { return nil }
     let reference = ObjectReference(namespace: parts[0], name: parts[1], uid: parts[2])
-    guard let pod = try await client.pod(reference) else {
+    let (exists, sidecar) = try await read(reference)
+    guard exists else {
       var gone = AdmittedPod(reference, key: .init(namespace: reference.namespace, key: ""))
       gone.isGone = true
       return gone
     }
-    var result = try admitted(pod)
+    var result = sidecar?.pod
     result?.issuedToken = token
     return result
   }
 
-  /// Reads the key and the expiration from the sidecar's arguments, which cannot change. If another
-  /// webhook has wrapped them, the key comes from the annotation.
-  private func admitted(_ pod: KubernetesPod) throws -> AdmittedPod? {
+  /// Asks the API server only about a Pod that the cache lacks.
+  private func read(_ reference: ObjectReference) async throws
+    -> (exists: Bool, sidecar: AdmittedSidecar?)
+  {
+    if let sidecar = cachedSidecar(reference) { return (true, sidecar) }
+    guard let pod = try await client.pod(reference) else { return (false, nil) }
     guard let arguments = try pod.arguments(ofContainer: settings.identity.containerName) else {
-      return nil
+      return (true, nil)
     }
-    let sidecar = SidecarSettings(containerArguments: arguments)
-    guard let key = try sidecar?.key.key ?? pod.annotation(settings.identity.keyAnnotation) else {
-      return nil
-    }
-    let expiration: Int? =
-      if case .lock(let terms)? = sidecar?.terms { terms.expirationSeconds } else { nil }
-    // A tenant can forge these arguments, so `StoreEndpoint` checks that a foreign key is shared.
-    let namespace = sidecar?.key.namespace ?? pod.reference.namespace
-    return AdmittedPod(
-      pod.reference, key: .init(namespace: namespace, key: key), expiration: expiration)
+    let parsed = SidecarSettings(containerArguments: arguments)
+    return (true, try AdmittedSidecar(pod, settings: parsed, of: settings.identity))
   }
 
   // MARK: Issuing

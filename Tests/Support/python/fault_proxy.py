@@ -16,14 +16,15 @@ class FaultProxy:
     `target` is a port on 127.0.0.1, or a function that gets each new client's socket and returns a port or
     a (host, port) pair. That function may first talk to the client, as `read_connect` does. If it raises
     OSError, the client is disconnected. With `tls`, a server's SSLContext, the proxy then ends TLS.
+    With `upstream_tls`, a client's SSLContext, it speaks TLS to a target on 127.0.0.1.
     `listen` is a (host, port) pair or the path of a Unix socket; the default is a free port.
 
     A test may set `edit` to a function of the direction ("upload" or "download") and a piece of data,
     which returns the bytes to forward. It may block to delay them, or raise OSError to end the connection.
     """
 
-    def __init__(self, target, listen=None, tls=None):
-        self.target, self.edit, self._tls = target, None, tls
+    def __init__(self, target, listen=None, tls=None, upstream_tls=None):
+        self.target, self.edit, self._tls, self._upstream_tls = target, None, tls, upstream_tls
         self._sockets, self._cut_off, self._healed = set(), set(), threading.Condition()
         listen = listen or ("127.0.0.1", free_port())
         if isinstance(listen, tuple):
@@ -75,6 +76,8 @@ class FaultProxy:
                 client = self._track(self._tls.wrap_socket(client, server_side=True), stack)
             server = self._track(socket.create_connection(
                 target if isinstance(target, tuple) else ("127.0.0.1", target)), stack)
+            if self._upstream_tls:
+                server = self._track(self._upstream_tls.wrap_socket(server, server_hostname="127.0.0.1"), stack)
             download = threading.Thread(target=self._copy, args=["download", server, client, host], daemon=True)
             download.start()
             self._copy("upload", client, server, host)

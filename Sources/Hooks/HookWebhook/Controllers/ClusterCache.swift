@@ -9,11 +9,12 @@ import PodContract
 import PodInjection
 import ServiceKit
 import ServiceLifecycle
+import StoreAPI
 import Synchronization
 
 /// The informers that admission and the controller share, and the work queue that their changes fill.
 ///
-/// Each replica runs them, because admission needs the queue of Jobs.
+/// Each replica runs them, because admission needs the queue of Jobs, and the store API needs the Pods.
 final class ClusterCache: Service {
   private struct LookupRequest: Hashable {
     let lookup: Lookup
@@ -111,6 +112,16 @@ final class ClusterCache: Service {
   /// The Pods that have the sidecar for a key.
   func pods(of key: NamespacedKey) -> [ManagedPod] { state.withLock { $0.pods[key] } }
 
+  /// What the sidecar of a Pod may do. Nil unless the watch has shown the Pod.
+  func sidecar(of pod: ObjectReference) -> AdmittedSidecar? {
+    pods.isListing ? nil : state.withLock { $0.pods[uid: pod.uid]?.sidecar }
+  }
+
+  /// False if the watch shows that a workload has no Pod without the sidecar. Otherwise a list must tell.
+  func mayHaveUnguardedPods(_ workload: WorkloadReference) -> Bool {
+    state.withLock { $0.unguardedPods.mayHavePods(of: workload, now: time.now) }
+  }
+
   /// Gives a new replica a few seconds to list the queue, or to learn that it may not. Without the
   /// rights, Pods wait on their nodes.
   var healthCheck: HealthCheck {
@@ -157,6 +168,9 @@ final class ClusterCache: Service {
   /// Begins a lookup, unless it is in progress. Its answer has the key reconciled.
   func begin(_ lookup: Lookup, for key: NamespacedKey) {
     guard state.withLock({ $0.begin(lookup, for: key) }) else { return }
+    if case .unguardedPods(let workload) = lookup, !mayHaveUnguardedPods(workload) {
+      return update { $0.finish(lookup, for: key, with: .pods(.init())) }
+    }
     let queue = lookup.onlyExplains ? lookups.explaining : lookups.deciding
     queue.add(LookupRequest(lookup: lookup, key: key))
   }
@@ -178,6 +192,7 @@ final class ClusterCache: Service {
         for informer in [pods, jobs, priorityClasses] as [any Service] {
           group.addTask { try await informer.run() }
         }
+        group.addTask { try await self.followUnguardedPods() }
         try await followLimitsAndStore()
       }
     }
@@ -198,17 +213,10 @@ final class ClusterCache: Service {
       metrics.pods.record(state.pods.count)
     }
     gaps.update { $0 += 1 }
-    // No selector finds an annotation, so these watches have all workloads, and all other Pods' metadata.
+    // No selector finds an annotation, so these watches have all workloads.
     try await withThrowingDiscardingTaskGroup { group in
       for kind in BuiltInKind.podOwners + [.deployment] {
         group.addTask { try await self.followWorkloads(kind) }
-      }
-      group.addTask { [self] in
-        try await follow(.unfinishedPods(label: "!\(identity.managedLabel)")) {
-          try PodWithoutSidecar(KubernetesPod($0), of: $1)
-        } apply: { state, change, _ in
-          state.apply(change)
-        }
       }
       try await follow(.admissionPolicies(label: OffSwitch.selector)) {
         try OffSwitch($0, of: $1)
@@ -216,6 +224,18 @@ final class ClusterCache: Service {
         state.apply(change)
       }
     }
+  }
+
+  private func followUnguardedPods() async throws {
+    try await Reflector(
+      client: client, selector: .unfinishedPods(label: "!\(identity.managedLabel)"), time: time,
+      logger: logger
+    ) { [self] _ in
+      metrics.watchFailures.increment()
+      update { $0.unguardedPods.didFailToWatch(now: time.now) }
+    } decode: { [identity] in
+      UnguardedPodIndex.Pod($0, of: identity)
+    }.run { change in update { $0.apply(change) } }
   }
 
   private func followWorkloads(_ kind: BuiltInKind) async throws {

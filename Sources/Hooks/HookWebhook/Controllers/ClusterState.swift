@@ -11,7 +11,7 @@ struct ClusterState: Sendable {
   private(set) var leaderSince: Duration?
   private(set) var pods = KeyIndex<ManagedPod>()
   private(set) var queue = QueueSnapshot()
-  private var podsWithoutSidecar = KeyIndex<PodWithoutSidecar>()
+  var unguardedPods = UnguardedPodIndex()
   private var workloads = KeyIndex<GuardedWorkload>()
   /// The kinds of workloads whose lists are complete.
   private var listedKinds: Set<BuiltInKind> = []
@@ -51,7 +51,7 @@ struct ClusterState: Sendable {
     view.pods = pods[key]
     view.deletedPods = deletedPods.removeValue(forKey: key) ?? []
     view.podsChangedAt = podsChangedAt[key]
-    view.podsWithoutSidecar = podsWithoutSidecar[key]
+    view.podsWithoutSidecar = unguardedPods.annotated[key]
     view.lostHolders = lostHolders.byKey[key] ?? []
     view.unreadyNodes = unreadyNodes
     view.deadNodes = unreachableNodes.count * 2 <= nodeCount ?? 0 ? unreachableNodes : []
@@ -65,7 +65,6 @@ struct ClusterState: Sendable {
     markAllKeys()
     leaderSince = since
     deletedPods = [:]
-    podsWithoutSidecar = KeyIndex()
     workloads = KeyIndex()
     listedKinds = []
     offSwitches = KeyIndex()
@@ -96,7 +95,7 @@ struct ClusterState: Sendable {
   mutating func markAllKeys() {
     for key in pods.byKey.keys { mark(key) }
     for key in queue.queues.keys { mark(key) }
-    for key in podsWithoutSidecar.byKey.keys { mark(key) }
+    for key in unguardedPods.annotated.byKey.keys { mark(key) }
     for key in workloads.byKey.keys { mark(key) }
     for key in offSwitches.byKey.keys { mark(key) }
   }
@@ -160,14 +159,8 @@ struct ClusterState: Sendable {
     }
   }
 
-  mutating func apply(_ change: Informer<PodWithoutSidecar>.Change) {
-    switch change {
-    case .updated(let pod, _):
-      mark(podsWithoutSidecar.set(pod, uid: pod.reference.uid, key: pod.key))
-      mark(pod.key)
-    case .deleted(let pod): mark(podsWithoutSidecar.remove(pod.reference.uid))
-    case .listed: break
-    }
+  mutating func apply(_ change: Reflector<UnguardedPodIndex.Pod>.Change) {
+    for key in unguardedPods.apply(change) { mark(key) }
   }
 
   /// - Parameter isWatched: False during a list.

@@ -2,6 +2,7 @@ import GrantFile
 import JSON
 import Kubernetes
 import PodContract
+import StoreAPI
 
 /// What the controller keeps about one Pod with the sidecar. Its size is bounded, whatever the Pod's.
 struct ManagedPod: Sendable, Hashable {
@@ -85,11 +86,13 @@ struct ManagedPod: Sendable, Hashable {
   /// The value of its condition label.
   let condition: PodCondition?
   let eviction: Eviction
+  /// Nil if the label is forged, and the Pod has no sidecar.
+  let sidecar: AdmittedSidecar?
 
   /// Returns `nil` if the Pod lacks the hook's label, or a key that admission would accept.
   init?(_ pod: KubernetesPod, of identity: HookIdentity) throws(JSONError) {
-    let arguments = try pod.arguments(ofContainer: identity.containerName) ?? []
-    let settings = SidecarSettings(containerArguments: arguments)
+    let arguments = try pod.arguments(ofContainer: identity.containerName)
+    let settings = arguments.flatMap(SidecarSettings.init(containerArguments:))
     // An owner can remove the annotation, but the sidecar goes on.
     guard let key = try pod.annotation(identity.keyAnnotation) ?? settings?.key.key,
       NamespacedKey.isValid(key: key),
@@ -99,6 +102,8 @@ struct ManagedPod: Sendable, Hashable {
     node = pod.node
     self.key = NamespacedKey(namespace: pod.reference.namespace, key: key)
     self.claimID = claimID
+    self.sidecar =
+      arguments == nil ? nil : try AdmittedSidecar(pod, settings: settings, of: identity)
     isStandbyReady = try pod.annotation(identity.standbyAnnotation) == "ready"
     hasHolderLabel = try pod.label(identity.holderLabel) == "true"
     isBeingDeleted = pod.isBeingDeleted

@@ -26,7 +26,7 @@ struct StoreAPIServices: Sendable {
   init(
     _ options: WebhookOptions, identity: HookIdentity, service name: String, cluster: ClusterAccess,
     hook: Hook, witness witnessSettings: Witness.Settings?, nodes: Informer<KubernetesNode>?,
-    share: FairShare, certificates: ServingCertificates,
+    cache: ClusterCache?, share: FairShare, certificates: ServingCertificates,
     time: any TimeSource, logger: Logger
   ) throws {
     if options.certificates.mode == .files, certificates.trustBundle == nil {
@@ -52,7 +52,8 @@ struct StoreAPIServices: Sendable {
       witness = nil
     }
     let tokens = SidecarTokens(
-      settings, client: client, leases: leases, time: time, logger: logger)
+      settings, client: client, leases: leases, cachedSidecar: { cache?.sidecar(of: $0) },
+      time: time, logger: logger)
     server = StoreAPIServer(
       socket: try ListenSocket(
         .tcp(host: options.host, port: options.storePort), option: "store-port"),
@@ -69,7 +70,7 @@ struct StoreAPIServices: Sendable {
           try await client.review(
             token: "startup-check", audience: serverName, timeout: $0 - time.now)
         }
-        // Sidecars are authenticated by reading their Pods.
+        // A sidecar that the cache lacks is authenticated by reading its Pod.
         _ = try await client.pod(
           ObjectReference(namespace: namespace, name: "startup-check", uid: ""))
       }, probeTokens: { await tokens.probe() },

@@ -80,20 +80,13 @@ package struct WebhookProcess {
     let nodes = cluster.makeClient(maximumConnections: 1).map {
       Informer.nodes($0, time: time, logger: logger) { metrics.watchFailures.increment() }
     }
-    let api =
-      storeAccess.usesStoreAPI
-      ? try StoreAPIServices(
-        options, identity: identity, service: serviceName, cluster: cluster, hook: hook,
-        witness: witness?.settings(replica: replica, port: options.storePort), nodes: nodes,
-        share: share, certificates: certificates, time: time, logger: logger) : nil
-    if api?.witness != nil { template.storePorts = [options.storePort] }
     var control: ClusterServices?
     if options.isControllerEnabled {
       control = nodes.flatMap { nodes in
         ClusterServices(
           makeClient: { cluster.makeClient(maximumConnections: $0) }, clientID: cluster.clientID,
           server: cluster.server, nodes: nodes, identity: identity, claims: claims,
-          storePorts: api == nil ? template.storePorts : [options.storePort],
+          storePorts: storeAccess.usesStoreAPI ? [options.storePort] : template.storePorts,
           replica: replica,
           isTrusted: { bundle in
             certificates.chain.map { CertificateSet.trustBundle(bundle, hasSigned: $0) } ?? true
@@ -106,6 +99,14 @@ package struct WebhookProcess {
           metadata: ["reason": "\(cluster.unavailableReason)"])
       }
     }
+    let api =
+      storeAccess.usesStoreAPI
+      ? try StoreAPIServices(
+        options, identity: identity, service: serviceName, cluster: cluster, hook: hook,
+        witness: witness?.settings(replica: replica, port: options.storePort), nodes: nodes,
+        cache: control?.cache, share: share, certificates: certificates, time: time, logger: logger)
+      : nil
+    if api?.witness != nil { template.storePorts = [options.storePort] }
     if api == nil { template.issuer = control?.issuer }
     let admission = PodAdmission(
       identity: identity, template: template, claims: claims,

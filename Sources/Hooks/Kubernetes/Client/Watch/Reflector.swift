@@ -1,6 +1,6 @@
-import Core
-import JSON
-import Logging
+package import Core
+package import JSON
+package import Logging
 import NIOCore
 
 /// Lists and then watches the objects that match a selector, like client-go's reflector.
@@ -20,13 +20,12 @@ package struct Reflector<Object: Sendable>: Sendable {
     case deleted(Object)
   }
 
-  let client: KubernetesClient
-  let selector: ObjectSelector
-  let time: any TimeSource
-  let logger: Logger
-  /// Called after each failed list or watch request.
-  var onFailure: @Sendable (KubernetesError) -> Void = { _ in }
-  let decode: @Sendable (JSONNode) throws(KubernetesError) -> Object
+  private let client: KubernetesClient
+  private let selector: ObjectSelector
+  private let time: any TimeSource
+  private let logger: Logger
+  private let onFailure: @Sendable (KubernetesError) -> Void
+  private let decode: @Sendable (JSONNode) throws(KubernetesError) -> Object
 
   /// The server-side timeout of a watch request, which bounds how long a dead connection goes
   /// unnoticed.
@@ -38,6 +37,20 @@ package struct Reflector<Object: Sendable>: Sendable {
     Backoff(.milliseconds(800) ... .seconds(30), jitter: 1...2)
   }
   private static var backoffResetInterval: Duration { .seconds(120) }
+
+  /// Creates a reflector, which does nothing until ``run(_:)``. It calls `onFailure` after each failed request.
+  package init(
+    client: KubernetesClient, selector: ObjectSelector, time: any TimeSource, logger: Logger,
+    onFailure: @escaping @Sendable (KubernetesError) -> Void = { _ in },
+    decode: @escaping @Sendable (JSONNode) throws(KubernetesError) -> Object
+  ) {
+    self.client = client
+    self.selector = selector
+    self.time = time
+    self.logger = logger
+    self.onFailure = onFailure
+    self.decode = decode
+  }
 
   /// Passes each change to `receive`, until the task is cancelled.
   ///

@@ -1,0 +1,87 @@
+import JSON
+import Kubernetes
+import PodContract
+
+/// The unfinished Pods without the sidecar, which are nearly all of a cluster. So it keeps only two hashes of
+/// each, unless the Pod has the hook's annotations.
+struct UnguardedPodIndex: Sendable {
+  /// What is read from a Pod's metadata.
+  struct Pod: Sendable {
+    fileprivate let uid: String
+    fileprivate let workload: Int?
+    fileprivate let annotated: PodWithoutSidecar?
+
+    /// A field that cannot be read counts as absent, so that one Pod cannot stop the watch of all others.
+    init(_ object: JSONNode, of identity: HookIdentity) {
+      let pod = try? KubernetesPod(object)
+      uid = pod?.reference.uid ?? ""
+      workload = (try? pod?.controller()).map(UnguardedPodIndex.hash)
+      annotated = pod.flatMap { try? PodWithoutSidecar($0, of: identity) }
+    }
+  }
+
+  private struct Pods {
+    var annotated = KeyIndex<PodWithoutSidecar>()
+    /// The hash of each Pod's workload, by the hash of its UID.
+    var workloads: [Int: Int] = [:]
+    /// How many Pods each workload has, by its hash.
+    var counts: [Int: Int] = [:]
+
+    /// Adds, replaces or removes a Pod, and returns the keys that it had and has.
+    mutating func update(_ pod: Pod, exists: Bool) -> [NamespacedKey?] {
+      if let old = workloads.removeValue(forKey: pod.uid.hashValue), let count = counts[old] {
+        counts[old] = count > 1 ? count - 1 : nil
+      }
+      if exists, let workload = pod.workload {
+        workloads[pod.uid.hashValue] = workload
+        counts[workload, default: 0] += 1
+      }
+      guard exists, let new = pod.annotated else { return [annotated.remove(pod.uid)] }
+      return [annotated.set(new, uid: pod.uid, key: new.key), new.key]
+    }
+  }
+
+  /// A watch that has failed is open again, or has failed again, within this time.
+  private static let recoveryTime = Duration.seconds(90)
+
+  private var current = Pods()
+  /// What a list in progress has shown so far.
+  private var listed: Pods?
+  /// From when no Pod can be missing. Nil until the first list has ended.
+  private var completeAt: Duration?
+
+  /// The Pods that have the hook's annotations.
+  var annotated: KeyIndex<PodWithoutSidecar> { current.annotated }
+
+  /// False if a workload has no Pod without the sidecar. The Jobs of a namespace count as one workload, because
+  /// a Pod does not name its CronJob.
+  func mayHavePods(of workload: WorkloadReference, now: Duration) -> Bool {
+    guard listed == nil, let completeAt, now >= completeAt else { return true }
+    return current.counts[Self.hash(workload)] != nil
+  }
+
+  /// Returns the keys that a change concerns.
+  mutating func apply(_ change: Reflector<Pod>.Change) -> [NamespacedKey?] {
+    switch change {
+    case .listStarted:
+      listed = Pods()
+      return []
+    case .listFinished:
+      let earlierKeys = Array(current.annotated.byKey.keys)
+      current = listed.take() ?? current
+      completeAt = .zero
+      return earlierKeys + current.annotated.byKey.keys
+    case .upserted(let pod):
+      return listed?.update(pod, exists: true) ?? current.update(pod, exists: true)
+    case .deleted(let pod): return current.update(pod, exists: false)
+    }
+  }
+
+  mutating func didFailToWatch(now: Duration) {
+    completeAt = completeAt.map { _ in now + Self.recoveryTime }
+  }
+
+  private static func hash(_ controller: WorkloadReference) -> Int {
+    controller.kind == "Job" ? controller.namespace.hashValue : controller.workload.hashValue
+  }
+}

@@ -1,0 +1,82 @@
+import JSON
+import Kubernetes
+import PodContract
+import TestSupport
+import Testing
+
+@testable import HookWebhook
+
+@Suite struct UnguardedPodIndexTests {
+  private static let owners = [
+    ("ReplicaSet", "web-1"), ("ReplicaSet", "web-2"), ("ReplicaSet", "api-1"),
+    ("StatefulSet", "web"),
+  ].flatMap { kind, name in
+    ["a", "b"].map { WorkloadReference(kind: kind, namespace: $0, name: name) }
+  }
+
+  private func pod(_ uid: String, of owner: WorkloadReference) throws -> UnguardedPodIndex.Pod {
+    let reference: JSONValue = [
+      "apiVersion": owner.kind == "Job" ? "batch/v1" : "apps/v1", "kind": .string(owner.kind),
+      "name": .string(owner.name), "controller": true,
+    ]
+    let object: JSONValue = [
+      "metadata": [
+        "namespace": .string(owner.namespace), "name": .string(uid), "uid": .string(uid),
+        "ownerReferences": [reference],
+      ]
+    ]
+    return .init(try JSONDocument(parsing: object.encoded).root, of: .exactlyOne(variant: nil))
+  }
+
+  private func listed(_ pods: UnguardedPodIndex.Pod...) -> UnguardedPodIndex {
+    var index = UnguardedPodIndex()
+    for change in [.listStarted] + pods.map(Reflector.Change.upserted) + [.listFinished] {
+      _ = index.apply(change)
+    }
+    return index
+  }
+
+  @Test(arguments: 0..<5 as Range<UInt64>)
+  func itKnowsWhichWorkloadsHavePodsThroughChangesAndLists(seed: UInt64) throws {
+    var random = SeededRandom(seed: seed)
+    var index = listed()
+    var pods: [String: WorkloadReference] = [:]
+    for _ in 0..<200 {
+      let uid = "pod-\(Int.random(in: 0..<6, using: &random))"
+      let new = Bool.random(using: &random) ? Self.owners.randomElement(using: &random) : nil
+      let old = exchange(&pods[uid], with: new)
+      if Int.random(in: 0..<10, using: &random) == 0 {
+        // The watch has missed this change.
+        _ = index.apply(.listStarted)
+        for (uid, owner) in pods { _ = index.apply(.upserted(try pod(uid, of: owner))) }
+        _ = index.apply(.listFinished)
+      } else if let new {
+        _ = index.apply(.upserted(try pod(uid, of: new)))
+      } else if let old {
+        _ = index.apply(.deleted(try pod(uid, of: old)))
+      }
+      for owner in Self.owners {
+        let expected = pods.values.contains { $0.workload == owner.workload }
+        #expect(index.mayHavePods(of: owner, now: .zero) == expected)
+      }
+    }
+  }
+
+  @Test func anyWorkloadMayHavePodsWhileTheIndexCouldMissSome() {
+    let owner = Self.owners[0]
+    #expect(UnguardedPodIndex().mayHavePods(of: owner, now: .seconds(1000)))
+    var index = listed()
+    index.didFailToWatch(now: .zero)
+    #expect(index.mayHavePods(of: owner, now: .seconds(89)))
+    #expect(!index.mayHavePods(of: owner, now: .seconds(90)))
+    _ = index.apply(.listStarted)
+    #expect(index.mayHavePods(of: owner, now: .seconds(90)))
+  }
+
+  @Test(arguments: [("a", true), ("b", false)])
+  func anyJobOfANamespaceMayBelongToTheSameCronJob(namespace: String, mayHavePods: Bool) throws {
+    let index = listed(try pod("old", of: .init(kind: "Job", namespace: "a", name: "by-hand")))
+    let job = WorkloadReference(kind: "Job", namespace: namespace, name: "report-1")
+    #expect(index.mayHavePods(of: job, now: .zero) == mayHavePods)
+  }
+}
