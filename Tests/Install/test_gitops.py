@@ -92,7 +92,7 @@ class GitOps(unittest.TestCase):
         self.sync(self.objects)
 
         def heartbeats():
-            return http_client.metrics(f"http://{holder.ip}:65530/metrics")["permit_heartbeats_total"]
+            return http_client.metrics(f"http://{holder.ip}:65530/metrics")["permit_renewed_total"]
 
         before = heartbeats()
         holder.wait_until(lambda: heartbeats() > before, "its heartbeats reach the new webhook")

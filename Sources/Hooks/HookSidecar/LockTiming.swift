@@ -31,39 +31,39 @@ struct LockTiming: Sendable, Hashable {
   ///
   /// - Parameter jitter: From -1 to 1, for up to 3 % of the time. It spreads the renewals of
   ///   sidecars that started together.
-  func nextRenewal(of grant: LockGrant, after now: Duration, jitter: Double) -> Duration {
+  func nextRenewal(of grant: HeldGrant, after now: Duration, jitter: Double) -> Duration {
     let requestedAt = min(now, grant.validUntil - ttl.minusClockDrift)
     return requestedAt + interval * (0.8 * (1 + 0.03 * jitter))
   }
 
   /// The request that renews a grant. It counts if it completes before the lock is given up.
-  func renewal(of grant: LockGrant, time: any TimeSource) -> HedgedRequest {
+  func renewal(of grant: HeldGrant, time: any TimeSource) -> HedgedRequest {
     HedgedRequest(
       time: time, until: giveUpTime(grant), lastChance: lastChance(grant), interval: interval / 10)
   }
 
   /// When to retry a renewal that started at `start` and failed.
-  func nextAttempt(for grant: LockGrant, start: Duration) -> Duration {
+  func nextAttempt(for grant: HeldGrant, start: Duration) -> Duration {
     let lastChance = lastChance(grant)
     return min(start + interval / 10, start < lastChance ? lastChance : giveUpTime(grant))
   }
 
   /// When an attempt starts in any case. A request that was lost during an outage must not use up
   /// the time that is left after it.
-  private func lastChance(_ grant: LockGrant) -> Duration { giveUpTime(grant) - interval * 0.12 }
+  private func lastChance(_ grant: HeldGrant) -> Duration { giveUpTime(grant) - interval * 0.12 }
 
   /// When the lock counts as lost, even though the store may still have it.
-  func giveUpTime(_ grant: LockGrant) -> Duration {
+  func giveUpTime(_ grant: HeldGrant) -> Duration {
     grant.validUntil - fenceMargin
   }
 
   /// The grant for the supervisors. Applications have two thirds of the margin to stop, and the
   /// rest is reserved for killing them.
-  func localGrant(_ grant: LockGrant) -> LocalGrant {
+  func localGrant(_ grant: HeldGrant) -> LocalGrant {
     let kill = grant.validUntil - max(fenceMargin / 3, .milliseconds(100))
     return LocalGrant(
       // A token is never valid again once it is lost, so it identifies the term.
-      term: UInt64(grant.token.publicID, radix: 16) ?? grant.fencingToken,
+      term: UInt64(grant.token.publicID, radix: 16) ?? grant.fencingToken ?? 0,
       fencingToken: grant.fencingToken,
       deadlines: .init(stop: min(giveUpTime(grant), kill), kill: kill))
   }

@@ -19,8 +19,8 @@ extension MetricCatalog {
     "lock_time_left_seconds": "Time until the lock would have expired, at each renewal.",
     "permit_held": "1 while this Pod holds its permit.",
     "permit_acquired_total": "Permits taken over or acquired.",
-    "permit_heartbeats_total": "Heartbeats that succeeded.",
-    "permit_heartbeat_failures_total": "Heartbeats that failed with a store error.",
+    "permit_renewed_total": "Renewals that succeeded.",
+    "permit_renewal_failures_total": "Renewals that failed with a store error.",
     "permit_lost_total": "Permits lost because they were reclaimed.",
     "permit_released_total": "Permits released.",
     "permit_given_up_total":

@@ -6,13 +6,4 @@ struct PermitSettings: Sendable, Hashable {
   var lockTTL: Duration
   /// The time between heartbeats, before jitter.
   var heartbeatInterval: Duration
-
-  /// - Parameter jitter: From -1 to 1, for up to 10 % of the interval. It spreads the heartbeats of
-  ///   sidecars that started together.
-  func nextHeartbeat(after now: Duration, jitter: Double) -> Duration {
-    now + heartbeatInterval + heartbeatInterval * (jitter / 10)
-  }
-
-  /// When to retry a failed heartbeat.
-  func nextAttempt(after now: Duration) -> Duration { now + heartbeatInterval / 10 }
 }

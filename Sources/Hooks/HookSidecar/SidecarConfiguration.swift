@@ -1,4 +1,5 @@
 import Coordination
+import Logging
 import PodContract
 
 /// The configuration of the sidecar that holds a Pod's lock or semaphore permit. It comes from the
@@ -33,4 +34,18 @@ struct SidecarConfiguration: Sendable {
 
   /// The longest time from SIGTERM until the process exits.
   var shutdownLimit: Duration { shutdownTimeout * 2 + .seconds(2) }
+
+  /// Whether a grant is this Pod's claim, or this sidecar or an earlier one acquired it.
+  func owns(_ grant: LockRecord) -> Bool {
+    guard let boundTo = grant.holder?.podUID else { return grant.token == token }
+    return boundTo == podUID && grant.holder?.claimID == token.publicID
+  }
+
+  /// Returns a logger that adds the key and the Pod to each message.
+  func labeled(_ logger: Logger) -> Logger {
+    var logger = logger
+    logger[metadataKey: "key"] = "\(key)"
+    logger[metadataKey: "pod"] = "\(holder.pod)"
+    return logger
+  }
 }

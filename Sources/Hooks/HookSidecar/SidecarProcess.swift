@@ -44,7 +44,7 @@ struct SidecarProcess {
   /// - Throws: `FatalError` if the probe address cannot be bound.
   func run(
     store: any RunnableStore, notices: (any NoticeReader)?,
-    makeSidecar: (SidecarEffects) -> any PodSidecar
+    makeSidecar: (SidecarEffects) -> PodSidecar
   ) async throws {
     let directory = SupervisorDirectory(path: configuration.sharedDirectory)
     directory.cancelTermination()

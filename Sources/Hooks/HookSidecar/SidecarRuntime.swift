@@ -8,24 +8,14 @@ import PodContract
 import ServiceKit
 import ServiceLifecycle
 
-/// The behavior that `LockSidecar` and `PermitSidecar` share: shutdown, probes, polling in the wait
-/// queue and release.
+/// What surrounds the loop of a ``PodSidecar``: shutdown, giving way, probes, polling in the wait queue and
+/// the release.
 ///
 /// The "gate" is the sidecar's startup probe. If the Pod has one, the kubelet starts the application
 /// only after it succeeds.
 struct SidecarRuntime: Sendable {
-  /// The result of one attempt to acquire from the wait queue.
-  enum PollResult<Value> {
-    case acquired(Value)
-    /// - Parameter retryAfter: Nil unless the next attempt is due before the usual time.
-    case queued(retryAfter: Duration? = nil, isNearFront: Bool)
-  }
-
   /// Ends a turn before the application has started.
   private struct Withdrawn: Error {}
-
-  /// One attempt to release the lock or permit. Returns `false` if it was not held.
-  typealias Release = @Sendable (_ deadline: Duration) async throws -> Bool
 
   /// How long `/startupz/<id>?wait` holds back its response while the gate is closed. The kubelet
   /// then learns of an open gate at once instead of at its next probe.
@@ -33,10 +23,12 @@ struct SidecarRuntime: Sendable {
   /// How often a waiter polls. The first ones are also notified of a release, so this is about the
   /// longest time that a lock stays free if all waiters ahead leave at once.
   static let pollInterval = Duration.seconds(1)
-  /// The same if the store's watch is reliable. Polls then only keep the place in the wait queue.
+  static let shortestPollInterval = Duration.milliseconds(50)
+  /// How often a waiter polls if the store's watch is reliable. That only keeps its place in the wait queue.
   private static let watchedPollInterval = Duration.seconds(60)
 
   let configuration: SidecarConfiguration
+  let store: any SidecarStore
   let time: any TimeSource
   let effects: SidecarEffects
   let logger: Logger
@@ -48,19 +40,15 @@ struct SidecarRuntime: Sendable {
   let held: Gauge
 
   private let resource: ResourceKind
-  private let store: any WaitQueueStore
   private let acquisitions: Counter
   private let releases: Counter
   private let timesGivenWay: Counter
 
   init(
-    _ resource: ResourceKind, configuration: SidecarConfiguration, store: any WaitQueueStore,
-    time: any TimeSource, hedgeTime: any TimeSource, effects: SidecarEffects, logger: Logger
+    _ configuration: SidecarConfiguration, store: any SidecarStore, time: any TimeSource,
+    hedgeTime: any TimeSource, effects: SidecarEffects, logger: Logger
   ) {
-    var logger = logger
-    logger[metadataKey: "key"] = "\(configuration.key)"
-    logger[metadataKey: "pod"] = "\(configuration.holder.pod)"
-    self.resource = resource
+    resource = store.resource
     self.configuration = configuration
     self.store = store
     self.time = time
@@ -84,15 +72,8 @@ struct SidecarRuntime: Sendable {
   /// The kubelet stops a native sidecar after the applications, but an ordinary container together
   /// with them. This order is safe for both.
   ///
-  /// - Parameters:
-  ///   - hold: Acquires and renews the lock or permit until it is cancelled.
-  ///   - demand: Reads what other Pods want of it.
-  ///   - attempt: Releases it.
-  func run(
-    hold: @escaping @Sendable () async throws -> Void,
-    demand: @escaping @Sendable (_ deadline: Duration) async throws -> FailureDetector.Demand,
-    release attempt: @escaping Release
-  ) async throws {
+  /// - Parameter hold: Acquires and renews the lock or permit until it is cancelled.
+  func run(hold: @escaping @Sendable () async throws -> Void) async throws {
     held.record(0)
     // A copy of a guarded Pod has its sidecar, but the webhook has not seen it.
     if let guarded = effects.readPodInfo(.guarded), guarded != "true",
@@ -107,14 +88,14 @@ struct SidecarRuntime: Sendable {
       // Outside Kubernetes, nobody can tell that the application is failing.
       guard effects.readPodInfo(.condition) != nil else { return try await hold() }
       try await waitWhileDeferred()
-      try await takeTurns(hold, demand: demand, release: attempt)
+      try await takeTurns(hold)
     }
     do {
       try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask {
           if configuration.prerequisiteDirectories.isEmpty { return try await turns() }
           try await supervision.run(turns) { mayRelease in
-            if mayRelease { await release(attempt) } else { recordNotHeld() }
+            if mayRelease { await release() } else { recordNotHeld() }
             let reason = "another hook's lock or permit"
             reportWaiting("after \(reason)", ahead: 0, metadata: ["after": "\(reason)"])
           }
@@ -131,7 +112,7 @@ struct SidecarRuntime: Sendable {
     guard await supervision.prepareForFinalRelease() else {
       return logger.warning("\(resource) not released, because an application may still be running")
     }
-    await release(attempt)
+    await release()
   }
 
   /// Waits until the webhook has found that the workload's unguarded Pods leave room for this one.
@@ -147,14 +128,10 @@ struct SidecarRuntime: Sendable {
 
   /// Runs `hold`, but gives way to another Pod whenever the application cannot run, and for good once
   /// the Pod is past its deletion deadline. Ends only by throwing.
-  private func takeTurns(
-    _ hold: @escaping @Sendable () async throws -> Void,
-    demand: @escaping @Sendable (_ deadline: Duration) async throws -> FailureDetector.Demand,
-    release attempt: @escaping Release
-  ) async throws {
+  private func takeTurns(_ hold: @escaping @Sendable () async throws -> Void) async throws {
     let detector = FailureDetector(
       configuration: configuration, effects: effects, status: status, time: time, logger: logger,
-      readQueue: demand)
+      readQueue: { [store] in try await store.demand(deadline: $0) })
     var backoff = FailureDetector.backoff
     while true {
       let failure = try await withThrowingTaskGroup(of: FailureDetector.Failure.self) { group in
@@ -168,13 +145,13 @@ struct SidecarRuntime: Sendable {
       }
       try Task.checkCancellation()
       if case .withdrawn = failure {
-        try await waitWhileWithdrawn(release: attempt)
+        try await waitWhileWithdrawn()
         continue
       }
-      guard case .cannotRun(let turn) = failure else { return try await retire(release: attempt) }
+      guard case .cannotRun(let turn) = failure else { return try await retire() }
       // An application can start while the renewals end.
       if detector.mustWithdraw {
-        try await waitWhileWithdrawn(release: attempt)
+        try await waitWhileWithdrawn()
         continue
       }
       if effects.supervisors.hasRunningApplication { continue }
@@ -182,7 +159,7 @@ struct SidecarRuntime: Sendable {
       let pause = backoff.next()
       timesGivenWay.increment()
       logger.warning("giving way to a waiting Pod, because the application cannot run")
-      if await supervision.revokeAndConfirm() { await release(attempt) } else { recordNotHeld() }
+      await revokeAndRelease()
       reportWaiting(
         "in \(pause.text), after giving way", ahead: 0, metadata: ["pause": "\(pause.text)"])
       try await detector.pause(for: pause)
@@ -191,7 +168,7 @@ struct SidecarRuntime: Sendable {
 
   /// Call this after an acquisition, and before the grant is published.
   ///
-  /// - Throws: An error that ``run(hold:demand:release:)`` handles, if the application must not start.
+  /// - Throws: An error that ``run(hold:)`` handles, if the application must not start.
   func confirmStart() async throws {
     if try await isWithdrawn() { throw Withdrawn() }
   }
@@ -209,20 +186,20 @@ struct SidecarRuntime: Sendable {
     return isPosted ?? true
   }
 
-  private func waitWhileWithdrawn(release attempt: @escaping Release) async throws {
+  private func waitWhileWithdrawn() async throws {
     reportWaiting("in its next turn", ahead: 0, metadata: ["after": "its next turn"])
-    if await supervision.revokeAndConfirm() { await release(attempt) } else { recordNotHeld() }
+    await revokeAndRelease()
     repeat { try await time.sleep(for: Self.pollInterval) } while try await isWithdrawn()
   }
 
   /// Does what the kubelet has failed to do: stops the applications, and releases. They get their
   /// grace period, as far as the last renewal covers it. Ends only by throwing.
-  private func retire(release attempt: @escaping Release) async throws {
+  private func retire() async throws {
     logger.warning("stopping, because the Pod is past its deletion deadline")
     let graceEnd = time.now + configuration.shutdownTimeout
     let validUntil = status.grant(at: time.now)?.validUntil ?? graceEnd
     await supervision.stopApplications(killingAt: min(graceEnd, validUntil))
-    if await supervision.revokeAndConfirm() { await release(attempt) } else { recordNotHeld() }
+    await revokeAndRelease()
     while true { try await time.sleep(for: .seconds(3600)) }
   }
 
@@ -249,18 +226,22 @@ struct SidecarRuntime: Sendable {
     effects.didStart()
   }
 
-  /// Leaves the wait queue and calls `attempt` until the store responds or the grace period ends.
+  private func revokeAndRelease() async {
+    if await supervision.revokeAndConfirm() { await release() } else { recordNotHeld() }
+  }
+
+  /// Leaves the wait queue and releases, until the store responds or the grace period ends.
   ///
   /// Do not call this from a cancelled task, which cannot reach the store.
-  private func release(_ attempt: @escaping Release) async {
+  private func release() async {
     let wasHeld = status.grant(at: time.now) != nil
     recordNotHeld()
     let end = time.now + configuration.shutdownTimeout
     if status.waitReason != nil {
-      await leaveWaitQueue(deadline: min(time.now + StoreRetrier.attemptTimeout, end))
+      await retrier.leaveWaitQueue(of: store.waitQueue, configuration.key, waiter, until: end)
     }
     let wasReleased = try? await retrier.retry(
-      "\(resource) could not be released", until: end, pause: .milliseconds(100), attempt)
+      "\(resource) could not be released", until: end, pause: .milliseconds(100), releaseOnce)
     if wasReleased == true {
       releases.increment()
       logger.notice("\(resource) released")
@@ -269,23 +250,47 @@ struct SidecarRuntime: Sendable {
     }
   }
 
+  /// Releases the last known grant, or the webhook's claim if there was none. Failing that, looks for a grant
+  /// that an earlier sidecar or an interrupted request acquired.
+  ///
+  /// A claim is released without the Pod's UID. A request that arrives late then cannot free the grant of a
+  /// later sidecar, which takes the claim over if a reboot has erased the history.
+  private func releaseOnce(deadline: Duration) async throws(StoreError) -> Bool {
+    func releaseOther() async throws(StoreError) -> Bool {
+      let grants = try await store.grants(token: nil, deadline: deadline)
+      guard let own = grants.first(where: configuration.owns) else { return false }
+      return try await store.release(own.token, podUID: own.holder?.podUID, deadline: deadline)
+    }
+    let last = status.lastToken
+    let podUID = last == nil ? nil : configuration.podUID
+    guard try await store.release(last ?? configuration.token, podUID: podUID, deadline: deadline)
+    else { return try await releaseOther() }
+    // A claim that was being taken over can be bound on some Redis servers and not on others.
+    if last == nil { _ = try? await releaseOther() }
+    return true
+  }
+
   // MARK: - Wait queue
+
+  private var waiter: Waiter { Waiter(id: configuration.token.publicID) }
 
   /// Calls `poll` until it acquires the lock or permit.
   ///
   /// If they must poll anyway, only waiters near the front subscribe to notifications, because each
   /// subscription needs a connection.
-  func waitInQueue<Value: Sendable>(
-    _ poll: (inout Waiter) async throws -> PollResult<Value>
-  ) async throws -> Value {
-    var waiter = Waiter(id: configuration.token.publicID)
+  func waitInQueue(_ poll: (inout Waiter) async throws -> SidecarAcquisition) async throws
+    -> HeldGrant
+  {
+    var waiter = waiter
+    let store = store.waitQueue
     let interval = store.hasReliableWatch ? Self.watchedPollInterval : Self.pollInterval
     polling: while true {
       try await leaveWaitQueueIfTerminating()
       switch try await poll(&waiter) {
-      case .acquired(let value): return value
-      case .queued(_, let isNearFront) where isNearFront || store.hasReliableWatch: break polling
-      case .queued(let delay, _): try await time.sleep(for: (delay ?? interval).jittered)
+      case .granted(let grant): return grant
+      case .refused(let refusal) where refusal.isNearFront || store.hasReliableWatch: break polling
+      case .refused(let refusal):
+        try await time.sleep(for: (refusal.retryAfter ?? interval).jittered)
       }
     }
     let wakeup = WakeupSignal()
@@ -298,9 +303,9 @@ struct SidecarRuntime: Sendable {
         wakeup.reset()
         try await leaveWaitQueueIfTerminating()
         switch try await poll(&waiter) {
-        case .acquired(let value): return value
-        case .queued(let delay, _):
-          let timeout = (delay ?? interval).jittered
+        case .granted(let grant): return grant
+        case .refused(let refusal):
+          let timeout = (refusal.retryAfter ?? interval).jittered
           let end = time.now + timeout
           try await wakeup.wait(timeout: timeout, time: time)
           waiter.wasWoken = time.now < end ? true : nil
@@ -319,23 +324,12 @@ struct SidecarRuntime: Sendable {
     logger.notice("\(waitingMessage)", metadata: metadata.merging(["ahead": "\(ahead)"]) { $1 })
   }
 
-  /// Removes this sidecar from the wait queue, so that the next waiter need not wait for the entry
-  /// to expire.
-  func leaveWaitQueue(deadline: Duration) async {
-    do {
-      try await store.leaveWaitQueue(
-        configuration.key, Waiter(id: configuration.token.publicID), deadline: deadline)
-    } catch {
-      logger.info("could not leave the wait queue", metadata: ["reason": "\(error)"])
-    }
-  }
-
   /// Keeps a terminating Pod from starting an application during a slow preStop hook, or while
   /// another application is still stopping. In such a Pod this ends only by cancellation.
   private func leaveWaitQueueIfTerminating() async throws {
     guard status.isShuttingDown || effects.supervisors.isTerminating else { return }
     logger.notice("leaving the wait queue, because the Pod is terminating")
-    await leaveWaitQueue(deadline: time.now + StoreRetrier.attemptTimeout)
+    await retrier.leaveWaitQueue(of: store.waitQueue, configuration.key, waiter)
     while true { try await time.sleep(for: .seconds(3600)) }
   }
 

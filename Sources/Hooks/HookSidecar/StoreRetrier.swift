@@ -1,6 +1,7 @@
 import Coordination
 import Core
 import Logging
+import PodContract
 
 /// Retries a store operation until it succeeds, and logs each failure.
 ///
@@ -52,5 +53,19 @@ struct StoreRetrier: Sendable {
       try await time.sleep(until: min(next, limit ?? next))
     }
     return nil
+  }
+
+  /// Tries once to leave the wait queue, so that the next waiter need not wait for the place to expire.
+  func leaveWaitQueue(
+    of store: any WaitQueueStore, _ key: NamespacedKey, _ waiter: Waiter,
+    until limit: Duration? = nil
+  ) async {
+    let deadline = time.now + Self.attemptTimeout
+    do {
+      try await store.leaveWaitQueue(
+        key, Waiter(id: waiter.id), deadline: min(deadline, limit ?? deadline))
+    } catch {
+      logger.info("could not leave the wait queue", metadata: ["reason": "\(error)"])
+    }
   }
 }

@@ -93,27 +93,27 @@ import Testing
 
   @Test(arguments: [(-1.0, 107.76), (0.0, 108), (1.0, 108.24)])
   func aRenewalComesAFifthEarlyWithALittleJitter(jitter: Double, seconds: Double) {
-    let grant = LockGrant(token: Token("t"), fencingToken: 1, validUntil: .seconds(160))
+    let grant = HeldGrant(token: Token("t"), fencingToken: 1, validUntil: .seconds(160))
     let next = schedule(.seconds(60)).nextRenewal(of: grant, after: .seconds(100), jitter: jitter)
     #expect(next.inSeconds == seconds)
   }
 
   @Test func aRetryComesAfterATenthOfTheInterval() {
-    let grant = LockGrant(token: Token("t"), fencingToken: 1, validUntil: .seconds(60))
+    let grant = HeldGrant(token: Token("t"), fencingToken: 1, validUntil: .seconds(60))
     let retry = schedule(.seconds(60)).nextAttempt(for: grant, start: .seconds(5))
     #expect(retry == .seconds(6))
   }
 
   @Test(arguments: [1, 2])
   func theKillPrecedesTheExpiryEvenWithoutAMargin(seconds: Int) {
-    let grant = LockGrant(token: Token("t"), fencingToken: 1, validUntil: .seconds(seconds))
+    let grant = HeldGrant(token: Token("t"), fencingToken: 1, validUntil: .seconds(seconds))
     let timing = LockTiming(expiration: .seconds(seconds), fenceMargin: .zero)
     let kill = Duration.seconds(seconds) - .milliseconds(100)
     #expect(timing.localGrant(grant).deadlines == .init(stop: kill, kill: kill))
   }
 
   @Test func giveUpTimeIsExpiryMinusTheMargin() {
-    let grant = LockGrant(token: .random(), fencingToken: 1, validUntil: .seconds(100))
+    let grant = HeldGrant(token: .random(), fencingToken: 1, validUntil: .seconds(100))
     #expect(schedule(.seconds(60), .seconds(7)).giveUpTime(grant) == .seconds(93))
   }
 }

@@ -86,4 +86,4 @@ class Locks(unittest.TestCase):
 class Permits(Locks):
     name, resource = PERMITS, "permit"
     outcome, reason = "exhausted", "no semaphore available"
-    sidecar_metrics = ["heartbeats_total", "heartbeat_failures_total", "released_total", "sidecar_crashes_total"]
+    sidecar_metrics = ["renewed_total", "renewal_failures_total", "released_total", "sidecar_crashes_total"]

@@ -65,7 +65,7 @@ package struct LockSidecarOptions: ParsableArguments, Sendable {
       notices = LockNoticeBoard(direct)
     }
     try await process.run(store: locks, notices: notices) { effects in
-      LockSidecar(
+      PodSidecar(
         configuration: process.configuration, timing: timing, store: locks, time: process.time,
         effects: effects, logger: process.logger)
     }

@@ -51,7 +51,7 @@ package struct PermitSidecarOptions: ParsableArguments, Sendable {
     }
     let semaphore = try process.stores.makeSemaphore(over: store, queue, name: identity.hookName)
     try await process.run(store: semaphore, notices: notices) { effects in
-      PermitSidecar(
+      PodSidecar(
         configuration: process.configuration, settings: settings, semaphore: semaphore,
         time: process.time, effects: effects, logger: process.logger)
     }

@@ -1,6 +1,7 @@
 import Coordination
 import Core
 import GrantFile
+import PodContract
 import TestSupport
 import Testing
 
@@ -23,16 +24,18 @@ import Testing
       }
       #expect(pauses.count > 1)
       #expect(fixture.queue.calls.count { $0 == .heartbeat } == 21)
-      #expect(fixture.exposes("permit_heartbeats_total 20"))
+      #expect(fixture.exposes("permit_renewed_total 20"))
     }
   }
 
   @Test(arguments: [(-1.0, 127), (0.0, 130), (1.0, 133)])
   func jitterIsATenth(jitter: Double, seconds: Int) {
-    let terms = PermitSettings(
-      length: 1, lockTTL: .seconds(10), heartbeatInterval: .seconds(30))
-    #expect(terms.nextHeartbeat(after: .seconds(100), jitter: jitter) == .seconds(seconds))
-    #expect(terms.nextAttempt(after: .seconds(100)) == .seconds(103))
+    let policy = RenewalPolicy.failOpen(interval: .seconds(30))
+    let grant = HeldGrant(token: .random(), validUntil: .seconds(200))
+    #expect(
+      policy.nextRenewal(of: grant, after: .seconds(100), jitter: jitter) == .seconds(seconds))
+    #expect(
+      policy.nextAttempt(for: grant, start: .seconds(99), now: .seconds(100)) == .seconds(103))
   }
 
   /// Permits fail open: an unavailable store never stops the application.
@@ -48,13 +51,13 @@ import Testing
         await fixture.time.step()
       }
       #expect(fixture.time.now > .seconds(1000) + fixture.queue.staleAfter * 2)
-      #expect(fixture.exposes("permit_heartbeat_failures_total 101"))
+      #expect(fixture.exposes("permit_renewal_failures_total 101"))
       #expect(
         fixture.exposes("permit_held 1")
           && fixture.supervisors.grant == PermitSidecarFixture.unlimitedGrant)
       #expect(
         fixture.logs.lines.contains {
-          $0.hasPrefix("warning: heartbeat failed") && $0.contains("connection refused")
+          $0.hasPrefix("warning: permit could not be renewed") && $0.contains("connection refused")
         })
       fixture.queue.recover()
       await fixture.time.step()

@@ -97,9 +97,11 @@ import Testing
 
   @Test(arguments: [ScriptedQueue.Operation.permit, .heartbeat, .reconcile, .pop, .counts])
   func gateStaysClosedUntilTheStoreResponds(operation: ScriptedQueue.Operation) async throws {
-    let fixture = PermitSidecarFixture(length: 1)
-    let others = try await fixture.queue.occupy(length: 1)
-    if operation != .counts { fixture.queue.releaseOccupied(others[0], of: 1) }
+    // Only a claim is renewed before the gate opens.
+    let hasClaim = operation == .heartbeat
+    let fixture = hasClaim ? try await PermitSidecarFixture.claimed(length: 1) : .init(length: 1)
+    let others = hasClaim ? [] : try await fixture.queue.occupy(length: 1)
+    if !hasClaim, operation != .counts { fixture.queue.releaseOccupied(others[0], of: 1) }
     fixture.queue.fail(operation)
     try await fixture.whileRunning { () async throws in
       for _ in 0..<4 {
@@ -136,7 +138,7 @@ import Testing
     }
     let lines = fixture.logs.lines
     for text in [
-      "notice: permit taken over", "notice: gate opened", "notice: permit taken ",
+      "notice: permit taken over", "notice: gate opened", "notice: permit acquired ",
       "warning: permit was reclaimed", "notice: permit released",
     ] {
       let line = lines.first { $0.hasPrefix(text) } ?? ""

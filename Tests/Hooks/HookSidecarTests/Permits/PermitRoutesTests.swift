@@ -59,7 +59,7 @@ import Testing
     let before = try await PermitSidecarFixture.claimed()
     await before.crash()
     let fixture = PermitSidecarFixture(token: before.configuration.token, beside: before)
-    fixture.queue.fail(.permit)
+    fixture.queue.fail(.heartbeat)
     let id = fixture.configuration.token.publicID
     try await fixture.whileRunning { () async throws in
       await fixture.time.settle()
@@ -117,17 +117,17 @@ import Testing
       }
     }
     let nothing = [
-      "held": 0, "acquired_total": 0, "heartbeats_total": 0, "heartbeat_failures_total": 0,
+      "held": 0, "acquired_total": 0, "renewed_total": 0, "renewal_failures_total": 0,
       "lost_total": 0, "released_total": 0, "sidecar_crashes_total": 0,
     ]
     try await fixture.whileRunning { () async throws in
       await fixture.time.step(3)
-      await expect(["held": 1, "acquired_total": 1, "heartbeats_total": 3])
+      await expect(["held": 1, "acquired_total": 1, "renewed_total": 3])
       try await fixture.expirePermit(isTaken: false)
       await fixture.time.step()
       await expect(
         nothing.merging([
-          "held": 1, "acquired_total": 2, "heartbeats_total": 3, "heartbeat_failures_total": 1,
+          "held": 1, "acquired_total": 2, "renewed_total": 3, "renewal_failures_total": 1,
           "lost_total": 1,
         ]) { $1 })
     }

@@ -22,7 +22,7 @@ struct LockSidecarFixture: SidecarFixture {
   /// Stays empty, because no test reads the metrics of a lock.
   let registry = PrometheusRegistry()
   let configuration: SidecarConfiguration
-  let sidecar: LockSidecar
+  let sidecar: PodSidecar
 
   /// - Parameters:
   ///   - token: The claim; `nil` uses a token that the store does not know.
@@ -52,7 +52,7 @@ struct LockSidecarFixture: SidecarFixture {
     let effects = SidecarEffects(
       supervisors: supervisors, notices: LockNoticeBoard(self.store.memory),
       readPodInfo: { podInfo.current[$0] })
-    sidecar = LockSidecar(
+    sidecar = PodSidecar(
       configuration: configuration,
       timing: LockTiming(
         expiration: expiration, fenceMargin: margin,

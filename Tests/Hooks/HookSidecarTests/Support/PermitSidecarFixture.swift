@@ -25,7 +25,7 @@ struct PermitSidecarFixture: SidecarFixture, CustomTestStringConvertible {
   let supervisors: MemorySupervisors
   let registry = PrometheusRegistry()
   let configuration: SidecarConfiguration
-  let sidecar: PermitSidecar
+  let sidecar: PodSidecar
 
   /// - Parameters:
   ///   - token: The claim; `nil` uses a token that the store does not know.
@@ -55,7 +55,7 @@ struct PermitSidecarFixture: SidecarFixture, CustomTestStringConvertible {
     let locks = locks
     let clock = self.time
     sidecar = withMetricsFactory(registry) {
-      PermitSidecar(
+      PodSidecar(
         configuration: configuration,
         settings: PermitSettings(
           length: length, lockTTL: .seconds(10), heartbeatInterval: .seconds(30)),

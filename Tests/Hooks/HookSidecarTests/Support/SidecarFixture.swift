@@ -14,9 +14,7 @@ import Testing
 /// Both sidecars leave probes, shutdown and the retries of a release to `SidecarRuntime`. Those are
 /// tested with one of them.
 protocol SidecarFixture: Sendable {
-  associatedtype Sidecar: PodSidecar
-
-  var sidecar: Sidecar { get }
+  var sidecar: PodSidecar { get }
   var status: SidecarStatus { get }
   var time: ManualTime { get }
   var registry: PrometheusRegistry { get }

@@ -78,7 +78,7 @@ rows:
         unit: short
         queries:
           waiting: count(permit_held{namespace=~"$applications"} == 0)
-          failed heartbeats: sum(increase(permit_heartbeat_failures_total{namespace=~"$applications"}[$__rate_interval]))
+          failed heartbeats: sum(increase(permit_renewal_failures_total{namespace=~"$applications"}[$__rate_interval]))
   - title: Cleanup of stopped Pods
     panels:
       - title: Permits released by the webhook

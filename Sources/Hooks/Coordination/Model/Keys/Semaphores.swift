@@ -57,13 +57,9 @@ package struct Semaphores: KeyStore {
   package func grants(_ key: NamespacedKey, token: Token?, deadline: Duration)
     async throws(StoreError) -> [KeyRecord.Grant]
   {
-    let permits =
-      if let token {
-        try await store.permit(key, token: token, deadline: deadline).map { [$0] } ?? []
-      } else {
-        try await store.permits(key, deadline: deadline)
-      }
-    return permits.map { KeyRecord.Grant($0, staleAfter: store.staleAfter) }
+    try await store.permits(key, token: token, deadline: deadline).map {
+      KeyRecord.Grant($0, staleAfter: store.staleAfter)
+    }
   }
 
   package func keys(deadline: Duration) async throws(StoreError) -> [NamespacedKey] {

@@ -79,3 +79,15 @@ package protocol PermitHolderStore: WaitQueueStore {
   /// diagnostics and for a restarted sidecar. The store API returns only the calling Pod's.
   func permits(_ key: NamespacedKey, deadline: Duration) async throws(StoreError) -> [Permit]
 }
+
+extension PermitHolderStore {
+  /// Reads all in-flight permits, or only the one with `token`.
+  ///
+  /// - Throws: ``StoreError`` if the store cannot tell by the deadline.
+  package func permits(_ key: NamespacedKey, token: Token?, deadline: Duration)
+    async throws(StoreError) -> [Permit]
+  {
+    guard let token else { return try await permits(key, deadline: deadline) }
+    return try await permit(key, token: token, deadline: deadline).map { [$0] } ?? []
+  }
+}

@@ -53,7 +53,7 @@ struct SidecarProgram {
       let timing = LockTiming(
         expiration: .seconds(terms.expirationSeconds), fenceMargin: scenario.fenceMargin,
         compensatesForDrift: usesLeases)
-      let sidecar = LockSidecar(
+      let sidecar = PodSidecar(
         configuration: configuration, timing: timing, store: observed, time: process,
         effects: effects,
         logger: process.logger)
@@ -70,7 +70,7 @@ struct SidecarProgram {
       let permitSettings = PermitSettings(
         length: terms.length, lockTTL: .seconds(terms.lockSeconds),
         heartbeatInterval: .seconds(terms.heartbeatIntervalSeconds))
-      let sidecar = PermitSidecar(
+      let sidecar = PodSidecar(
         configuration: configuration, settings: permitSettings, semaphore: semaphore, time: process,
         effects: effects, logger: process.logger)
       process.run([semaphore, sidecar])
