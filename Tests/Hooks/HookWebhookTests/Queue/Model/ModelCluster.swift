@@ -108,8 +108,10 @@ final class ModelCluster {
     for job in new {
       job.submittedAt = now
       if job.hooks.isEmpty { job.hooks = hooks }
-      // Unlike a watch, a stale cache of this model can miss the version that shows a Job's arrival.
-      if staleness > 0 { job.metadata.creationTimestamp = String(1_000_000 + version) }
+      // Unlike a watch, a cache of this model can miss the version that shows a Job's arrival.
+      if staleness > 0 || hooks.count > 1 {
+        job.metadata.creationTimestamp = String(1_000_000 + version)
+      }
       enqueue(&job.metadata, in: job.hooks)
       jobs.append(job)
       touch(job)

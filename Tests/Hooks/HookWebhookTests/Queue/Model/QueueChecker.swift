@@ -147,14 +147,15 @@ struct QueueChecker {
     if self[job].turns.count == job.hooks.count { self[job].resumedAt = now }
   }
 
-  /// Checks that a Pod has not taken what another Job has. Only a leader keeps places, and only a holder's successor goes first.
+  /// Checks that a Pod without a turn has not taken what a Job has. Only a leader keeps places, and only a holder's successor goes first.
   mutating func checkAcquisition(by pod: ModelPod, in hook: ModelHook, _ cluster: ModelCluster) {
     now = cluster.now
     // Places expire while there is no leader, and the next one needs a tick to take them again.
     guard cluster.electedAt == 0 || now > cluster.electedAt + ModelCluster.longTick else { return }
     if cluster.isExpectingSuccessor, pod.owner != nil { return }
+    if let job = pod.job, hasTurn(job, in: hook) { return }
     let owners = cluster.jobs.filter {
-      $0 !== pod.job && hasTurn($0, in: hook) && idleTime(of: $0) ?? 0 < $0.timeout - 1
+      hasTurn($0, in: hook) && idleTime(of: $0) ?? 0 < $0.timeout - 1
     }
     let needed = owners.map { owner in
       let pods = cluster.pods(of: owner)
