@@ -23,6 +23,8 @@ final class ClusterCache: Service {
 
   /// The watches of ``run()`` and ``lead()``, which each need a connection.
   static let watchCount = 6 + BuiltInKind.podOwners.count
+  /// A watch that has failed is open again, or has failed again, within this time.
+  static let recoveryTime = Duration.seconds(120)
 
   /// The keys that have changed, as far as this replica looks after them.
   let changedKeys: WorkQueue<NamespacedKey>
@@ -112,9 +114,10 @@ final class ClusterCache: Service {
   /// The Pods that have the sidecar for a key.
   func pods(of key: NamespacedKey) -> [ManagedPod] { state.withLock { $0.pods[key] } }
 
-  /// What the sidecar of a Pod may do. Nil unless the watch has shown the Pod.
+  /// What the sidecar of a Pod may do. Nil unless the watch has shown the Pod, and would show its deletion.
   func sidecar(of pod: ObjectReference) -> AdmittedSidecar? {
-    pods.isListing ? nil : state.withLock { $0.pods[uid: pod.uid]?.sidecar }
+    let hasFailed = pods.failedAt.map { time.now < $0 + Self.recoveryTime } == true
+    return hasFailed || pods.isListing ? nil : state.withLock { $0.pods[uid: pod.uid]?.sidecar }
   }
 
   /// False if the watch shows that a workload has no Pod without the sidecar. Otherwise a list must tell.

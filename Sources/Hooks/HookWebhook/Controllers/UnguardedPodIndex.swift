@@ -41,9 +41,6 @@ struct UnguardedPodIndex: Sendable {
     }
   }
 
-  /// A watch that has failed is open again, or has failed again, within this time.
-  private static let recoveryTime = Duration.seconds(90)
-
   private var current = Pods()
   /// What a list in progress has shown so far.
   private var listed: Pods?
@@ -78,7 +75,7 @@ struct UnguardedPodIndex: Sendable {
   }
 
   mutating func didFailToWatch(now: Duration) {
-    completeAt = completeAt.map { _ in now + Self.recoveryTime }
+    completeAt = completeAt.map { _ in now + ClusterCache.recoveryTime }
   }
 
   private static func hash(_ controller: WorkloadReference) -> Int {

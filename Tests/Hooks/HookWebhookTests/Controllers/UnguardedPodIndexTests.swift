@@ -67,10 +67,10 @@ import Testing
     #expect(UnguardedPodIndex().mayHavePods(of: owner, now: .seconds(1000)))
     var index = listed()
     index.didFailToWatch(now: .zero)
-    #expect(index.mayHavePods(of: owner, now: .seconds(89)))
-    #expect(!index.mayHavePods(of: owner, now: .seconds(90)))
+    #expect(index.mayHavePods(of: owner, now: .seconds(119)))
+    #expect(!index.mayHavePods(of: owner, now: .seconds(120)))
     _ = index.apply(.listStarted)
-    #expect(index.mayHavePods(of: owner, now: .seconds(90)))
+    #expect(index.mayHavePods(of: owner, now: .seconds(120)))
   }
 
   @Test(arguments: [("a", true), ("b", false)])
