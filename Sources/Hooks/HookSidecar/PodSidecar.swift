@@ -190,8 +190,7 @@ final class PodSidecar: Service {
     while true {
       switch try await store.acquire(as: &holder, waiter: nil, retrier: runtime.retrier) {
       case .granted(let grant): return didAcquire(grant, as: holder, "acquired")
-      case .refused(let refusal) where refusal.detail == nil:
-        try await time.sleep(for: SidecarRuntime.pollInterval.jittered)
+      case .undecided(let delay, _): try await time.sleep(for: delay.jittered)
       case .refused(let refusal):
         runtime.recordNotHeld()
         logger.error("\(resource) lost, and none is free", metadata: refusal.metadata)
@@ -240,9 +239,11 @@ final class PodSidecar: Service {
     runtime.held.record(1)
     status.hold(nil, .init())
     status.openGate()
-    let bound = try await ownGrants(token: nil).first { $0.holder?.podUID != nil }
-    guard bound == nil, supervisors.history == .initial else { return bound }
-    return LockRecord(token: configuration.token, holder: nil)
+    // No release of a bound grant was requested while the application ran. The store counts the return of a
+    // holder whose claim it has reclaimed.
+    let own = try await ownGrant()
+    guard supervisors.history == .initial else { return own?.holder?.podUID == nil ? nil : own }
+    return own ?? LockRecord(token: configuration.token, holder: nil)
   }
 
   /// Takes over the claim or this Pod's last grant. If that fails, waits in the wait queue.
@@ -253,6 +254,7 @@ final class PodSidecar: Service {
       }
       if let grant { return didAcquire(grant, as: holder, "taken over") }
     }
+    holder.since = time.unixSeconds
     return try await runtime.waitInQueue { try await poll(&$0, &holder) }
   }
 
@@ -260,15 +262,12 @@ final class PodSidecar: Service {
   /// Releases the Pod's grant if it has another.
   private func usableToken(_ holder: inout Holder) async throws -> Token? {
     if case .acquired(let record) = supervisors.history { return record.token }
-    let claim = try await ownGrants(token: configuration.token).first
-    holder.since = claim?.holder?.since ?? holder.since
-    holder.owner = claim?.holder?.owner ?? holder.owner
-    // A bound claim means that the history is incomplete, as after a reboot of the node.
-    if let claim, claim.holder?.podUID == nil, supervisors.history == .initial {
-      return claim.token
-    }
-    let unusable = if let claim { claim } else { try await ownGrants(token: nil).first }
-    if let unusable { _ = try await discard(unusable) }
+    guard let own = try await ownGrant() else { return nil }
+    holder.since = own.holder?.since ?? holder.since
+    holder.owner = own.holder?.owner ?? holder.owner
+    // A bound grant means that the history is incomplete, as after a reboot of the node.
+    if own.holder?.podUID == nil, supervisors.history == .initial { return own.token }
+    _ = try await discard(own)
     return nil
   }
 
@@ -277,25 +276,27 @@ final class PodSidecar: Service {
   {
     switch try await store.acquire(as: &holder, waiter: waiter, retrier: runtime.retrier) {
     case .granted(let grant):
+      status.didReceive(grant.token)
       try await runtime.confirmStart()
       return .granted(didAcquire(grant, as: holder, "acquired"))
     case .refused(let refusal):
       // A response was lost, so a release of this token may be in flight. Start over with a new one.
       if let blocker = refusal.blocker, configuration.owns(blocker), try await discard(blocker) {
-        return .refused(.init(retryAfter: SidecarRuntime.shortestPollInterval))
+        return .undecided(retryAfter: SidecarRuntime.shortestPollInterval)
       }
-      if let detail = refusal.detail {
-        runtime.reportWaiting(
-          detail, ahead: refusal.position?.ahead ?? 0, metadata: refusal.metadata)
-      }
+      runtime.reportWaiting(
+        refusal.detail, ahead: refusal.position?.ahead ?? 0, metadata: refusal.metadata)
       waiter.arrival = refusal.position?.arrival ?? waiter.arrival
       return .refused(refusal)
+    case .undecided(let delay, let position):
+      waiter.arrival = position?.arrival ?? waiter.arrival
+      return .undecided(retryAfter: delay)
     }
   }
 
-  private func ownGrants(token: Token?) async throws -> [LockRecord] {
+  private func ownGrant() async throws -> LockRecord? {
     try await runtime.retrier.retry("\(resource) could not be read") { [store, configuration] in
-      try await store.grants(token: token, deadline: $0).filter(configuration.owns)
+      try await store.ownGrant(of: configuration, expecting: configuration.token, deadline: $0)
     }
   }
 

@@ -257,8 +257,8 @@ struct SidecarRuntime: Sendable {
   /// later sidecar, which takes the claim over if a reboot has erased the history.
   private func releaseOnce(deadline: Duration) async throws(StoreError) -> Bool {
     func releaseOther() async throws(StoreError) -> Bool {
-      let grants = try await store.grants(token: nil, deadline: deadline)
-      guard let own = grants.first(where: configuration.owns) else { return false }
+      let own = try await store.ownGrant(of: configuration, expecting: nil, deadline: deadline)
+      guard let own else { return false }
       return try await store.release(own.token, podUID: own.holder?.podUID, deadline: deadline)
     }
     let last = status.lastToken
@@ -284,14 +284,13 @@ struct SidecarRuntime: Sendable {
     var waiter = waiter
     let store = store.waitQueue
     let interval = store.hasReliableWatch ? Self.watchedPollInterval : Self.pollInterval
-    polling: while true {
+    while true {
       try await leaveWaitQueueIfTerminating()
-      switch try await poll(&waiter) {
-      case .granted(let grant): return grant
-      case .refused(let refusal) where refusal.isNearFront || store.hasReliableWatch: break polling
-      case .refused(let refusal):
-        try await time.sleep(for: (refusal.retryAfter ?? interval).jittered)
-      }
+      let result = try await poll(&waiter)
+      if case .granted(let grant) = result { return grant }
+      guard case .refused(let refusal) = result, !refusal.isNearFront, !store.hasReliableWatch
+      else { break }
+      try await time.sleep(for: (refusal.retryAfter ?? interval).jittered)
     }
     let wakeup = WakeupSignal()
     return try await withThrowingTaskGroup(of: Void.self) { group in
@@ -302,14 +301,15 @@ struct SidecarRuntime: Sendable {
       while true {
         wakeup.reset()
         try await leaveWaitQueueIfTerminating()
+        let timeout: Duration
         switch try await poll(&waiter) {
         case .granted(let grant): return grant
-        case .refused(let refusal):
-          let timeout = (refusal.retryAfter ?? interval).jittered
-          let end = time.now + timeout
-          try await wakeup.wait(timeout: timeout, time: time)
-          waiter.wasWoken = time.now < end ? true : nil
+        case .refused(let refusal): timeout = (refusal.retryAfter ?? interval).jittered
+        case .undecided(let delay, _): timeout = delay.jittered
         }
+        let end = time.now + timeout
+        try await wakeup.wait(timeout: timeout, time: time)
+        waiter.wasWoken = time.now < end ? true : nil
       }
     }
   }

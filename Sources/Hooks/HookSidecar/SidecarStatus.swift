@@ -57,6 +57,9 @@ final class SidecarStatus: Sendable {
     }
   }
 
+  /// Notes a grant that must be released even if the application never starts under it.
+  func didReceive(_ token: Token) { state.update { $0.lastToken = token } }
+
   func clear() { state.update { $0.grant = nil } }
 
   func openGate() { state.update { $0.isGateOpen = true } }

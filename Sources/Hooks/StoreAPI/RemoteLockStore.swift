@@ -10,7 +10,7 @@ package import PodContract
 /// If the response to an acquisition is lost, the lock stays with this Pod until the sidecar finds
 /// it at its next poll. Snapshots have only the first waiter.
 package struct RemoteLockStore: LockHolderStore {
-  private typealias Attempt = @Sendable () async throws(StoreError) -> LockExtension
+  private typealias Attempt = @Sendable () async throws(StoreError) -> LockRenewal
 
   package let hasReliableWatch = true
   private let client: StoreAPIClient
@@ -59,17 +59,17 @@ package struct RemoteLockStore: LockHolderStore {
   }
 
   /// Asks the witness, the webhook and the API server, in this order. The first success counts.
-  package func extend(
+  package func renew(
     _ key: NamespacedKey, _ grant: LockGrant.Reference, as holder: Holder, ttl: Duration,
     deadline: Duration
-  ) async throws(StoreError) -> LockExtension {
+  ) async throws(StoreError) -> LockRenewal {
     let request = StoreRequest(
       key: key, token: grant.token, holder: holder, ttl: ttl.inMilliseconds)
     guard let witness, let validUntil = grant.validUntil, witness.canRenew(grant.token, ttl: ttl)
     else { return try await write(request, deadline: deadline) }
     return try await firstSuccess(key, waits: !witness.hasFailed, deadline: deadline) {
       () throws(StoreError) in
-      .extended(
+      .renewed(
         try await witness.renew(request, ttl: ttl, validUntil: validUntil, deadline: deadline))
     } fallback: { () throws(StoreError) in
       witness.recordFailure()
@@ -80,9 +80,9 @@ package struct RemoteLockStore: LockHolderStore {
   /// Renews the Lease through the webhook or, if that fails or is slow, at the API server.
   private func write(
     _ request: StoreRequest, deadline: Duration
-  ) async throws(StoreError) -> LockExtension {
+  ) async throws(StoreError) -> LockRenewal {
     let start = witness?.uptime() ?? .zero
-    let result: LockExtension
+    let result: LockRenewal
     if let apiServer, let token = request.token, client.credentials.canRenew {
       result = try await firstSuccess(
         request.key, deadline: deadline, whenOvertaken: client.recordOverdueCall
@@ -95,7 +95,7 @@ package struct RemoteLockStore: LockHolderStore {
       result = try await extendAtWebhook(request, deadline: deadline)
     }
     switch result {
-    case .extended(let grant): witness?.recordWrite(request.key, grant, start: start)
+    case .renewed(let grant): witness?.recordWrite(request.key, grant, start: start)
     case .notHeld: witness?.forget()
     }
     return result
@@ -109,12 +109,12 @@ package struct RemoteLockStore: LockHolderStore {
   private func firstSuccess(
     _ key: NamespacedKey, waits: Bool = true, deadline: Duration, whenOvertaken: () -> Void = {},
     _ first: @escaping Attempt, fallback: @escaping Attempt
-  ) async throws(StoreError) -> LockExtension {
+  ) async throws(StoreError) -> LockRenewal {
     let time = client.time
     let delay = waits ? Self.fallbackDelay(timeLeft: deadline - time.now) : .zero
     let firstFailed = WakeupSignal()
-    let result = await withTaskGroup(of: (Result<LockExtension, StoreError>, isFirst: Bool).self) {
-      group -> Result<LockExtension, StoreError> in
+    let result = await withTaskGroup(of: (Result<LockRenewal, StoreError>, isFirst: Bool).self) {
+      group -> Result<LockRenewal, StoreError> in
       defer { group.cancelAll() }
       group.addTask {
         do throws(StoreError) {
@@ -157,7 +157,7 @@ package struct RemoteLockStore: LockHolderStore {
   /// A refusal is an error here, because only the webhook can tell that the lock is lost.
   private func renewDirectly(
     _ key: NamespacedKey, _ token: Token, at apiServer: KubernetesClient, deadline: Duration
-  ) async throws(StoreError) -> LockExtension {
+  ) async throws(StoreError) -> LockRenewal {
     let start = client.time.now
     do {
       let (fencingToken, ttl) = try await client.time.withDeadline(deadline) {
@@ -167,7 +167,7 @@ package struct RemoteLockStore: LockHolderStore {
       }
       directRenewals.increment()
       let validUntil = start + ttl.minusClockDrift
-      return .extended(LockGrant(token: token, fencingToken: fencingToken, validUntil: validUntil))
+      return .renewed(LockGrant(token: token, fencingToken: fencingToken, validUntil: validUntil))
     } catch {
       let reason = error is DeadlineExceededError ? "no response before the deadline" : "\(error)"
       throw .unavailable(key, member: "the API server", reason: reason)
@@ -176,10 +176,10 @@ package struct RemoteLockStore: LockHolderStore {
 
   private func extendAtWebhook(
     _ request: StoreRequest, deadline: Duration
-  ) async throws(StoreError) -> LockExtension {
+  ) async throws(StoreError) -> LockRenewal {
     let validUntil = client.time.now + Duration.milliseconds(request.ttl ?? 0).minusClockDrift
     let response = try await client.call(.extend, request, deadline: deadline)
-    if let grant = response.grant(validUntil: validUntil) { return .extended(grant) }
+    if let grant = response.grant(validUntil: validUntil) { return .renewed(grant) }
     return .notHeld(response.owner?.value)
   }
 

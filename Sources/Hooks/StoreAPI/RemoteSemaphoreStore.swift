@@ -36,7 +36,7 @@ package final class RemoteSemaphoreStore: PermitHolderStore {
     }
   }
 
-  package func pop(
+  package func acquire(
     _ key: NamespacedKey, length: Int, ahead: Int?, as holder: Holder, lifetime: Duration,
     deadline: Duration
   ) async throws(StoreError) -> Token? {
@@ -86,12 +86,12 @@ package final class RemoteSemaphoreStore: PermitHolderStore {
     await client.watch(.watchPermitQueue, .init(key: key, waiter: waiter), onWakeup: onWakeup)
   }
 
-  package func heartbeat(
+  package func renew(
     _ key: NamespacedKey, token: Token, as holder: Holder, deadline: Duration
-  ) async throws(StoreError) -> HeartbeatResult {
+  ) async throws(StoreError) -> PermitRenewal {
     let request = StoreRequest(key: key, token: token, holder: holder)
     return try await client.call(.heartbeat, request, deadline: deadline) {
-      response -> HeartbeatResult? in
+      response -> PermitRenewal? in
       if response.done == true { return .alive }
       return response.overLength.map { .lost(overLength: .milliseconds(max($0, 0))) }
     }

@@ -87,8 +87,8 @@ package enum StoreEndpoint: Sendable {
     case (.extend, .locks(let store, _)):
       // The fencing token is always read from the store, so that a Pod cannot choose it.
       let reference = try LockGrant.Reference(token: token)
-      switch try await store.extend(key, reference, as: holder, ttl: lockTTL, deadline: deadline) {
-      case .extended(let grant):
+      switch try await store.renew(key, reference, as: holder, ttl: lockTTL, deadline: deadline) {
+      case .renewed(let grant):
         response = .init(
           token: grant.token, fencingToken: grant.fencingToken, renewalID: grant.renewalID)
       case .notHeld(let owner): response.owner = owner.map { .init($0) }
@@ -115,11 +115,11 @@ package enum StoreEndpoint: Sendable {
     case (.reconcile, .permits(let store, _)):
       response.counts = .init(try await store.reconcile(key, length: length, deadline: deadline))
     case (.pop, .permits(let store, _)):
-      response.token = try await store.pop(
+      response.token = try await store.acquire(
         key, length: length, ahead: request.ahead, as: holder, lifetime: min(ttl, store.staleAfter),
         deadline: deadline)
     case (.heartbeat, .permits(let store, _)):
-      switch try await store.heartbeat(key, token: token, as: holder, deadline: deadline) {
+      switch try await store.renew(key, token: token, as: holder, deadline: deadline) {
       case .alive: response.done = true
       case .lost(let overLength): response.overLength = overLength.inMilliseconds
       }

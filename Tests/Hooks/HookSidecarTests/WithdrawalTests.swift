@@ -59,6 +59,23 @@ struct WithdrawalTests {
     }
   }
 
+  /// The API server takes a release while no webhook responds, but only the webhook can list a Pod's permits.
+  @Test func releasesItsPermitWithoutListingThePermits() async throws {
+    let fixture = PermitSidecarFixture(length: 1, podInfo: podInfo, isWithdrawable: true)
+    let others = try await fixture.queue.occupy(length: 1)
+    try await set(.notice, in: fixture.locks.memory)
+    try await fixture.whileRunning { () async throws in
+      try await waitUntil("it waits") { fixture.status.waitReason != nil }
+      await fixture.time.settle()
+      fixture.queue.fail(.permits)
+      fixture.queue.releaseOccupied(others[0], of: 1)
+      fixture.time.advance(by: .seconds(2))
+      try await waitUntil("it has released") { fixture.exposes("permit_released_total 1") }
+      fixture.queue.recover()
+      #expect(fixture.supervisors.published.isEmpty)
+    }
+  }
+
   @Test(arguments: [true, false])
   func aHolderUnderWhichNothingRunsReleasesWithoutABackoff(isOfJob: Bool) async throws {
     let fixture = LockSidecarFixture(podInfo: podInfo, isWithdrawable: isOfJob)

@@ -103,13 +103,13 @@ import Testing
       #expect(grant.validUntil == start + .milliseconds(98_998) && grant.fencingToken == 1)
       let snapshot = try await store.inspect(key, deadline: deadline)
       #expect(snapshot.owner?.record == LockRecord(token: grant.token, holder: Self.holder))
-      func extend() async throws -> LockExtension {
-        try await store.extend(
+      func renew() async throws -> LockRenewal {
+        try await store.renew(
           key, .init(token: grant.token), as: Self.holder, ttl: .seconds(9), deadline: deadline)
       }
-      guard case .extended = try await extend() else { throw UnexpectedStoreResult() }
+      guard case .renewed = try await renew() else { throw UnexpectedStoreResult() }
       #expect(try await store.release(key, token: grant.token, podUID: "uid-0", deadline: deadline))
-      guard case .notHeld(nil) = try await extend() else { throw UnexpectedStoreResult() }
+      guard case .notHeld(nil) = try await renew() else { throw UnexpectedStoreResult() }
     }
   }
 
@@ -194,7 +194,7 @@ import Testing
   @Test func usesAnIssuedTokenAndFallsBackToThePods() async throws {
     try await withServer { client, tokenFile async throws in
       func works() async -> Bool {
-        let result = try? await RemoteLockStore(client: client).extend(
+        let result = try? await RemoteLockStore(client: client).renew(
           Self.key, .init(token: Token("t")), as: Self.holder, ttl: .seconds(60), deadline: deadline
         )
         return result != nil
@@ -282,7 +282,7 @@ import Testing
           }
           #expect(error?.description.contains("429: demo has too many store requests") == true)
           group.addTask {
-            _ = try await store.extend(
+            _ = try await store.renew(
               key, reference, as: Self.holder, ttl: .seconds(60), deadline: deadline)
           }
           await time.settle(4)
@@ -327,13 +327,13 @@ import Testing
       _ = try await store.reconcile(key, length: 2, deadline: deadline)
       permits.fail(.pop)
       await #expect(throws: StoreError.self) {
-        try await store.pop(
+        try await store.acquire(
           key, length: 2, ahead: 0, as: Self.holder, lifetime: .seconds(120), deadline: deadline)
       }
       permits.recover()
       // What the failed request may have done, and another Pod's permit.
       for holder in [Self.holder, Self.other] {
-        _ = try await permits.pop(
+        _ = try await permits.acquire(
           key, length: 2, ahead: 0, as: holder, lifetime: .seconds(120), deadline: deadline)
       }
       let joined = try await store.joinWaitQueue(
@@ -346,10 +346,10 @@ import Testing
       #expect(try await store.permits(key, deadline: deadline).map(\.token) == [token])
       #expect(try await store.permit(key, token: token, deadline: deadline)?.holder == Self.holder)
       #expect(
-        try await store.heartbeat(key, token: token, as: Self.holder, deadline: deadline) == .alive)
+        try await store.renew(key, token: token, as: Self.holder, deadline: deadline) == .alive)
       #expect(try await store.release(key, token: token, podUID: "uid-0", deadline: deadline))
       #expect(
-        try await store.heartbeat(key, token: token, as: Self.holder, deadline: deadline) != .alive)
+        try await store.renew(key, token: token, as: Self.holder, deadline: deadline) != .alive)
     }
   }
 }

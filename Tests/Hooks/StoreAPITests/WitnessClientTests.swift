@@ -74,10 +74,10 @@ import Testing
     @discardableResult
     func renew(_ token: Token = token, timeLeft: Duration? = .seconds(50)) async -> LockGrant? {
       let reference = LockGrant.Reference(token: token, validUntil: timeLeft.map { time.now + $0 })
-      let result = try? await store.extend(
+      let result = try? await store.renew(
         key, reference, as: Holder(pod: "a", podUID: "u", since: 1), ttl: ttl,
         deadline: time.now + .seconds(30))
-      if case .extended(let grant) = result { return grant }
+      if case .renewed(let grant) = result { return grant }
       return nil
     }
 

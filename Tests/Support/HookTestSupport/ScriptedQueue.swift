@@ -38,12 +38,12 @@ final class ScriptedQueue: SemaphoreStore, Scripted {
     return try await memory.reconcile(key, length: length, deadline: deadline)
   }
 
-  func pop(
+  func acquire(
     _ key: NamespacedKey, length: Int, ahead: Int?, as holder: Holder, lifetime: Duration,
     deadline: Duration
   ) async throws(StoreError) -> Token? {
     try await script.pass(.pop)
-    let token = try await memory.pop(
+    let token = try await memory.acquire(
       key, length: length, ahead: ahead, as: holder, lifetime: lifetime, deadline: deadline)
     do throws(StoreError) {
       try script.finish(.pop)
@@ -78,11 +78,11 @@ final class ScriptedQueue: SemaphoreStore, Scripted {
     try await memory.waiters(key, deadline: deadline)
   }
 
-  func heartbeat(
+  func renew(
     _ key: NamespacedKey, token: Token, as holder: Holder, deadline: Duration
-  ) async throws(StoreError) -> HeartbeatResult {
+  ) async throws(StoreError) -> PermitRenewal {
     try await script.pass(.heartbeat)
-    let result = try await memory.heartbeat(key, token: token, as: holder, deadline: deadline)
+    let result = try await memory.renew(key, token: token, as: holder, deadline: deadline)
     try script.finish(.heartbeat)
     return result
   }
@@ -161,7 +161,7 @@ extension ScriptedQueue {
       let holder = Holder(
         pod: "other-\(number)", podUID: "other-uid-\(number)", node: "node-7",
         since: Example.today - 90)
-      let token = try await memory.pop(
+      let token = try await memory.acquire(
         key, length: length, ahead: nil, as: holder, lifetime: staleAfter, deadline: .zero)
       guard let token else { return tokens }
       tokens.append(token)

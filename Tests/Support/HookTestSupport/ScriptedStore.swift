@@ -62,13 +62,13 @@ final class ScriptedStore: LockStore, Scripted {
     await memory.watchWaitQueue(key, waiter, onWakeup: onWakeup)
   }
 
-  func extend(
+  func renew(
     _ key: NamespacedKey, _ grant: LockGrant.Reference, as holder: Holder, ttl: Duration,
     deadline: Duration
-  ) async throws(StoreError) -> LockExtension {
+  ) async throws(StoreError) -> LockRenewal {
     try script.enter(.extend)
     if await network?(deadline) == false { throw Self.unavailable }
-    let result = try await memory.extend(
+    let result = try await memory.renew(
       key, grant, as: holder, ttl: network == nil ? ttl : ttl.minusClockDrift, deadline: deadline)
     try script.finish(.extend)
     return result

@@ -19,7 +19,7 @@ package final class EtcdLockStore: LockStore {
   let etcd: EtcdBackend
   /// Held locks by token. A missing entry is rebuilt on the next extension.
   let held = EtcdLockCache()
-  /// The tokens that are being extended.
+  /// The tokens that are being renewed.
   private let extending = Observed<Set<Token>>([])
   private let time: any TimeSource
   private let leasePool: EtcdLeasePool
@@ -191,17 +191,17 @@ package final class EtcdLockStore: LockStore {
 
   // MARK: Extending
 
-  package func extend(
+  package func renew(
     _ key: NamespacedKey, _ grant: LockGrant.Reference, as holder: Holder, ttl: Duration,
     deadline: Duration
-  ) async throws(StoreError) -> LockExtension {
+  ) async throws(StoreError) -> LockRenewal {
     let keys = keys(of: key)
-    return try await etcd.withStoreError(for: key) { () throws(EtcdError) -> LockExtension in
+    return try await etcd.withStoreError(for: key) { () throws(EtcdError) -> LockRenewal in
       if holder.podUID != nil, keys.mayOwn(grant.token) {
         try await beginExtension(of: grant.token, deadline: deadline)
         defer { extending.update { _ = $0.remove(grant.token) } }
-        if let extended = try await extend(grant.token, as: holder, ttl: ttl, deadline: deadline) {
-          return .extended(extended)
+        if let renewed = try await renew(grant.token, as: holder, ttl: ttl, deadline: deadline) {
+          return .renewed(renewed)
         }
         held[grant.token.text] = nil
       }
@@ -229,7 +229,7 @@ package final class EtcdLockStore: LockStore {
   }
 
   /// Returns nil if the lock is gone or bound to another Pod.
-  private func extend(
+  private func renew(
     _ token: Token, as holder: Holder, ttl: Duration, deadline: Duration
   ) async throws(EtcdError) -> LockGrant? {
     while true {
@@ -245,7 +245,7 @@ package final class EtcdLockStore: LockStore {
         continue
       }
       switch try await renew(token, cached, as: holder, deadline: deadline) {
-      case .extended(let extended): return extended
+      case .renewed(let renewed): return renewed
       case .lost: return nil
       case .retry: held[token.text] = nil
       }
@@ -254,7 +254,7 @@ package final class EtcdLockStore: LockStore {
   }
 
   private enum Renewal {
-    case extended(LockGrant)
+    case renewed(LockGrant)
     case lost
     /// The responses are inconsistent, so the lock has to be read again.
     case retry
@@ -278,14 +278,14 @@ package final class EtcdLockStore: LockStore {
       do throws(EtcdError) {
         let moved = try await move(
           entry, token, as: holder, ttl: cached.requestedTTL, deadline: deadline)
-        return moved.map(Renewal.extended) ?? .retry
+        return moved.map(Renewal.renewed) ?? .retry
       } catch  where error.kind == .noSpace {
         // Keep the old lease. A full cluster cannot grant the lock to another contender either.
       }
     }
     let validUntil = start + ttl.minusClockDrift
     guard validUntil > time.now else { throw .lateResponse(mayHaveRun: false) }
-    return .extended(
+    return .renewed(
       LockGrant(token: token, fencingToken: entry.fencingToken, validUntil: validUntil))
   }
 

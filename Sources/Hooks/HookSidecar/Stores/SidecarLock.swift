@@ -32,8 +32,8 @@ struct SidecarLock: SidecarStore {
   func renew(_ grant: LockGrant.Reference, as holder: Holder, deadline: Duration)
     async throws(StoreError) -> HeldGrant?
   {
-    let result = try await store.extend(key, grant, as: holder, ttl: ttl, deadline: deadline)
-    return if case .extended(let renewed) = result { HeldGrant(renewed) } else { nil }
+    let result = try await store.renew(key, grant, as: holder, ttl: ttl, deadline: deadline)
+    return if case .renewed(let renewed) = result { HeldGrant(renewed) } else { nil }
   }
 
   func release(_ token: Token, podUID: String?, deadline: Duration) async throws(StoreError) -> Bool
@@ -41,17 +41,18 @@ struct SidecarLock: SidecarStore {
     try await store.release(key, token: token, podUID: podUID, deadline: deadline)
   }
 
-  func grants(token: Token?, deadline: Duration) async throws(StoreError) -> [LockRecord] {
+  func ownGrant(of pod: SidecarConfiguration, expecting token: Token?, deadline: Duration)
+    async throws(StoreError)
+    -> LockRecord?
+  {
     do throws(StoreError) {
-      guard let record = try await store.inspect(key, deadline: deadline).owner?.record else {
-        return []
-      }
-      return record.token == token ?? record.token ? [record] : []
+      let record = try await store.inspect(key, deadline: deadline).owner?.record
+      return record.flatMap { pod.owns($0) ? $0 : nil }
     } catch {
       // A sidecar cannot use a lock without a quorum, so that must keep it neither from the wait queue nor
       // from exiting.
       guard error.kind == .ownerUnknown else { throw error }
-      return []
+      return nil
     }
   }
 

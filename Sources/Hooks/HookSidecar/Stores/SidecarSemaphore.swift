@@ -40,9 +40,7 @@ struct SidecarSemaphore: SidecarStore {
           detail: "of \(key): \(counts.inFlight) of \(length(counts)) in use",
           metadata: ["inFlight": "\(counts.inFlight)", "length": "\(length(counts))"],
           position: position, isNearFront: ahead <= 1))
-    case nil:
-      return .refused(
-        .init(position: position, retryAfter: SidecarRuntime.pollInterval, isNearFront: true))
+    case nil: return .undecided(retryAfter: SidecarRuntime.pollInterval, position)
     }
   }
 
@@ -50,7 +48,7 @@ struct SidecarSemaphore: SidecarStore {
     async throws(StoreError) -> HeldGrant?
   {
     let sentAt = time.now
-    switch try await store.heartbeat(key, token: grant.token, as: holder, deadline: deadline) {
+    switch try await store.renew(key, token: grant.token, as: holder, deadline: deadline) {
     case .alive: return HeldGrant(token: grant.token, validUntil: sentAt + store.staleAfter)
     case .lost(let overLength):
       logger.warning(
@@ -64,10 +62,16 @@ struct SidecarSemaphore: SidecarStore {
     try await store.release(key, token: token, podUID: podUID, deadline: deadline)
   }
 
-  func grants(token: Token?, deadline: Duration) async throws(StoreError) -> [LockRecord] {
-    try await store.permits(key, token: token, deadline: deadline).map {
-      LockRecord(token: $0.token, holder: $0.holder)
+  func ownGrant(of pod: SidecarConfiguration, expecting token: Token?, deadline: Duration)
+    async throws(StoreError)
+    -> LockRecord?
+  {
+    for token in token == nil ? [nil] : [token, nil] {
+      let permits = try await store.permits(key, token: token, deadline: deadline)
+      let records = permits.map { LockRecord(token: $0.token, holder: $0.holder) }
+      if let own = records.first(where: pod.owns) { return own }
     }
+    return nil
   }
 
   func demand(deadline: Duration) async throws(StoreError) -> FailureDetector.Demand {

@@ -26,8 +26,12 @@ protocol SidecarStore: Sendable {
   /// Releases a grant that is a claim or is bound to this Pod. Returns false if there was none.
   func release(_ token: Token, podUID: String?, deadline: Duration) async throws(StoreError) -> Bool
 
-  /// Reads the grants that the store confirms, or only the one with `token`.
-  func grants(token: Token?, deadline: Duration) async throws(StoreError) -> [LockRecord]
+  /// Reads the Pod's claim, or the grant that one of its sidecars has acquired.
+  ///
+  /// A store with many grants lists them only if the Pod has none with the expected token.
+  func ownGrant(of pod: SidecarConfiguration, expecting token: Token?, deadline: Duration)
+    async throws(StoreError)
+    -> LockRecord?
 
   /// Reads what other Pods want of the key.
   func demand(deadline: Duration) async throws(StoreError) -> FailureDetector.Demand
@@ -45,8 +49,8 @@ struct HeldGrant: Sendable, Hashable {
 /// The result of one attempt to acquire.
 enum SidecarAcquisition: Sendable {
   struct Refusal: Sendable {
-    /// What users read after "waiting for the lock". Nil if this attempt has nothing to report.
-    var detail: String?
+    /// What users read after "waiting for the lock".
+    let detail: String
     var metadata: Logger.Metadata = [:]
     var position: QueuePosition?
     /// The grant that is in the way, if there is only one.
@@ -59,4 +63,6 @@ enum SidecarAcquisition: Sendable {
 
   case granted(HeldGrant)
   case refused(Refusal)
+  /// The attempt has not shown whether anything is free.
+  case undecided(retryAfter: Duration, QueuePosition? = nil)
 }

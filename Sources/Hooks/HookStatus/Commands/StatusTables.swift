@@ -44,7 +44,7 @@ package struct StatusTables {
 
   private func semaphores(_ reports: [KeyReport]) -> String {
     var header = ["KEY", "LENGTH", "FREE", "IN USE", "STALE", "RECLAIMED"]
-    var holdersHeader = ["KEY", "POD", "NODE", "AGE", "LAST HEARTBEAT"]
+    var holdersHeader = ["KEY", "POD", "NODE", "AGE", "LAST RENEWAL"]
     if style.isWide {
       header += ["LOST", "OVER LENGTH"]
       holdersHeader += HolderFormat.wideHeader

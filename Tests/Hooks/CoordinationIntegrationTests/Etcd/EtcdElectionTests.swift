@@ -53,7 +53,7 @@ import Testing
       let token = try await store.take(key, as: holder).token
       let moved = try await move(token.text, with: store.etcd, at: servers[0])
       store.held[token.text]?.pending = moved
-      #expect(try await store.extend(key, token, as: holder).grant != nil)
+      #expect(try await store.renew(key, token, as: holder).grant != nil)
       #expect(try await lease(at: servers[0]) == String(moved.id.id, radix: 16))
     }
   }
@@ -74,7 +74,7 @@ import Testing
     try await withEtcdStore(1, settings: .smallQuota) { servers, store in
       let lock = try await store.take(key, as: holder)
       try await body(servers[0]) {
-        try await store.extend(key, lock.token, as: holder).grant?.fencingToken == lock.fencingToken
+        try await store.renew(key, lock.token, as: holder).grant?.fencingToken == lock.fencingToken
       }
     }
   }

@@ -25,9 +25,9 @@ import Testing
         let taken = try await store.acquire(
           kept, as: .pod("b", uid: "u2"), ttl: .seconds(300), deadline: later)
         #expect(taken.owner?.record.token == grant.token)
-        let extended = try await store.extend(kept, grant.token, as: .pod("a", uid: "u1"))
+        let extended = try await store.renew(kept, grant.token, as: .pod("a", uid: "u1"))
         #expect(extended.grant?.fencingToken == grant.fencingToken)
-        let bound = try await store.extend(claimed, claim.token, as: .pod("c", uid: "u3"))
+        let bound = try await store.renew(claimed, claim.token, as: .pod("c", uid: "u3"))
         #expect(bound.grant?.fencingToken == claim.fencingToken)
         for number in 0..<Soak.size(4, soaking: 20) {
           let key = NamespacedKey(namespace: "team", key: "during-\(number)")
@@ -53,10 +53,10 @@ import Testing
       let claim = try await store.take(key)
       let holder = Holder.pod("a", uid: "u1")
       try await servers[0].pause()
-      async let first = store.extend(key, claim.token, as: holder)
+      async let first = store.renew(key, claim.token, as: holder)
       try await waitUntil("a second renewal waits for the first") {
         let error = try await storeError {
-          try await store.extend(
+          try await store.renew(
             key, .init(token: claim.token), as: holder, ttl: .seconds(300),
             deadline: time.now + .milliseconds(100))
         }
@@ -91,14 +91,14 @@ import Testing
       }
       #expect(claim.kind == .noQuorum)
       _ = try await storeError {
-        try await store.extend(
+        try await store.renew(
           key, .init(token: grant.token), as: .pod("a", uid: "u1"), ttl: .seconds(300),
           deadline: shortDeadline())
       }
       _ = try await storeError { try await store.check(deadline: shortDeadline()) }
       try servers[1].resume()
       try await servers[0].restart()
-      let again = try await store.extend(key, grant.token, as: .pod("a", uid: "u1"))
+      let again = try await store.renew(key, grant.token, as: .pod("a", uid: "u1"))
       #expect(again.grant?.fencingToken == grant.fencingToken)
     }
   }

@@ -47,7 +47,7 @@ import Testing
         let key = NamespacedKey(namespace: "team", key: "a/b")
         let grant = try await store.take(key, as: .pod("pod"))
         #expect(grant.token.text.hasPrefix("hooks/team/a%2Fb/"))
-        _ = try await store.extend(key, grant.token, as: .pod("pod", uid: "u1"))
+        _ = try await store.renew(key, grant.token, as: .pod("pod", uid: "u1"))
         let lines = try await servers[0].etcdctl("get", "--prefix", "")
         #expect(lines.count == 2)
         #expect(lines[0] == grant.token.text)

@@ -18,14 +18,14 @@ import Testing
       let start = time.now
       let grant = try await store.take(key, as: .pod("a", uid: "u1"), ttl: .seconds(1))
       #expect(grant.validUntil > start + .seconds(2))
-      let next = try await store.extend(
+      let next = try await store.renew(
         key, grant.token, as: .pod("a", uid: "u1"), ttl: .seconds(1))
       let extended = try #require(next.grant)
       #expect(extended.validUntil > grant.validUntil)
       try await time.sleep(until: extended.validUntil - .milliseconds(300))
       try await waitUntil("the lock expires") { try await store.isFree(key) }
       #expect(time.now >= extended.validUntil)
-      #expect(try await store.extend(key, grant.token, as: .pod("a", uid: "u1")).isNotHeld)
+      #expect(try await store.renew(key, grant.token, as: .pod("a", uid: "u1")).isNotHeld)
     }
   }
 
@@ -48,7 +48,7 @@ import Testing
       // Releasing one claim does not affect the others.
       let two = NamespacedKey(namespace: "team", key: "1")
       let claim = try await store.take(.init(namespace: "team", key: "more"))
-      _ = try await store.extend(
+      _ = try await store.renew(
         .init(namespace: "team", key: "more"), claim.token, as: .pod("a", uid: "u1"))
       #expect(
         try await store.release(
@@ -60,7 +60,7 @@ import Testing
   @Test func aShorterTTLGetsANewLease() async throws {
     try await withEtcdStore(1) { servers, store in
       let grant = try await store.take(key, as: .pod("a", uid: "u1"), ttl: .seconds(300))
-      let short = try await store.extend(
+      let short = try await store.renew(
         key, grant.token, as: .pod("a", uid: "u1"), ttl: .seconds(100))
       #expect(try #require(short.grant).validUntil < time.now + .seconds(101))
       #expect(short.grant?.fencingToken == grant.fencingToken)
@@ -71,7 +71,7 @@ import Testing
       }
       // Another process, such as a restarted sidecar, resumes the lock.
       try await withEtcdStore(on: servers) { other in
-        let next = try await other.extend(
+        let next = try await other.renew(
           key, grant.token, as: .pod("a", uid: "u1"), ttl: .seconds(100))
         #expect(next.grant?.fencingToken == grant.fencingToken)
       }
@@ -81,9 +81,9 @@ import Testing
   @Test func aDeletedLockIsNotExtended() async throws {
     try await withEtcdStore(1) { servers, store in
       let grant = try await store.take(key, as: .pod("a", uid: "u1"))
-      _ = try await store.extend(key, grant.token, as: .pod("a", uid: "u1"))
+      _ = try await store.renew(key, grant.token, as: .pod("a", uid: "u1"))
       try await servers[0].etcdctl("del", grant.token.text)
-      let late = try await store.extend(key, grant.token, as: .pod("a", uid: "u1"))
+      let late = try await store.renew(key, grant.token, as: .pod("a", uid: "u1"))
       #expect(late.isNotHeld && late.owner == nil)
       try await waitUntil("nothing is left") {
         try await servers[0].etcdctl("get", "--prefix", "").isEmpty

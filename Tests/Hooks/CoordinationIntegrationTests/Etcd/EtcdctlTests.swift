@@ -18,7 +18,7 @@ import Testing
           .filter { !$0.isEmpty }.count == 2
       }
       #expect(process.output.isEmpty)
-      let extended = try await store.extend(key, ours.token, as: .pod("a", uid: "u1"))
+      let extended = try await store.renew(key, ours.token, as: .pod("a", uid: "u1"))
       #expect(extended.grant?.fencingToken == ours.fencingToken)
       #expect(try await store.isHeld(key, by: ours.token))
 
@@ -29,7 +29,7 @@ import Testing
       #expect(snapshot.fencingToken > ours.fencingToken)
       // The store can neither release nor extend it, whatever holder it names.
       let foreign = Token(name)
-      #expect(try await store.extend(key, foreign, as: .pod("a", uid: "u1")).isNotHeld)
+      #expect(try await store.renew(key, foreign, as: .pod("a", uid: "u1")).isNotHeld)
       #expect(try await !store.release(key, token: foreign, podUID: nil, deadline: later))
 
       process.signal(.interrupt)

@@ -119,7 +119,7 @@ extension LeaseTests {
     @Test func aRenewalStartsTheWaitAgain() async throws {
       try await withStrandedLock { lock async throws in
         #expect(try await !lock.isFreed(after: .zero))
-        _ = try await lock.other.locks.extend(key, lock.grant.token, as: lock.holder)
+        _ = try await lock.other.locks.renew(key, lock.grant.token, as: lock.holder)
         #expect(try await !lock.isFreed(after: ttl))
         #expect(try await lock.isFreed(after: ttl))
       }

@@ -123,8 +123,8 @@ extension LeaseTests {
         let (one, other) = try await (cluster.addReplica(), cluster.addReplica())
         let grant = try await one.locks.take(key, as: holder)
         try await other.observe(key, for: ttl)
-        #expect(try await other.locks.extend(key, grant.token, as: holder).isNotHeld)
-        #expect(try await one.locks.extend(key, grant.token, as: holder).isNotHeld)
+        #expect(try await other.locks.renew(key, grant.token, as: holder).isNotHeld)
+        #expect(try await one.locks.renew(key, grant.token, as: holder).isNotHeld)
       }
     }
 
@@ -213,7 +213,7 @@ extension LeaseTests {
         let grant = try await replica.locks.take(key, as: holder)
         for next in ["b", "c", "d", "e"] {
           holder.credentialIDs = ["a", next]
-          #expect(try await replica.locks.extend(key, grant.token, as: holder).grant != nil)
+          #expect(try await replica.locks.renew(key, grant.token, as: holder).grant != nil)
         }
         #expect(try await renewers() == "JTI=c,JTI=d,JTI=a,JTI=e")
         try await replica.locks.revokeCredentials(key, podUID: "other", deadline: later)
@@ -236,20 +236,20 @@ extension LeaseTests {
         #expect(try await one.permits.release(key, previousPermit))
         let grant = try await one.locks.take(key, as: holder)
         let permit = try await one.permits.permit(key, of: 1, as: holder)
-        #expect(try await stale.locks.extend(key, grant.token, as: holder).grant != nil)
-        #expect(try await stale.permits.heartbeat(key, permit, as: holder) == .alive)
+        #expect(try await stale.locks.renew(key, grant.token, as: holder).grant != nil)
+        #expect(try await stale.permits.renew(key, permit, as: holder) == .alive)
 
         // It has missed a renewal, so both look expired.
         for isContended in [false, true] {
-          #expect(try await one.locks.extend(key, grant.token, as: holder).grant != nil)
-          #expect(try await one.permits.heartbeat(key, permit, as: holder) == .alive)
+          #expect(try await one.locks.renew(key, grant.token, as: holder).grant != nil)
+          #expect(try await one.permits.renew(key, permit, as: holder) == .alive)
           stale.clock.advance(by: stale.permits.staleAfter * 2)
           if isContended {
             #expect(try await stale.contend().owner?.record.token == grant.token)
             #expect(try await stale.permits.reconcile(key, 1).numbers == [1, 0, 1])
           }
-          #expect(try await stale.locks.extend(key, grant.token, as: holder).grant != nil)
-          #expect(try await stale.permits.heartbeat(key, permit, as: holder) == .alive)
+          #expect(try await stale.locks.renew(key, grant.token, as: holder).grant != nil)
+          #expect(try await stale.permits.renew(key, permit, as: holder) == .alive)
         }
       }
     }
@@ -273,7 +273,7 @@ extension LeaseTests {
         if ofWritesOnly { #expect(try await store.counts(key).stale == 2) }
         proxy.setRule { _ in .none }
         for _ in 0..<2 { #expect(try await store.reconcile(key, 2).numbers == [2, 0, 2]) }
-        #expect(try await store.heartbeat(key, alive, as: holder) == .alive)
+        #expect(try await store.renew(key, alive, as: holder) == .alive)
         replica.clock.advance(by: store.staleAfter / 8)
         #expect(try await store.reconcile(key, 2).numbers == [2, 1, 1])
       }

@@ -43,7 +43,7 @@ extension LeaseTests {
         }
         try await waitUntil("the lock is free") { try await locks.isFree(key) }
         try await fail {
-          _ = try await permits.pop(key, 1)
+          _ = try await permits.acquire(key, 1)
         } version: {
           permits.storage.cache[key]?.lease.version
         }
@@ -96,7 +96,7 @@ extension LeaseTests {
         _ = try await storeError { try await one.contend(as: waiter) }
         let record = try #require(try await other.contend(as: waiter).owner?.record)
         #expect(record.holder?.podUID == "w1")
-        let resumed = try await other.locks.extend(key, record.token, as: .pod("w1", uid: "w1"))
+        let resumed = try await other.locks.renew(key, record.token, as: .pod("w1", uid: "w1"))
         #expect(resumed.grant != nil)
       }
     }
@@ -106,7 +106,7 @@ extension LeaseTests {
         let (one, other) = try await (cluster.addReplica(), cluster.addReplica())
         let grant = try await one.locks.take(key, as: holder)
         one.proxy.failWrites(2, with: .reject(504))
-        _ = try await storeError { try await one.locks.extend(key, grant.token, as: holder) }
+        _ = try await storeError { try await one.locks.renew(key, grant.token, as: holder) }
         _ = try await storeError {
           try await one.locks.release(key, token: grant.token, podUID: "u1", deadline: later)
         }
@@ -129,12 +129,12 @@ extension LeaseTests {
         let replica = try await cluster.addReplica()
         let grant = try await replica.locks.take(key, as: holder)
         replica.proxy.failWrites(2, with: .reject(429))
-        #expect(try await replica.locks.extend(key, grant.token, as: holder).grant != nil)
+        #expect(try await replica.locks.renew(key, grant.token, as: holder).grant != nil)
         replica.proxy.failWrites(.max, with: .reject(429))
         // A stall can use the deadline up before the first response.
         try await waitUntil("the error names the status") {
           try await storeError {
-            try await replica.locks.extend(
+            try await replica.locks.renew(
               key, .init(token: grant.token), as: holder, ttl: ttl,
               deadline: replica.clock.now + .milliseconds(500))
           }.description.contains("429")
@@ -173,7 +173,7 @@ extension LeaseTests {
         let permit = try await one.permits.permit(key, of: 1, as: holder)
         func expectFailures() async throws {
           let error = try await storeError {
-            try await one.locks.extend(
+            try await one.locks.renew(
               key, .init(token: grant.token), as: holder, ttl: .seconds(3600),
               deadline: one.clock.now + .milliseconds(300))
           }
@@ -189,9 +189,9 @@ extension LeaseTests {
         try await cluster.server.process.restart()
 
         #expect(try await other.contend().owner?.record.token == grant.token)
-        let extended = try await one.locks.extend(key, grant.token, as: holder)
+        let extended = try await one.locks.renew(key, grant.token, as: holder)
         #expect(extended.grant?.fencingToken == grant.fencingToken)
-        #expect(try await other.permits.heartbeat(key, permit, as: holder) == .alive)
+        #expect(try await other.permits.renew(key, permit, as: holder) == .alive)
         _ = try await one.locks.release(key, token: grant.token, podUID: "u1", deadline: later)
         try await waitUntil("the watch has resumed") {
           other.locks.storage.cache[key].map { $0.state.owner == nil } ?? false

@@ -35,7 +35,7 @@ extension LeaseTests {
         let grant = try await one.locks.take(key, as: holder)
         try await cluster.server.send(.DELETE, cluster.path(ofLock: key))
         #expect(try await other.contend().owner?.record.token == grant.token)
-        #expect(try await one.locks.extend(key, grant.token, as: holder).grant != nil)
+        #expect(try await one.locks.renew(key, grant.token, as: holder).grant != nil)
         if isReleased {
           #expect(
             try await one.locks.release(key, token: grant.token, podUID: "u1", deadline: later))
@@ -129,7 +129,7 @@ extension LeaseTests {
         // One write, because each of 300 would encode the whole state.
         let positions = try await store.storage.update(key, deadline: later) { state, context in
           for _ in 0...most {
-            _ = state.pop(
+            _ = state.acquire(
               with: .uuid(), length: most + 1, ahead: 0, as: pod, lifetime: ttl, context)
           }
           return (0..<queued + 2).map {
@@ -139,7 +139,7 @@ extension LeaseTests {
         #expect(positions.suffix(3) == [queued - 1, queued, queued])
         let counts = try await store.counts(key)
         #expect(counts.numbers == [most, 0, most] && counts.waiting == queued)
-        #expect(try await store.heartbeat(key, #require(counts.oldest).token, as: pod) == .alive)
+        #expect(try await store.renew(key, #require(counts.oldest).token, as: pod) == .alive)
       }
     }
 
@@ -185,7 +185,7 @@ extension LeaseTests {
         _ = state.release(token, podUID: "u1", now: .zero)
         for lifetime in [Duration.zero, ttl] {
           state.reconcile(length: 3, ChangeContext(now: .seconds(1)))
-          _ = state.pop(
+          _ = state.acquire(
             with: lifetime == ttl ? token : .uuid(), length: 3, ahead: 0, as: holder,
             lifetime: lifetime, context)
         }

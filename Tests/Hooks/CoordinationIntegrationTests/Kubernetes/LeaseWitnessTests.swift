@@ -88,7 +88,7 @@ extension LeaseTests {
     @Test func aRenewalKeepsTheWitnessAndRestartsItsTimer() async throws {
       try await withBoundLock { lock async throws in
         #expect(try await !lock.isFreed(after: ttl * 0.6))
-        _ = try await lock.other.locks.extend(key, lock.grant.token, as: holder)
+        _ = try await lock.other.locks.renew(key, lock.grant.token, as: holder)
         #expect(try await !lock.isFreed(after: ttl * 0.6))
         #expect(try await lock.other.locks.inspect(key, deadline: later).witness == "hook-1")
       }
@@ -112,7 +112,7 @@ extension LeaseTests {
         try await lock.replica.locks.revokeCredentials(key, podUID: "u1", deadline: later)
         #expect(lock.promise() == .declined)
         #expect(try await !lock.isFreed(after: ttl * 0.5))
-        let renewal = try await lock.replica.locks.extend(key, lock.grant.token, as: holder)
+        let renewal = try await lock.replica.locks.renew(key, lock.grant.token, as: holder)
         #expect(try await lock.witness.bind(after: #require(renewal.grant)).binding == nil)
         #expect(try await lock.other.locks.inspect(key, deadline: later).witness == nil)
       }
@@ -153,7 +153,7 @@ extension LeaseTests {
         }()
         try await waitUntil("the retirement") { lock.promise() == .givenButUnfit }
         lock.replica.clock.advance(by: .seconds(20))
-        let renewal = try await lock.replica.locks.extend(key, lock.grant.token, as: holder)
+        let renewal = try await lock.replica.locks.renew(key, lock.grant.token, as: holder)
         #expect(!hasRetired.current)
         #expect(try await lock.witness.bind(after: #require(renewal.grant)).binding == nil)
         await retirement

@@ -27,7 +27,7 @@ extension LeaseTests {
         #expect(try await cluster.leases().count == 2)
 
         _ = try await locks.take(NamespacedKey(namespace: "other", key: "third"))
-        #expect(try await locks.extend(key, grant.token, as: holder).grant != nil)
+        #expect(try await locks.renew(key, grant.token, as: holder).grant != nil)
         #expect(try await locks.release(key, token: grant.token, podUID: "u1", deadline: later))
         #expect(try await replica.contend(as: Waiter(id: "early")).grant != nil)
       }
@@ -51,8 +51,8 @@ extension LeaseTests {
         let store = try await cluster.addReplica { $0.bytesPerNamespace = Self.twoLeases }.permits
         let token = try await store.permit(key, of: 2, as: holder)
         _ = try await store.reconcile(second, 1)
-        #expect(try await storeError { try await store.pop(key, 2) }.kind == Self.full)
-        #expect(try await store.heartbeat(key, token, as: holder) == .alive)
+        #expect(try await storeError { try await store.acquire(key, 2) }.kind == Self.full)
+        #expect(try await store.renew(key, token, as: holder) == .alive)
         #expect(try await store.release(key, token, "u1"))
       }
     }

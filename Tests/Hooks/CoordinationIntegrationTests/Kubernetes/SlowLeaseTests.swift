@@ -14,9 +14,9 @@ extension LeaseTests {
         let replica = try await cluster.addReplica()
         let grant = try await replica.locks.take(key, as: holder)
         let held = HeldWrite(replica.proxy)
-        async let first = replica.locks.extend(key, grant.token, as: holder)
+        async let first = replica.locks.renew(key, grant.token, as: holder)
         try await held.waitForArrival()
-        let second = try await replica.locks.extend(key, grant.token, as: holder)
+        let second = try await replica.locks.renew(key, grant.token, as: holder)
         #expect(second.grant != nil)
         held.resume()
         let late = try await first
@@ -44,13 +44,13 @@ extension LeaseTests {
             _ = try await other.contend(as: Waiter(id: "w\(writes.current)"))
           } else {
             let ttl = Duration.seconds(winner == .renewalWithOtherTTL ? 200 : 300)
-            _ = try await other.locks.extend(key, token, as: holder, ttl: ttl)
+            _ = try await other.locks.renew(key, token, as: holder, ttl: ttl)
           }
           return .none
         }
         var renewing = holder
         if winner == .renewalWithoutTheNewToken { renewing.credentialIDs = ["new"] }
-        let result = try await one.locks.extend(key, token, as: renewing, ttl: .seconds(300))
+        let result = try await one.locks.renew(key, token, as: renewing, ttl: .seconds(300))
         #expect(result.grant?.token == token)
         #expect(writes.current == (winner == .sameRenewal ? 2 : 4))
       }
@@ -60,15 +60,15 @@ extension LeaseTests {
       try await LeaseCluster.with { cluster in
         let (one, other) = try await (cluster.addReplica(), cluster.addReplica())
         _ = try await one.permits.reconcile(key, 1)
-        let token = try #require(try await one.permits.pop(key, 1))
+        let token = try #require(try await one.permits.acquire(key, 1))
         let writes = Observed(0)
         one.proxy.setRule { request in
           guard request.isWrite else { return .none }
           writes.update { $0 += 1 }
-          _ = try await other.permits.heartbeat(key, token: token, as: holder, deadline: later)
+          _ = try await other.permits.renew(key, token: token, as: holder, deadline: later)
           return .none
         }
-        let result = try await one.permits.heartbeat(key, token: token, as: holder, deadline: later)
+        let result = try await one.permits.renew(key, token: token, as: holder, deadline: later)
         #expect(result == .alive)
         #expect(writes.current == 2)
       }
@@ -85,7 +85,7 @@ extension LeaseTests {
         let writes = replica.proxy.requests.count(where: \.isWrite)
         _ = try await storeError { try await replica.contend(as: Waiter(id: "w")) }
         #expect(replica.proxy.requests.count(where: \.isWrite) == writes)
-        _ = try await replica.locks.extend(key, grant.token, as: holder)
+        _ = try await replica.locks.renew(key, grant.token, as: holder)
         let joined = try await replica.contend(as: Waiter(id: "w"))
         #expect(joined.owner?.position?.ahead == 0)
       }
@@ -95,7 +95,7 @@ extension LeaseTests {
       try await LeaseCluster.with { cluster in
         let replica = try await cluster.addReplica()
         _ = try await replica.permits.reconcile(key, 1)
-        _ = try await replica.permits.pop(key, 1)
+        _ = try await replica.permits.acquire(key, 1)
         let held = HeldWrite(replica.proxy)
         defer { held.resume() }
         let error = try await storeError {
@@ -110,13 +110,13 @@ extension LeaseTests {
         let replica = try await cluster.addReplica()
         let permits = replica.permits
         _ = try await permits.reconcile(key, 1)
-        let token = try #require(try await permits.pop(key, 1))
+        let token = try #require(try await permits.acquire(key, 1))
         let other = NamespacedKey(namespace: key.namespace, key: "other")
         _ = try await permits.reconcile(other, 1)
         // From here on, every write takes a minute on the replica's clock.
         replica.proxy.failWrites(with: .reject(504))
         _ = try await storeError {
-          try await permits.heartbeat(key, token: token, as: holder, deadline: later)
+          try await permits.renew(key, token: token, as: holder, deadline: later)
         }
         replica.proxy.setRule { request in
           if request.isWrite { replica.clock.advance(by: .seconds(60)) }

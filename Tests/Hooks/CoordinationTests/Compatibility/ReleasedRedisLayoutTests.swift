@@ -45,7 +45,7 @@ import Testing
       for state in [sample.claimed, sample.held] {
         try await redis.erase()
         _ = try await store.reconcile(state.key, length: 1, deadline: deadline)
-        let token = try await store.pop(
+        let token = try await store.acquire(
           state.key, length: 1, ahead: nil, as: state.holder.value, lifetime: store.staleAfter,
           deadline: deadline)
         if let waiter = state.waiter {

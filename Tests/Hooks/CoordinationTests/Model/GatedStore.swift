@@ -32,11 +32,11 @@ final class GatedStore: PermitHolderStore {
     return try await memory.reconcile(key, length: length, deadline: deadline)
   }
 
-  func pop(
+  func acquire(
     _ key: NamespacedKey, length: Int, ahead: Int?, as holder: Holder, lifetime: Duration,
     deadline: Duration
   ) async throws(StoreError) -> Token? {
-    try await memory.pop(
+    try await memory.acquire(
       key, length: length, ahead: ahead, as: holder, lifetime: lifetime, deadline: deadline)
   }
 
@@ -58,10 +58,10 @@ final class GatedStore: PermitHolderStore {
     await memory.watchWaitQueue(key, waiter, onWakeup: onWakeup)
   }
 
-  func heartbeat(
+  func renew(
     _ key: NamespacedKey, token: Token, as holder: Holder, deadline: Duration
-  ) async throws(StoreError) -> HeartbeatResult {
-    try await memory.heartbeat(key, token: token, as: holder, deadline: deadline)
+  ) async throws(StoreError) -> PermitRenewal {
+    try await memory.renew(key, token: token, as: holder, deadline: deadline)
   }
 
   func release(

@@ -22,8 +22,8 @@ extension LockAcquisition {
   var owner: LockOwnership? { if case .taken(let owner) = self { owner } else { nil } }
 }
 
-extension LockExtension {
-  var grant: LockGrant? { if case .extended(let grant) = self { grant } else { nil } }
+extension LockRenewal {
+  var grant: LockGrant? { if case .renewed(let grant) = self { grant } else { nil } }
   var isNotHeld: Bool { if case .notHeld = self { true } else { false } }
   var owner: LockOwnership? { if case .notHeld(let owner) = self { owner } else { nil } }
 }
@@ -38,11 +38,11 @@ extension LockStore {
     return try #require(acquisition.grant, sourceLocation: sourceLocation)
   }
 
-  func extend(
+  func renew(
     _ key: NamespacedKey, _ token: Token, as holder: Holder, knowing fencingToken: UInt64? = nil,
     ttl: Duration = .seconds(300)
-  ) async throws -> LockExtension {
-    try await extend(
+  ) async throws -> LockRenewal {
+    try await renew(
       key, .init(token: token, fencingToken: fencingToken), as: holder, ttl: ttl,
       deadline: later)
   }

@@ -7,11 +7,11 @@ extension PermitHolderStore {
     try await reconcile(key, length: length, deadline: later)
   }
 
-  func pop(
+  func acquire(
     _ key: NamespacedKey, _ length: Int, ahead: Int? = nil, as holder: Holder = .pod("a"),
     lifetime: Duration? = nil
   ) async throws -> Token? {
-    try await pop(
+    try await acquire(
       key, length: length, ahead: ahead, as: holder, lifetime: lifetime ?? staleAfter,
       deadline: later)
   }
@@ -22,13 +22,13 @@ extension PermitHolderStore {
     sourceLocation: SourceLocation = #_sourceLocation
   ) async throws -> Token {
     _ = try await reconcile(key, length)
-    return try #require(try await pop(key, length, as: holder), sourceLocation: sourceLocation)
+    return try #require(try await acquire(key, length, as: holder), sourceLocation: sourceLocation)
   }
 
-  func heartbeat(_ key: NamespacedKey, _ token: Token, as holder: Holder) async throws
-    -> HeartbeatResult
+  func renew(_ key: NamespacedKey, _ token: Token, as holder: Holder) async throws
+    -> PermitRenewal
   {
-    try await heartbeat(key, token: token, as: holder, deadline: later)
+    try await renew(key, token: token, as: holder, deadline: later)
   }
 
   func release(_ key: NamespacedKey, _ token: Token, _ podUID: String? = nil) async throws -> Bool {
@@ -53,7 +53,7 @@ extension SemaphoreCounts {
   var numbers: [Int?] { [length, free, inFlight] }
 }
 
-extension HeartbeatResult {
+extension PermitRenewal {
   var isLost: Bool { if case .lost = self { true } else { false } }
   var overLength: Duration? { if case .lost(let overLength) = self { overLength } else { nil } }
 }

@@ -59,7 +59,7 @@ import Testing
     let before = try await PermitSidecarFixture.claimed()
     await before.crash()
     let fixture = PermitSidecarFixture(token: before.configuration.token, beside: before)
-    fixture.queue.fail(.heartbeat)
+    fixture.queue.fail(.permit)
     let id = fixture.configuration.token.publicID
     try await fixture.whileRunning { () async throws in
       await fixture.time.settle()

@@ -71,7 +71,7 @@ struct PermitSidecarFixture: SidecarFixture, CustomTestStringConvertible {
     let queue = ScriptedQueue(time: time)
     let holder = Holder(pod: "app-0", owner: "ReplicaSet/app", since: LockSidecarFixture.today - 5)
     try await queue.settleNow(length: length)
-    let permit = try await queue.memory.pop(
+    let permit = try await queue.memory.acquire(
       key, length: length, ahead: nil, as: holder, lifetime: .seconds(120), deadline: .zero)
     let token: Token = try #require(permit)
     return PermitSidecarFixture(token: token, length: length, time: time, queue: queue)

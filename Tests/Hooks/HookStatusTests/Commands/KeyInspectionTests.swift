@@ -106,11 +106,11 @@ import Testing
     async let release = inspection(kind).release(key, token: token)
     if kind == .lock {
       await locks.called(.release)
-      _ = try await locks.memory.extend(
+      _ = try await locks.memory.renew(
         key, .init(token: token), as: holder, ttl: .seconds(30), deadline: .zero)
     } else {
       await permits.called(.release)
-      _ = try await permits.memory.heartbeat(key, token: token, as: holder, deadline: .zero)
+      _ = try await permits.memory.renew(key, token: token, as: holder, deadline: .zero)
     }
     locks.unblock()
     permits.unblock()

@@ -49,7 +49,7 @@ import Testing
         demo/web      12       9      3        1       4
         demo/unused   -        0      0        0       0
 
-        KEY        POD                NODE     AGE   LAST HEARTBEAT
+        KEY        POD                NODE     AGE   LAST RENEWAL
         demo/web   web-1              node-1   62m   2m1s ago
         demo/web   web-… (starting)   -        0s    0s ago
         demo/web   (no name)          -        -     7s ago
@@ -76,10 +76,10 @@ import Testing
         demo/web      12       9      3        1       4           2      3s
         demo/unused   -        0      0        0       0           0      0s
 
-        KEY        POD                NODE     AGE   LAST HEARTBEAT   OWNER            POD UID
-        demo/web   web-1              node-1   62m   2m1s ago         ReplicaSet/web   uid
-        demo/web   web-… (starting)   -        0s    0s ago           -                -
-        demo/web   (no name)          -        -     7s ago           -                -
+        KEY        POD                NODE     AGE   LAST RENEWAL   OWNER            POD UID
+        demo/web   web-1              node-1   62m   2m1s ago       ReplicaSet/web   uid
+        demo/web   web-… (starting)   -        0s    0s ago         -                -
+        demo/web   (no name)          -        -     7s ago         -                -
 
         """)
   }

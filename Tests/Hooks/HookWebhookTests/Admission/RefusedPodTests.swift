@@ -137,10 +137,10 @@ import Testing
       let token = try #require(claim.current)
       let holder = Holder(pod: "app-0", podUID: "uid-0", since: Example.today)
       if kind == .lock {
-        _ = try await locks.memory.extend(
+        _ = try await locks.memory.renew(
           Example.key, .init(token: token), as: holder, ttl: .seconds(60), deadline: .zero)
       } else {
-        _ = try await permits.queue.memory.heartbeat(
+        _ = try await permits.queue.memory.renew(
           Example.key, token: token, as: holder, deadline: .zero)
       }
       return []

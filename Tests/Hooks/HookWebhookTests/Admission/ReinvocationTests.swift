@@ -13,10 +13,10 @@ import Testing
 @Suite struct ReinvocationTests {
   private func bind(_ admitted: Admitted, in webhookFixture: AdmissionFixture) async throws {
     let holder = Holder(pod: "app-0", podUID: "uid-0", node: "node-1", since: 1)
-    let result = try await webhookFixture.store.memory.extend(
+    let result = try await webhookFixture.store.memory.renew(
       Example.key, .init(token: admitted.token), as: holder, ttl: .seconds(60),
       deadline: .zero)
-    guard case .extended = result else { throw UnexpectedStoreResult() }
+    guard case .renewed = result else { throw UnexpectedStoreResult() }
   }
 
   @Test(arguments: ["app-0", nil])

@@ -70,7 +70,7 @@ import Testing
     let holder = Holder(pod: "a", podUID: "a", since: 0)
     func reclaim() async throws -> Token {
       try await queue.settleNow(length: 1)
-      let permit = try await queue.memory.pop(
+      let permit = try await queue.memory.acquire(
         Example.key, length: 1, ahead: nil, as: holder, lifetime: .seconds(120),
         deadline: .zero)
       let token: Token = try #require(permit)
@@ -86,7 +86,7 @@ import Testing
     let token = try await reclaim()
     let others = try await queue.occupy(length: 1)
     time.advance(by: .milliseconds(2500))
-    _ = try await queue.memory.heartbeat(
+    _ = try await queue.memory.renew(
       Example.key, token: token, as: holder, deadline: .zero)
     await gauges.refresh()
     #expect(value("reclaimed_total") == "1" && value("lost_total") == "1")

@@ -185,7 +185,7 @@ groups:
         annotations:
           summary: More Pods ran than {{ $labels.namespace }}/{{ $labels.key }} has permits, for {{ $value | humanizeDuration }}
           description: >-
-            Check the resource that the semaphore protects. Then find out why a running Pod missed its heartbeats,
+            Check the resource that the semaphore protects. Then find out why a running Pod missed its renewals,
             such as an overloaded node or a network failure.
           runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#permit-lost-and-none-is-free
 

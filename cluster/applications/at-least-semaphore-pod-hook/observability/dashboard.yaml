@@ -1,4 +1,4 @@
-about: Admission of guarded Pods, permit usage and sidecar heartbeats.
+about: Admission of guarded Pods, permit usage and sidecar renewals.
 variables:
   namespace: hippocampus_build_info{component="at-least-semaphore-pod-hook"}
   applications: permit_held
@@ -63,7 +63,7 @@ rows:
             max by (exported_namespace, key) (at_least_semaphore_inflight{exported_namespace=~"$applications"})
             / max by (exported_namespace, key) (at_least_semaphore_length{exported_namespace=~"$applications"})
       - title: Reclaimed permits
-        about: Permits reclaimed after missed heartbeats, and holders that later reconnected.
+        about: Permits reclaimed after missed renewals, and holders that later reconnected.
         unit: short
         queries:
           "reclaimed: {{exported_namespace}}/{{key}}": max by (exported_namespace, key) (increase(at_least_semaphore_reclaimed_total{exported_namespace=~"$applications"}[$__rate_interval])) > 0
@@ -74,11 +74,11 @@ rows:
         queries:
           "{{exported_namespace}}/{{key}}": max by (exported_namespace, key) (increase(at_least_semaphore_over_length_seconds_total{exported_namespace=~"$applications"}[$__rate_interval])) > 0
       - title: Sidecars
-        about: Pods that are waiting for a permit, and failed heartbeats.
+        about: Pods that are waiting for a permit, and failed renewals.
         unit: short
         queries:
           waiting: count(permit_held{namespace=~"$applications"} == 0)
-          failed heartbeats: sum(increase(permit_renewal_failures_total{namespace=~"$applications"}[$__rate_interval]))
+          failed renewals: sum(increase(permit_renewal_failures_total{namespace=~"$applications"}[$__rate_interval]))
   - title: Cleanup of stopped Pods
     panels:
       - title: Permits released by the webhook

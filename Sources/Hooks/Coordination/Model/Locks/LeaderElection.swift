@@ -114,10 +114,10 @@ package struct LeaderElection: Sendable {
     while (try? await time.sleep(until: dueAt)) != nil {
       dueAt = time.now + Self.interval
       do throws(StoreError) {
-        let result = try await store.extend(
+        let result = try await store.renew(
           key, .init(token: grant.token, fencingToken: grant.fencingToken), as: holder,
           ttl: Self.ttl, deadline: min(time.now + Self.storeTimeout, grant.validUntil))
-        guard case .extended(let next) = result else { return }
+        guard case .renewed(let next) = result else { return }
         grant = next
       } catch {
         if time.now + Self.interval >= grant.validUntil { return }

@@ -1,8 +1,8 @@
 package import PodContract
 
-/// A granted or extended lock, as its holder sees it.
+/// A granted or renewed lock, as its holder sees it.
 package struct LockGrant: Sendable, Hashable {
-  /// Proves ownership in extensions and in the release.
+  /// Proves ownership in renewals and in the release.
   package let token: Token
   /// A number that increases with each new holder of the key.
   package let fencingToken: UInt64
@@ -19,10 +19,10 @@ package struct LockGrant: Sendable, Hashable {
     self.renewalID = renewalID
   }
 
-  /// Identifies the lock to extend.
+  /// Identifies the lock to renew.
   package struct Reference: Sendable {
     package let token: Token
-    /// Nil if only the token is known. The extension then reads the fencing token.
+    /// Nil if only the token is known. The renewal then reads the fencing token.
     package let fencingToken: UInt64?
     /// Until when the caller certainly holds the lock. Nil if it may have lost it.
     package let validUntil: Duration?

@@ -8,7 +8,7 @@ package import PodContract
 /// already taken is a result, whereas an unavailable store is an error.
 ///
 /// A request that has failed can still take effect, at any later time. That is harmless, except for
-/// a release. So never extend a token whose release you have requested, nor one that a failed call
+/// a release. So never renew a token whose release you have requested, nor one that a failed call
 /// acquired: release it, and acquire the lock again.
 package protocol LockHolderStore: WaitQueueStore {
   /// Acquires the lock if it is free and no earlier waiter is queued.
@@ -18,7 +18,7 @@ package protocol LockHolderStore: WaitQueueStore {
   ///   - holder: With a `podUID`, the lock is bound to that Pod at once. Without one it is a claim:
   ///     the webhook takes it before the Pod has a UID, and the first sidecar that presents the
   ///     token binds it to its Pod.
-  ///   - ttl: How long the lock lives without an extension.
+  ///   - ttl: How long the lock lives without a renewal.
   ///   - waiter: Joins the wait queue, or renews its entry for ``Waiter/lifetime``. Acquiring the
   ///     lock removes the entry. With nil, the caller does not queue and ranks behind all waiters.
   ///   - deadline: When the call fails at the latest.
@@ -38,10 +38,10 @@ package protocol LockHolderStore: WaitQueueStore {
   /// - Returns: The new grant, or the lock's owner if this token and Pod do not hold it.
   /// - Throws: ``StoreError`` if the outcome is unknown. The previous grant stays valid, unless
   ///   `ttl` would have shortened it.
-  func extend(
+  func renew(
     _ key: NamespacedKey, _ grant: LockGrant.Reference, as holder: Holder, ttl: Duration,
     deadline: Duration
-  ) async throws(StoreError) -> LockExtension
+  ) async throws(StoreError) -> LockRenewal
 
   /// Releases the lock if it has this token and is a claim or is bound to this Pod.
   ///

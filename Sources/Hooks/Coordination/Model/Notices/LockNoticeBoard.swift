@@ -1,4 +1,4 @@
-/// Keeps each notice as a lock that belongs to no Pod, so that any replica can extend it.
+/// Keeps each notice as a lock that belongs to no Pod, so that any replica can renew it.
 package struct LockNoticeBoard: NoticeBoard {
   private let store: any LockStore
 
@@ -11,8 +11,7 @@ package struct LockNoticeBoard: NoticeBoard {
     let result = try await store.acquire(key, as: holder, ttl: ttl, deadline: deadline)
     guard case .taken(let owner) = result else { return }
     let grant = LockGrant.Reference(token: owner.record.token)
-    if case .notHeld = try await store.extend(key, grant, as: holder, ttl: ttl, deadline: deadline)
-    {
+    if case .notHeld = try await store.renew(key, grant, as: holder, ttl: ttl, deadline: deadline) {
       throw StoreError(.contended, key: notice.key, quorum: 1, members: 1)
     }
   }

@@ -4,7 +4,7 @@ package import PodContract
 /// semaphore. Each key has `length` permits: a queue of free ones, and a set of in-flight ones that
 /// Pods hold.
 ///
-/// A permit is in flight from ``pop(_:length:ahead:as:lifetime:deadline:)`` until it is released or
+/// A permit is in flight from ``acquire(_:length:ahead:as:lifetime:deadline:)`` until it is released or
 /// reclaimed. Reconciliation reclaims a permit whose last heartbeat is older than ``staleAfter``.
 /// Heartbeat ages use the store's clock and never a client's.
 ///
@@ -34,7 +34,7 @@ package protocol PermitHolderStore: WaitQueueStore {
   ///   - lifetime: How long the permit lives without a heartbeat, at most ``staleAfter``.
   ///   - deadline: When the call fails at the latest.
   /// - Returns: The permit's token, or nil if none was available.
-  func pop(
+  func acquire(
     _ key: NamespacedKey, length: Int, ahead: Int?, as holder: Holder, lifetime: Duration,
     deadline: Duration
   ) async throws(StoreError) -> Token?
@@ -51,9 +51,9 @@ package protocol PermitHolderStore: WaitQueueStore {
   ///
   /// - Returns: Whether the caller still holds the permit.
   /// - Throws: ``StoreError`` if the outcome is unknown. Repeating the call is safe.
-  func heartbeat(
+  func renew(
     _ key: NamespacedKey, token: Token, as holder: Holder, deadline: Duration
-  ) async throws(StoreError) -> HeartbeatResult
+  ) async throws(StoreError) -> PermitRenewal
 
   /// Releases the permit if it is a claim or is bound to this Pod. A second call does nothing.
   ///

@@ -114,7 +114,7 @@ package final class Semaphore: RunnableStore {
       return .exhausted(counts)
     }
     do throws(StoreError) {
-      let token = try await store.pop(
+      let token = try await store.acquire(
         key, length: length, ahead: ahead, as: holder, lifetime: lifetime, deadline: deadline)
       guard let token else {
         // Other callers that shared the reconciliation took the last permits.

@@ -76,14 +76,14 @@ package struct LockState: KeyState {
     return .granted(grant(token, validUntil: validUntil))
   }
 
-  mutating func extend(
+  mutating func renew(
     _ token: Token, as holder: Holder, ttl: Duration, validUntil: Duration, _ context: ChangeContext
-  ) -> LockExtension {
+  ) -> LockRenewal {
     let now = context.now
     removeExpired(now: now)
     guard isOwned(by: token, podUID: holder.podUID) else { return .notHeld(ownership(now: now)) }
     owner = Owner(token: token, holder: holder, renewal: Renewal(ttl: ttl, context), earlier: owner)
-    return .extended(grant(token, validUntil: validUntil))
+    return .renewed(grant(token, validUntil: validUntil))
   }
 
   /// Replaces the witness, if the lock is this Pod's and `renewalID` is still its last renewal. So a

@@ -85,7 +85,7 @@ package struct SemaphoreState: KeyState {
 
   /// Takes a permit with `token`, and returns whether one was free. A repeated call has the same
   /// result.
-  mutating func pop(
+  mutating func acquire(
     with token: Token, length: Int, ahead: Int?, as holder: Holder, lifetime: Duration,
     _ context: ChangeContext
   ) -> Bool {
@@ -107,9 +107,9 @@ package struct SemaphoreState: KeyState {
     return true
   }
 
-  mutating func heartbeat(
+  mutating func renew(
     _ token: Token, as holder: Holder, staleAfter: Duration, _ context: ChangeContext
-  ) -> HeartbeatResult {
+  ) -> PermitRenewal {
     guard let index = index(of: token) else {
       return .lost(overLength: recordLoss(token, now: context.now))
     }

@@ -49,13 +49,13 @@ package struct StateLockStore<Storage: StateStorage<LockState>>: LockStore {
     await storage.watch(key, waiter, onWakeup: onWakeup)
   }
 
-  package func extend(
+  package func renew(
     _ key: NamespacedKey, _ grant: LockGrant.Reference, as holder: Holder, ttl: Duration,
     deadline: Duration
-  ) async throws(StoreError) -> LockExtension {
+  ) async throws(StoreError) -> LockRenewal {
     let validUntil = validUntil(ttl)
     return try await storage.update(key, deadline: deadline) {
-      $0.extend(grant.token, as: holder, ttl: ttl, validUntil: validUntil, $1)
+      $0.renew(grant.token, as: holder, ttl: ttl, validUntil: validUntil, $1)
     }
   }
 

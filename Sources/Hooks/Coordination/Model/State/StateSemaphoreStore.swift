@@ -21,14 +21,14 @@ package struct StateSemaphoreStore<Storage: StateStorage<SemaphoreState>>: Semap
     }
   }
 
-  package func pop(
+  package func acquire(
     _ key: NamespacedKey, length: Int, ahead: Int?, as holder: Holder, lifetime: Duration,
     deadline: Duration
   ) async throws(StoreError) -> Token? {
     let token = Token.uuid()
     let lifetime = min(lifetime, staleAfter)
     let isTaken = try await storage.update(key, allowsCached: false, deadline: deadline) {
-      $0.pop(with: token, length: length, ahead: ahead, as: holder, lifetime: lifetime, $1)
+      $0.acquire(with: token, length: length, ahead: ahead, as: holder, lifetime: lifetime, $1)
     } undo: { _ in
       Self.release(token, podUID: holder.podUID)
     }
@@ -63,11 +63,11 @@ package struct StateSemaphoreStore<Storage: StateStorage<SemaphoreState>>: Semap
     try await storage.read(key, deadline: deadline).waitQueue.waitingPods(now: time.now)
   }
 
-  package func heartbeat(
+  package func renew(
     _ key: NamespacedKey, token: Token, as holder: Holder, deadline: Duration
-  ) async throws(StoreError) -> HeartbeatResult {
+  ) async throws(StoreError) -> PermitRenewal {
     try await storage.update(key, deadline: deadline) {
-      $0.heartbeat(token, as: holder, staleAfter: staleAfter, $1)
+      $0.renew(token, as: holder, staleAfter: staleAfter, $1)
     }
   }
 

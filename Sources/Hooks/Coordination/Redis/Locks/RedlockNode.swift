@@ -73,7 +73,7 @@ struct RedlockNode: Sendable {
       timeout)
   }
 
-  func extend(
+  func renew(
     _ keys: RedlockKeys, record: LockRecord, fencingToken: UInt64?, ttl: Duration, timeout: Duration
   ) async throws(RedisError) -> Vote {
     vote(

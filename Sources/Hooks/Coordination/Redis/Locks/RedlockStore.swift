@@ -228,10 +228,10 @@ package final class RedlockStore: LockStore {
   /// attempt is in progress while this holder releases. It is therefore replaced only after it has
   /// been seen for longer than an attempt takes, and only if the server still has exactly that
   /// token.
-  package func extend(
+  package func renew(
     _ key: NamespacedKey, _ grant: LockGrant.Reference, as holder: Holder, ttl: Duration,
     deadline: Duration
-  ) async throws(StoreError) -> LockExtension {
+  ) async throws(StoreError) -> LockRenewal {
     let record = LockRecord(token: grant.token, holder: holder)
     let keys = keys(of: key)
     let start = time.now
@@ -240,7 +240,7 @@ package final class RedlockStore: LockStore {
     ) async -> QuorumTally {
       await vote(
         { node throws(RedisError) in
-          try await node.extend(
+          try await node.renew(
             keys, record: record, fencingToken: grant.fencingToken, ttl: ttl, timeout: timeout)
         }, until: isDecided)
     }
@@ -271,7 +271,7 @@ package final class RedlockStore: LockStore {
     await restore(
       keys, record, counter: fencingToken, ttl: ttl, on: tally.free.map { ($0, nil) } + stale,
       deadline: deadline)
-    return .extended(
+    return .renewed(
       LockGrant(token: grant.token, fencingToken: fencingToken, validUntil: validUntil))
   }
 

@@ -93,7 +93,7 @@ package final class RedisSemaphoreStore: SemaphoreStore, NoticeBoard {
     return configuration.isReclaiming && !hasJustRecovered
   }
 
-  package func pop(
+  package func acquire(
     _ key: NamespacedKey, length: Int, ahead: Int?, as holder: Holder, lifetime: Duration,
     deadline: Duration
   ) async throws(StoreError) -> Token? {
@@ -113,9 +113,9 @@ package final class RedisSemaphoreStore: SemaphoreStore, NoticeBoard {
     }
   }
 
-  package func heartbeat(
+  package func renew(
     _ key: NamespacedKey, token: Token, as holder: Holder, deadline: Duration
-  ) async throws(StoreError) -> HeartbeatResult {
+  ) async throws(StoreError) -> PermitRenewal {
     let reply =
       try await run(
         RedisSemaphoreScripts.heartbeat, key, [token.text, holder.podUID ?? "", holder.text],

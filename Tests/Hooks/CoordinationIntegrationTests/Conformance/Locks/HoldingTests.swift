@@ -30,18 +30,18 @@ extension StoreContractTests {
       let key = NamespacedKey(namespace: "team", key: "bound")
       let claim = try await store.take(key, as: .pod("a"))
       // The sidecar knows only the token and gets the fencing token from the store.
-      let bound = try await store.extend(key, claim.token, as: .pod("a", uid: "u1")).grant
+      let bound = try await store.renew(key, claim.token, as: .pod("a", uid: "u1")).grant
       #expect(bound?.token == claim.token)
       #expect(bound?.fencingToken == claim.fencingToken)
 
       // The first refusal can make a store forget what it has cached about the lock.
       for _ in 0..<2 {
-        let copy = try await store.extend(key, claim.token, as: .pod("copy", uid: "u2"))
+        let copy = try await store.renew(key, claim.token, as: .pod("copy", uid: "u2"))
         #expect(copy.owner?.record.holder == .pod("a", uid: "u1"))
       }
-      let withoutUID = try await store.extend(key, claim.token, as: .pod("nobody"))
+      let withoutUID = try await store.renew(key, claim.token, as: .pod("nobody"))
       #expect(withoutUID.owner?.record.holder == .pod("a", uid: "u1"))
-      let again = try await store.extend(key, claim.token, as: .pod("a", uid: "u1"))
+      let again = try await store.renew(key, claim.token, as: .pod("a", uid: "u1"))
       #expect(again.grant?.fencingToken == claim.fencingToken)
     }
 
@@ -50,7 +50,7 @@ extension StoreContractTests {
       let store = try store(kind)
       let key = NamespacedKey(namespace: "team", key: "bound-at-once")
       let grant = try await store.take(key, as: .pod("a", uid: "u1"))
-      #expect(try await store.extend(key, grant.token, as: .pod("b", uid: "u2")).isNotHeld)
+      #expect(try await store.renew(key, grant.token, as: .pod("b", uid: "u2")).isNotHeld)
       #expect(try await !store.release(key, token: grant.token, podUID: nil, deadline: later))
       #expect(try await store.isHeld(key, by: grant.token))
     }
@@ -60,7 +60,7 @@ extension StoreContractTests {
       let store = try store(kind)
       let key = NamespacedKey(namespace: "team", key: "extended")
       let grant = try await store.take(key, as: .pod("a", uid: "u1"), ttl: .seconds(100))
-      let next = try await store.extend(
+      let next = try await store.renew(
         key, grant.token, as: .pod("a", uid: "u1"), knowing: grant.fencingToken, ttl: .seconds(500))
       #expect(next.grant?.fencingToken == grant.fencingToken)
       #expect(try #require(next.grant).validUntil > grant.validUntil + .seconds(300))
@@ -72,11 +72,11 @@ extension StoreContractTests {
     func onlyItsTokenExtendsALock(kind: StoreKind) async throws {
       let store = try store(kind)
       let key = NamespacedKey(namespace: "team", key: "other-token")
-      let free = try await store.extend(key, .random(), as: .pod("a", uid: "u1"))
+      let free = try await store.renew(key, .random(), as: .pod("a", uid: "u1"))
       #expect(free.isNotHeld && free.owner == nil)
       // The failed extension changed nothing.
       let grant = try await store.take(key, as: .pod("a", uid: "u1"))
-      let other = try await store.extend(key, .random(), as: .pod("a", uid: "u1"))
+      let other = try await store.renew(key, .random(), as: .pod("a", uid: "u1"))
       #expect(other.owner?.record.token == grant.token)
       #expect(try await store.isHeld(key, by: grant.token))
     }
@@ -89,7 +89,7 @@ extension StoreContractTests {
       // Only this step runs under the short grant. If that ends first, the call fails or finds the
       // lock free.
       let shortened = try await eventually("the grant is shortened") {
-        try? await store.extend(key, first.token, as: .pod("a", uid: "u1"), ttl: .seconds(1))
+        try? await store.renew(key, first.token, as: .pod("a", uid: "u1"), ttl: .seconds(1))
       }
       var second: LockGrant?
       while second == nil {
@@ -105,7 +105,7 @@ extension StoreContractTests {
       // Failed attempts also increment the counters, while the servers expire the lock one by one.
       #expect(try #require(second).fencingToken > first.fencingToken)
       // The first holder can no longer do anything.
-      let late = try await store.extend(key, first.token, as: .pod("a", uid: "u1"))
+      let late = try await store.renew(key, first.token, as: .pod("a", uid: "u1"))
       #expect(late.owner?.record.holder?.pod == "b")
       // One server may still have the first token. The second holder is unaffected.
       _ = try await store.release(key, token: first.token, podUID: "u1", deadline: later)

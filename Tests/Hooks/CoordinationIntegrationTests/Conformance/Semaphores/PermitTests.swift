@@ -12,19 +12,19 @@ extension StoreContractTests {
       #expect(try await store.reconcile(key, 3).numbers == [3, 3, 0])
       var tokens: Set<Token> = []
       for taken in 1...3 {
-        tokens.insert(try #require(try await store.pop(key, 3)))
+        tokens.insert(try #require(try await store.acquire(key, 3)))
         #expect(try await store.counts(key).numbers == [3, 3 - taken, taken])
       }
       #expect(tokens.count == 3)
-      #expect(try await store.pop(key, 3) == nil)
+      #expect(try await store.acquire(key, 3) == nil)
       #expect(try await store.reconcile(key, 3).numbers == [3, 0, 3])
-      #expect(try await store.pop(key, 3) == nil)
+      #expect(try await store.acquire(key, 3) == nil)
       for (index, token) in tokens.enumerated() {
         #expect(try await store.release(key, token))
         #expect(try await !store.release(key, token))
         #expect(try await store.counts(key).numbers == [3, index + 1, 2 - index])
       }
-      let next = try #require(try await store.pop(key, 3))
+      let next = try #require(try await store.acquire(key, 3))
       #expect(!tokens.contains(next))
     }
 
@@ -32,8 +32,8 @@ extension StoreContractTests {
     func anUnreconciledSemaphoreHasNoPermits(kind: SemaphoreKind) async throws {
       let store = try store(kind)
       let key = NamespacedKey(namespace: "team", key: "never")
-      #expect(try await store.pop(key, 3) == nil)
-      #expect(try await store.heartbeat(key, .uuid(), as: .pod("a")) == .lost(overLength: .zero))
+      #expect(try await store.acquire(key, 3) == nil)
+      #expect(try await store.renew(key, .uuid(), as: .pod("a")) == .lost(overLength: .zero))
       #expect(try await !store.release(key, .uuid()))
       #expect(try await !store.release(key, .uuid(), "u1"))
       let counts = try await store.counts(key)
@@ -51,13 +51,13 @@ extension StoreContractTests {
       let store = try store(kind)
       let key = NamespacedKey(namespace: "team", key: "bound")
       let token = try await store.permit(key, of: 2)
-      #expect(try await store.heartbeat(key, token, as: .pod("a")) == .alive)
-      #expect(try await store.heartbeat(key, token, as: .pod("a", uid: "u1")) == .alive)
+      #expect(try await store.renew(key, token, as: .pod("a")) == .alive)
+      #expect(try await store.renew(key, token, as: .pod("a", uid: "u1")) == .alive)
       for holder in [Holder.pod("copy", uid: "u2"), .pod("nobody")] {
         #expect(
-          try await store.heartbeat(key, token, as: holder) == .lost(overLength: .zero))
+          try await store.renew(key, token, as: holder) == .lost(overLength: .zero))
       }
-      #expect(try await store.heartbeat(key, token, as: .pod("a", uid: "u1")) == .alive)
+      #expect(try await store.renew(key, token, as: .pod("a", uid: "u1")) == .alive)
       let permit = try await store.permit(key, token: token, deadline: later)
       #expect(permit?.holder == .pod("a", uid: "u1"))
       // Another Pod does not get the permit, and that is not counted as a loss.
@@ -69,7 +69,7 @@ extension StoreContractTests {
       let store = try store(kind)
       let key = NamespacedKey(namespace: "team", key: "bound-at-once")
       let token = try await store.permit(key, of: 2, as: .pod("a", uid: "u1"))
-      #expect(try await store.heartbeat(key, token, as: .pod("b", uid: "u2")).isLost)
+      #expect(try await store.renew(key, token, as: .pod("b", uid: "u2")).isLost)
       #expect(try await !store.release(key, token))
       #expect(try await store.isInFlight(key, token))
     }

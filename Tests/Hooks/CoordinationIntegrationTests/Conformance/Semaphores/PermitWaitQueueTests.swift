@@ -18,17 +18,17 @@ extension StoreContractTests {
       #expect(try await store.waiters(key, deadline: later).map(\.pod) == ["a1", "b1"])
 
       #expect(try await store.release(key, tokens[0], "x"))
-      #expect(try await store.pop(key, 2) == nil)
-      #expect(try await store.pop(key, 2, ahead: 1, as: .pod("b1", uid: "b1")) == nil)
-      #expect(try await store.pop(key, 2, ahead: 0, as: .pod("a1", uid: "a1")) != nil)
+      #expect(try await store.acquire(key, 2) == nil)
+      #expect(try await store.acquire(key, 2, ahead: 1, as: .pod("b1", uid: "b1")) == nil)
+      #expect(try await store.acquire(key, 2, ahead: 0, as: .pod("a1", uid: "a1")) != nil)
       try await store.leaveWaitQueue(key, first, deadline: later)
       _ = try await store.join(key, "b1", expecting: 0)
 
       // Free permits beyond the number of waiters are available to other callers.
       _ = try await store.reconcile(key, 4)
-      #expect(try await store.pop(key, 4) != nil)
-      #expect(try await store.pop(key, 4) == nil)
-      #expect(try await store.pop(key, 4, ahead: 0) != nil)
+      #expect(try await store.acquire(key, 4) != nil)
+      #expect(try await store.acquire(key, 4) == nil)
+      #expect(try await store.acquire(key, 4, ahead: 0) != nil)
     }
 
     @Test(arguments: SemaphoreKind.allCases)

@@ -16,7 +16,7 @@ extension StoreContractTests {
         tokens.append(try await store.permit(key, of: 9, as: .pod("p\(pod)", uid: "p\(pod)")))
         try await subject.advanceTime(store.staleAfter * 0.1, key)
       }
-      _ = try await store.heartbeat(key, tokens[1], as: .pod("p1", uid: "p1"))
+      _ = try await store.renew(key, tokens[1], as: .pod("p1", uid: "p1"))
       let permits = try await store.permits(key)
       #expect(permits.map(\.token) == [tokens[0], tokens[2], tokens[3], tokens[1]])
       #expect(permits.map { $0.holder?.pod } == ["p0", "p2", "p3", "p1"])
@@ -44,7 +44,7 @@ extension StoreContractTests {
           group.addTask {
             var tokens: [Token?] = []
             for pod in stride(from: client, to: count, by: clients) {
-              tokens.append(try await store.pop(key, count, as: .pod("p\(pod)")))
+              tokens.append(try await store.acquire(key, count, as: .pod("p\(pod)")))
             }
             return tokens
           }

@@ -50,8 +50,8 @@ extension StoreContractTests {
           let holder = Holder.pod("p", uid: Bool.random(using: &random) ? uid : nil)
           let lifetime = store.staleAfter * [0.5, 1, 2][Int.random(in: 0..<3, using: &random)]
           let tokens = (
-            try await store.pop(key, length, as: holder, lifetime: lifetime),
-            try await model.pop(key, length, as: holder, lifetime: lifetime)
+            try await store.acquire(key, length, as: holder, lifetime: lifetime),
+            try await model.acquire(key, length, as: holder, lifetime: lifetime)
           )
           #expect((tokens.0 == nil) == (tokens.1 == nil), "step \(step)")
           if let actual = tokens.0, let memory = tokens.1 { known.append((actual, memory, uid)) }
@@ -60,8 +60,8 @@ extension StoreContractTests {
           let uid = [known[index].uid, known[index].uid, "other"].randomElement(using: &random)
           let holder = Holder.pod("p", uid: uid)
           let results = (
-            try await store.heartbeat(key, known[index].actual, as: holder),
-            try await model.heartbeat(key, known[index].memory, as: holder)
+            try await store.renew(key, known[index].actual, as: holder),
+            try await model.renew(key, known[index].memory, as: holder)
           )
           #expect(results.0.isLost == results.1.isLost, "step \(step)")
           expect(results.0.overLength ?? .zero, like: results.1.overLength ?? .zero, step)
@@ -120,13 +120,15 @@ extension StoreContractTests {
               switch Int.random(in: 0..<10, using: &random) {
               case 0..<3:
                 let claim = Bool.random(using: &random) ? holder : .pod("p\(client)")
-                if let token = try await store.pop(key, length, as: claim) { tokens.insert(token) }
+                if let token = try await store.acquire(key, length, as: claim) {
+                  tokens.insert(token)
+                }
               case 3..<5:
                 let counts = try await store.reconcile(key, length)
                 #expect(counts.free + counts.inFlight == length)
               case 5..<7:
                 guard let token = tokens.randomElement(using: &random) else { continue }
-                if try await store.heartbeat(key, token, as: holder).isLost { tokens.remove(token) }
+                if try await store.renew(key, token, as: holder).isLost { tokens.remove(token) }
               case 7..<9:
                 guard let token = tokens.randomElement(using: &random) else { continue }
                 tokens.remove(token)

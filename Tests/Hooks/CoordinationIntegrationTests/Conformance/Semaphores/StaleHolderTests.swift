@@ -21,7 +21,7 @@ extension StoreContractTests {
       #expect(before.numbers == [2, 0, 2])
       #expect(before.stale == 1)
       #expect(before.oldest?.token == token)
-      #expect(try await store.pop(key, 2) == nil)
+      #expect(try await store.acquire(key, 2) == nil)
 
       let reconciled = try await store.reconcile(key, 2)
       #expect(reconciled.numbers == [2, 1, 1])
@@ -39,12 +39,12 @@ extension StoreContractTests {
       let token = try await store.permit(key, of: 1, as: holder)
       for _ in 0..<3 {
         try await subject.advanceTime(store.staleAfter * 0.7, key)
-        #expect(try await store.heartbeat(key, token, as: holder) == .alive)
+        #expect(try await store.renew(key, token, as: holder) == .alive)
         #expect(try await store.reconcile(key, 1).reclaimed == 0)
       }
       try await subject.advanceTime(store.staleAfter * 1.5, key)
       #expect(try await store.counts(key).stale == 1)
-      #expect(try await store.heartbeat(key, token, as: holder) == .alive)
+      #expect(try await store.renew(key, token, as: holder) == .alive)
       #expect(try await store.reconcile(key, 1).numbers == [1, 0, 1])
     }
 
@@ -54,18 +54,18 @@ extension StoreContractTests {
       let store = subject.store
       let key = NamespacedKey(namespace: "team", key: "claim")
       _ = try await store.reconcile(key, 2)
-      let claim = try await store.pop(key, 2, lifetime: store.staleAfter * 0.5)
-      let bound = try await store.pop(key, 2, lifetime: store.staleAfter * 0.5)
+      let claim = try await store.acquire(key, 2, lifetime: store.staleAfter * 0.5)
+      let bound = try await store.acquire(key, 2, lifetime: store.staleAfter * 0.5)
       let token = try #require(bound)
-      #expect(try await store.heartbeat(key, token, as: holder) == .alive)
+      #expect(try await store.renew(key, token, as: holder) == .alive)
       try await subject.advanceTime(store.staleAfter * 0.3, key)
       #expect(try await store.reconcile(key, 2).reclaimed == 0)
       try await subject.advanceTime(store.staleAfter * 0.3, key)
       #expect(try await store.reconcile(key, 2).numbers == [2, 1, 1])
-      #expect(try await store.heartbeat(key, try #require(claim), as: .pod("a")).isLost)
-      #expect(try await store.heartbeat(key, token, as: holder) == .alive)
+      #expect(try await store.renew(key, try #require(claim), as: .pod("a")).isLost)
+      #expect(try await store.renew(key, token, as: holder) == .alive)
       // The lifetime is capped at `staleAfter`.
-      _ = try await store.pop(key, 2, lifetime: store.staleAfter * 9)
+      _ = try await store.acquire(key, 2, lifetime: store.staleAfter * 9)
       try await subject.advanceTime(store.staleAfter * 1.1, key)
       #expect(try await store.reconcile(key, 2).numbers == [2, 2, 0])
     }
@@ -77,11 +77,11 @@ extension StoreContractTests {
       let key = NamespacedKey(namespace: "team", key: "outlives")
       _ = try await store.reconcile(key, 1)
       let token = try #require(
-        try await store.pop(key, 1, as: holder, lifetime: store.staleAfter * 0.2))
-      #expect(try await store.heartbeat(key, token, as: holder) == .alive)
+        try await store.acquire(key, 1, as: holder, lifetime: store.staleAfter * 0.2))
+      #expect(try await store.renew(key, token, as: holder) == .alive)
       try await subject.advanceTime(store.staleAfter * 0.5, key)
       #expect(try await store.reconcile(key, 1).numbers == [1, 0, 1])
-      #expect(try await store.heartbeat(key, token, as: holder) == .alive)
+      #expect(try await store.renew(key, token, as: holder) == .alive)
     }
 
     @Test(arguments: SemaphoreKind.allCases)
@@ -95,19 +95,19 @@ extension StoreContractTests {
       try await subject.advanceTime(store.staleAfter * 1.1, key)
       let retaken = try await store.permit(key, of: 1, as: next)
       try await subject.advanceTime(store.staleAfter * 0.5, key)
-      let overLength = try #require(try await store.heartbeat(key, token, as: holder).overLength)
+      let overLength = try #require(try await store.renew(key, token, as: holder).overLength)
       #expect(overLength >= store.staleAfter * 0.5 && overLength < store.staleAfter)
       let counts = try await store.counts(key)
       #expect(counts.numbers == [1, 0, 1])
       #expect(counts.lost == 1)
       #expect(counts.overLength >= overLength - .milliseconds(1) && counts.overLength <= overLength)
       for _ in 0..<2 {
-        #expect(try await store.heartbeat(key, token, as: holder) == .lost(overLength: .zero))
+        #expect(try await store.renew(key, token, as: holder) == .lost(overLength: .zero))
         #expect(try await !store.release(key, token, "u1"))
       }
       #expect(try await store.counts(key).lost == 1)
       #expect(try await store.counts(key).overLength == counts.overLength)
-      #expect(try await store.heartbeat(key, retaken, as: next) == .alive)
+      #expect(try await store.renew(key, retaken, as: next) == .alive)
     }
 
     @Test(arguments: SemaphoreKind.allCases)
@@ -121,12 +121,12 @@ extension StoreContractTests {
       _ = try await store.reconcile(key, 3)
       let second = try await store.permit(key, of: 3, as: next)
       try await subject.advanceTime(store.staleAfter * 0.5, key)
-      #expect(try await store.heartbeat(key, first, as: holder) == .lost(overLength: .zero))
+      #expect(try await store.renew(key, first, as: holder) == .lost(overLength: .zero))
       #expect(try await store.counts(key).lost == 1)
       #expect(try await store.counts(key).overLength == .zero)
       #expect(try await store.isInFlight(key, second))
       // The holder can acquire a new permit.
-      #expect(try await store.pop(key, 3, as: holder) != nil)
+      #expect(try await store.acquire(key, 3, as: holder) != nil)
     }
 
     @Test(arguments: SemaphoreKind.allCases)
@@ -140,18 +140,18 @@ extension StoreContractTests {
         try await subject.advanceTime(store.staleAfter * 0.4, key)
       }
       #expect(try await store.reconcile(key, 3).reclaimed == 1)
-      #expect(try await store.heartbeat(key, tokens[2], as: .pod("p2", uid: "p2")) == .alive)
+      #expect(try await store.renew(key, tokens[2], as: .pod("p2", uid: "p2")) == .alive)
       try await subject.advanceTime(store.staleAfter * 0.4, key)
       #expect(try await store.reconcile(key, 3).reclaimed == 2)
       // With one live and one new holder, only one of the two reclaimed slots is retaken.
-      #expect(try await store.pop(key, 3, as: next) != nil)
+      #expect(try await store.acquire(key, 3, as: next) != nil)
       try await subject.advanceTime(store.staleAfter * 0.1, key)
-      let overLength = try await store.heartbeat(key, tokens[0], as: .pod("p0", uid: "p0"))
+      let overLength = try await store.renew(key, tokens[0], as: .pod("p0", uid: "p0"))
         .overLength
       #expect(try #require(overLength) >= store.staleAfter * 0.1)
-      let other = try await store.heartbeat(key, tokens[1], as: .pod("p1", uid: "p1"))
+      let other = try await store.renew(key, tokens[1], as: .pod("p1", uid: "p1"))
       #expect(other == .lost(overLength: .zero))
-      #expect(try await store.heartbeat(key, tokens[2], as: .pod("p2", uid: "p2")) == .alive)
+      #expect(try await store.renew(key, tokens[2], as: .pod("p2", uid: "p2")) == .alive)
     }
 
     @Test(arguments: SemaphoreKind.allCases)

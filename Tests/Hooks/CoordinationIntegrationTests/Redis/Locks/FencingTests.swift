@@ -27,7 +27,7 @@ import Testing
         #expect(counters.count(where: { $0 >= Int64(grant.fencingToken) }) >= 2, "\(counters)")
         last = grant.fencingToken
         if Bool.random(using: &random) {
-          let next = try await store.extend(key, grant.token, as: .pod("a", uid: "u1"))
+          let next = try await store.renew(key, grant.token, as: .pod("a", uid: "u1"))
           let found = try #require(next.grant?.fencingToken)
           #expect(found >= last)
           last = found
@@ -46,7 +46,7 @@ import Testing
       let grant = try await cluster.store.take(key, as: .pod("a", uid: "u1"))
       try await cluster.replicate(grant, key)
       try await cluster.direct[2].command("SET", "_fence/\(key)", "1")
-      let next = try await cluster.store.extend(
+      let next = try await cluster.store.renew(
         key, grant.token, as: .pod("a", uid: "u1"), knowing: grant.fencingToken)
       #expect(next.grant?.fencingToken == grant.fencingToken)
       let token = Int64(grant.fencingToken)
@@ -61,10 +61,10 @@ import Testing
       let counter = UInt64(try await cluster.counters(of: key)[2])
       #expect(counter > token)
       // A holder that knows its fencing token keeps it. Otherwise it gets the greatest counter.
-      let kept = try await cluster.store.extend(
+      let kept = try await cluster.store.renew(
         key, late.token, as: .pod("a", uid: "u1"), knowing: token)
       #expect(kept.grant?.fencingToken == token)
-      let found = try await cluster.store.extend(key, late.token, as: .pod("a", uid: "u1"))
+      let found = try await cluster.store.renew(key, late.token, as: .pod("a", uid: "u1"))
       #expect(found.grant?.fencingToken == counter)
       _ = try await cluster.store.release(
         key, token: late.token, podUID: "u1", deadline: later)
@@ -96,17 +96,17 @@ import Testing
         let grant = try await cluster.store.take(key, as: .pod("a", uid: "u1"))
         #expect(grant.fencingToken > last)
         last = grant.fencingToken
-        @Sendable func extend() async throws -> LockGrant? {
-          try await cluster.store.extend(
+        @Sendable func renew() async throws -> LockGrant? {
+          try await cluster.store.renew(
             key, grant.token, as: .pod("a", uid: "u1"), knowing: grant.fencingToken
           ).grant
         }
         try await cluster.replicate(grant, key)
-        #expect(try await extend() != nil)
+        #expect(try await renew() != nil)
         try await cluster.servers[round % 3].restart(empty: true)
         #expect(try await cluster.direct[round % 3].exists(key) == false)
         try await waitUntil("the lock is back on every server") {
-          #expect(try await extend()?.fencingToken == grant.fencingToken)
+          #expect(try await renew()?.fencingToken == grant.fencingToken)
           return try await cluster.values(of: key).allSatisfy { $0 != nil }
         }
         #expect(try await cluster.counters(of: key).allSatisfy { $0 == Int64(last) })

@@ -42,8 +42,8 @@ import Testing
     let taken = try await store.acquire(key, as: .pod("a"), ttl: .seconds(9), deadline: later)
     #expect(taken.owner?.record == LockRecord(token: Token("bare-token"), holder: nil))
     #expect(taken.owner?.timeLeft == nil)
-    #expect(try await store.extend(key, Token("bare"), as: .pod("a")).isNotHeld)
-    let bound = try await store.extend(key, Token("bare-token"), as: .pod("a", uid: "u1"))
+    #expect(try await store.renew(key, Token("bare"), as: .pod("a")).isNotHeld)
+    let bound = try await store.renew(key, Token("bare-token"), as: .pod("a", uid: "u1"))
     #expect(bound.grant?.fencingToken == 0)
     #expect(
       try await store.release(
@@ -60,7 +60,7 @@ import Testing
       try await cluster.store.acquire(key, as: .pod("a"), ttl: .seconds(9), deadline: later)
         .owner != nil)
     #expect(try await !cluster.store.isFree(key))
-    #expect(try await cluster.store.extend(key, .random(), as: .pod("a", uid: "u1")).isNotHeld)
+    #expect(try await cluster.store.renew(key, .random(), as: .pod("a", uid: "u1")).isNotHeld)
     let token = Token("%S+")
     if value != token.text {
       #expect(try await !cluster.store.release(key, token: token, podUID: nil, deadline: later))
@@ -85,7 +85,7 @@ import Testing
     let grant = try await cluster.store.take(key, as: .pod("a", uid: "u1"))
     try await cluster.direct[0].command("SET", "_fence/\(key)", "nonsense")
     #expect(try await cluster.store.isHeld(key, by: grant.token))
-    let next = try await cluster.store.extend(
+    let next = try await cluster.store.renew(
       key, grant.token, as: .pod("a", uid: "u1"), knowing: grant.fencingToken)
     #expect(next.grant?.fencingToken == grant.fencingToken)
     #expect(try await cluster.counters(of: key) == [Int64(grant.fencingToken)])

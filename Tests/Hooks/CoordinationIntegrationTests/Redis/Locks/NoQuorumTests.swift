@@ -41,7 +41,7 @@ import Testing
         },
         Call(key: held) {
           // A renewal waits for paused servers until its deadline.
-          _ = try await store.extend(
+          _ = try await store.renew(
             held, .init(token: grant.token), as: holder, ttl: ttl, deadline: time.now + .seconds(8))
         },
         Call(key: held) { _ = try await store.inspect(held, deadline: deadline) },
@@ -79,7 +79,7 @@ import Testing
       let grant = try await cluster.store.take(key, as: holder)
       try await cluster.replicate(grant, key)
       for redis in cluster.direct { try await redis.command("CLIENT", "PAUSE", "1000", "ALL") }
-      let next = try await cluster.stores[1].extend(
+      let next = try await cluster.stores[1].renew(
         key, grant.token, as: holder, knowing: grant.fencingToken)
       #expect(next.grant?.fencingToken == grant.fencingToken)
     }

@@ -47,9 +47,9 @@ import Testing
       let grant = try await cluster.store.take(key, as: holder)
       try await cluster.replicate(grant, key)
       try await cluster.with(fault, at: node) {
-        async let found = store.extend(key, grant.token, as: holder)
-        async let kept = store.extend(key, grant.token, as: holder, knowing: grant.fencingToken)
-        async let copy = store.extend(key, grant.token, as: .pod("a", uid: "u2"))
+        async let found = store.renew(key, grant.token, as: holder)
+        async let kept = store.renew(key, grant.token, as: holder, knowing: grant.fencingToken)
+        async let copy = store.renew(key, grant.token, as: .pod("a", uid: "u2"))
         async let inspected = store.inspect(key, deadline: later)
         async let listed = store.keys(deadline: later)
         for next in try await [found, kept] {
@@ -86,7 +86,7 @@ import Testing
         try await waitUntil("the empty server is free again") {
           try await cluster.values(of: key)[node] == nil
         }
-        let next = try await cluster.store.extend(
+        let next = try await cluster.store.renew(
           key, grant.token, as: holder, knowing: grant.fencingToken)
         #expect(next.grant?.fencingToken == grant.fencingToken)
         let text = LockRecord(token: grant.token, holder: holder).text
@@ -103,7 +103,7 @@ import Testing
       let grant = try await cluster.store.take(key, as: .pod("a", uid: "u1"))
       try await cluster.replicate(grant, key)
       for redis in cluster.direct[..<2] { try await redis.command("DEL", key.description) }
-      let next = try await cluster.store.extend(
+      let next = try await cluster.store.renew(
         key, grant.token, as: .pod("a", uid: "u1"), knowing: grant.fencingToken)
       #expect(next.isNotHeld && next.owner == nil)
       let values = try await cluster.values(of: key)

@@ -35,7 +35,7 @@ import Testing
       }
       // Without a quorum the lock is reported as free and cannot be extended.
       #expect(try await cluster.store.isFree(key))
-      #expect(try await cluster.store.extend(key, .random(), as: .pod("a", uid: "u")).isNotHeld)
+      #expect(try await cluster.store.renew(key, .random(), as: .pod("a", uid: "u")).isNotHeld)
     }
   }
 
@@ -59,7 +59,7 @@ import Testing
     try await withCluster(3) { cluster in
       try await cluster.direct[1].command("SET", key.description, "stray")
       let grant = try await cluster.store.take(key, as: .pod("a", uid: "u1"))
-      let next = try await cluster.store.extend(
+      let next = try await cluster.store.renew(
         key, grant.token, as: .pod("a", uid: "u1"), knowing: grant.fencingToken)
       #expect(next.grant?.fencingToken == grant.fencingToken)
       // The other token is not replaced.

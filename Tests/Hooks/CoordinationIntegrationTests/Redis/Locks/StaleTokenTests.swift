@@ -12,8 +12,8 @@ import Testing
   private let key = NamespacedKey(namespace: "team", key: "stale")
   private let clock = ManualTime(.running)
 
-  private func extend(_ cluster: Cluster, _ grant: LockGrant) async throws -> LockGrant? {
-    try await cluster.store.extend(
+  private func renew(_ cluster: Cluster, _ grant: LockGrant) async throws -> LockGrant? {
+    try await cluster.store.renew(
       key, .init(token: grant.token, fencingToken: grant.fencingToken),
       as: .pod("b", uid: "u2"), ttl: .seconds(300), deadline: clock.now + .seconds(60)
     ).grant
@@ -46,16 +46,16 @@ import Testing
         let grant = try await take(cluster)
         #expect(grant.fencingToken > first.fencingToken)
         // It might be the vote of an attempt that is still being counted.
-        #expect(try await extend(cluster, grant) != nil)
+        #expect(try await renew(cluster, grant) != nil)
         #expect(try await cluster.values(of: key)[2]?.hasPrefix(first.token.text) == true)
         advancePastAttempts()
-        #expect(try await extend(cluster, grant) != nil)
+        #expect(try await renew(cluster, grant) != nil)
         let text = LockRecord(token: grant.token, holder: .pod("b", uid: "u2")).text
         #expect(try await cluster.values(of: key) == [text, text, text])
         #expect(try await cluster.counters(of: key)[2] >= Int64(grant.fencingToken))
 
         try await servers[1].kill()
-        #expect(try await extend(cluster, grant)?.fencingToken == grant.fencingToken)
+        #expect(try await renew(cluster, grant)?.fencingToken == grant.fencingToken)
         let other = try await cluster.store.acquire(
           key, as: .pod("c"), ttl: .seconds(90), deadline: clock.now + .seconds(60))
         #expect(other.owner?.record.token == grant.token)
@@ -69,16 +69,16 @@ import Testing
         let redis = cluster.direct[2]
         try await redis.command("SET", key.description, "old")
         let grant = try await take(cluster)
-        #expect(try await extend(cluster, grant) != nil)
+        #expect(try await renew(cluster, grant) != nil)
         advancePastAttempts()
         for fresh in ["fresh", "fresher"] {
           try await redis.command("SET", key.description, fresh)
-          #expect(try await extend(cluster, grant) != nil)
+          #expect(try await renew(cluster, grant) != nil)
           #expect(try await redis.command("GET", key.description).string == fresh)
         }
         // A token that disappears and returns starts with a new age.
         try await redis.command("SET", key.description, "old")
-        #expect(try await extend(cluster, grant) != nil)
+        #expect(try await renew(cluster, grant) != nil)
         #expect(try await redis.command("GET", key.description).string == "old")
       }
     }

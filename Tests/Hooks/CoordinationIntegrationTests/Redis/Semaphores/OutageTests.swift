@@ -44,7 +44,7 @@ import Testing
       let key = key
       let counts = try await eventually("the store responds") { try? await store.reconcile(key, 1) }
       #expect(counts.numbers == [1, 0, 1])
-      #expect(try await store.heartbeat(key, token, as: .pod("a", uid: "a")) == .alive)
+      #expect(try await store.renew(key, token, as: .pod("a", uid: "a")) == .alive)
     }
   }
 
@@ -64,7 +64,7 @@ import Testing
       try await Task.sleep(for: configuration.staleAfter)
       queue.server.resume()
       try await waitUntil("the late command has run") { try await store.counts(key).length == 2 }
-      #expect(try await store.heartbeat(key, token, as: .pod("a", uid: "a")) == .alive)
+      #expect(try await store.renew(key, token, as: .pod("a", uid: "a")) == .alive)
     }
   }
 
@@ -77,9 +77,9 @@ import Testing
       try await makeStale(silent, queue)
       try await queue.direct.command("CONFIG", "SET", "maxmemory", "1")
       for _ in 0..<3 {
-        #expect(try await store.heartbeat(key, token, as: .pod("a", uid: "a")) == .alive)
+        #expect(try await store.renew(key, token, as: .pod("a", uid: "a")) == .alive)
         await #expect(throws: StoreError.self) { try await store.reconcile(key, 3) }
-        await #expect(throws: StoreError.self) { try await store.pop(key, 3) }
+        await #expect(throws: StoreError.self) { try await store.acquire(key, 3) }
       }
       #expect(try await store.counts(key).numbers == [3, 1, 2])
       #expect(try await store.counts(key).reclaimed == 0)

@@ -38,7 +38,7 @@ import Testing
           #expect(try await store.reconcile(key, 20).reclaimed == 1)
           held[token] = nil
           try await queue.restart()
-          #expect(try await store.heartbeat(key, token, as: holder).isLost)
+          #expect(try await store.renew(key, token, as: holder).isLost)
         } else {
           try await queue.restart()
         }
@@ -46,7 +46,7 @@ import Testing
         #expect(counts.numbers == [20, 20 - held.count, held.count])
         #expect(Set(try await store.permits(key).map(\.token)) == Set(held.keys))
         for (token, holder) in held {
-          #expect(try await store.heartbeat(key, token, as: holder) == .alive)
+          #expect(try await store.renew(key, token, as: holder) == .alive)
         }
       }
       #expect(try await store.counts(key).lost == 1)
@@ -62,7 +62,7 @@ import Testing
       }
       // Otherwise the late pops would end in NOSCRIPT, and take nothing.
       try await waitUntil("the server knows the script") {
-        guard let token = try? await store.pop(key, 5) else { return false }
+        guard let token = try? await store.acquire(key, 5) else { return false }
         store.releaseInBackground(key, token: token, podUID: nil)
         return true
       }
@@ -71,7 +71,7 @@ import Testing
       let errors = try await withThrowingTaskGroup(of: StoreError.self) { group in
         for pod in 0..<5 {
           group.addTask {
-            try await storeError { try await store.pop(key, 5, as: .pod("p\(pod)", uid: "u")) }
+            try await storeError { try await store.acquire(key, 5, as: .pod("p\(pod)", uid: "u")) }
           }
         }
         return try await group.reduce(into: []) { $0.append($1) }
@@ -89,7 +89,7 @@ import Testing
       _ = try await store.reconcile(key, 200)
       for yields in stride(from: 0, to: 450, by: Soak.size(15, soaking: 3)) {
         let key = key
-        let attempt = Task { try await store.pop(key, 200) }
+        let attempt = Task { try await store.acquire(key, 200) }
         for _ in 0..<yields { await Task.yield() }
         attempt.cancel()
         switch await attempt.result {
@@ -128,7 +128,7 @@ import Testing
         group.addTask { try await services.run() }
         _ = try await store.reconcile(key, length)
         for _ in 0..<length {
-          let token = try #require(try await store.pop(key, length))
+          let token = try #require(try await store.acquire(key, length))
           store.releaseInBackground(key, token: token, podUID: nil)
         }
         await services.triggerGracefulShutdown()

@@ -30,7 +30,7 @@ import Testing
     #expect(try await queue.direct.command("EXISTS", "heartbeat/team/layout").integer == 0)
 
     let before = try await queue.serverTime()
-    let token = try #require(try await queue.store.pop(key, 2500, as: holder))
+    let token = try #require(try await queue.store.acquire(key, 2500, as: holder))
     let after = try await queue.serverTime()
     // The first placeholder is consumed and is not used as the token.
     #expect(try await queue.placeholders(key) == Array(free.dropFirst()))
@@ -98,9 +98,9 @@ import Testing
     #expect(try await queue.direct.command("EXISTS", "holder/\(key)").integer == 0)
     let ttl = try await ttl(queue, "reclaimed/\(key)")
     #expect((Self.day - 3_600_000...Self.day).contains(ttl))
-    _ = try await queue.store.pop(key, 1)
+    _ = try await queue.store.acquire(key, 1)
     #expect(try #require(try await score(token)) >= before)
-    _ = try await queue.store.heartbeat(key, token, as: .pod("a", uid: "u1"))
+    _ = try await queue.store.renew(key, token, as: .pod("a", uid: "u1"))
     #expect(try await queue.direct.command("EXISTS", "reclaimed/\(key)").integer == 0)
     let about = try await queue.strings("HMGET", "semaphore/\(key)", "reclaimed", "lost")
     #expect(about == ["1", "1"])
@@ -116,7 +116,7 @@ import Testing
     try await queue.age(key, by: .seconds(24 * 3600))
     let count = Soak.size(1100, soaking: 2200)
     let tokens = try await withThrowingTaskGroup(of: Token?.self) { group in
-      for _ in 0..<count { group.addTask { try await store.pop(key, 3000) } }
+      for _ in 0..<count { group.addTask { try await store.acquire(key, 3000) } }
       return try await group.reduce(into: []) { $0.append($1) }
     }
     try await queue.age(key, by: .seconds(121))
@@ -126,7 +126,7 @@ import Testing
       try await queue.direct.command("ZSCORE", "reclaimed/\(key)", old.text).isNull)
     var lost = 0
     for token in tokens.prefix(50) {
-      #expect(try await store.heartbeat(key, try #require(token), as: .pod("a")).isLost)
+      #expect(try await store.renew(key, try #require(token), as: .pod("a")).isLost)
       lost += 1
     }
     #expect(try await store.counts(key).lost <= lost)
@@ -152,11 +152,11 @@ import Testing
         _ = try await queue.store.permits(key)
         _ = try await queue.store.permit(key, token: token, deadline: later)
         _ = try await queue.store.release(key, token, "u2")
-        _ = try await queue.store.heartbeat(key, token, as: .pod("b", uid: "u2"))
-        _ = try await queue.store.pop(key, 1)
+        _ = try await queue.store.renew(key, token, as: .pod("b", uid: "u2"))
+        _ = try await queue.store.acquire(key, 1)
       }
       #expect(try await changes() == before)
-      _ = try await queue.store.heartbeat(key, token, as: .pod("a", uid: "u1"))
+      _ = try await queue.store.renew(key, token, as: .pod("a", uid: "u1"))
       #expect(try await changes() != before)
     }
   }
@@ -187,7 +187,7 @@ import Testing
     try await queue.direct.command("SET", "\(name)/\(key)", "x")
     for error in [
       try await storeError { try await queue.store.reconcile(key, 3) },
-      try await storeError { try await queue.store.pop(key, 3) },
+      try await storeError { try await queue.store.acquire(key, 3) },
       try await storeError { try await queue.store.counts(key) },
     ] {
       #expect(error.kind == .noQuorum && error.memberCount == 1)
@@ -218,9 +218,9 @@ import Testing
         try await flush()
         _ = try await queue.store.reconcile(key, 2)
         try await flush()
-        let token = try #require(try await queue.store.pop(key, 2))
+        let token = try #require(try await queue.store.acquire(key, 2))
         try await flush()
-        #expect(try await queue.store.heartbeat(key, token, as: .pod("a")) == .alive)
+        #expect(try await queue.store.renew(key, token, as: .pod("a")) == .alive)
         try await flush()
         #expect(try await queue.store.counts(key).numbers == [2, 1, 1])
         try await flush()

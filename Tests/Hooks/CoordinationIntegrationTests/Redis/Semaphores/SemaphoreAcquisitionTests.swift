@@ -110,7 +110,7 @@ import Testing
       // The requested lifetime applies until the first heartbeat.
       try await queue.age(key, by: .seconds(61))
       #expect(try await replicas[0].take(key, 1, as: .pod("b", uid: "u2")).token != nil)
-      #expect(try await queue.store.heartbeat(key, first, as: .pod("a", uid: "u1")).isLost)
+      #expect(try await queue.store.renew(key, first, as: .pod("a", uid: "u1")).isLost)
     }
   }
 

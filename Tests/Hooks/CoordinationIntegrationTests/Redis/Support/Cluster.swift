@@ -124,7 +124,7 @@ extension Cluster {
   ) async throws {
     let store = store
     try await waitUntil("every server has \(key)") {
-      let next = try await store.extend(
+      let next = try await store.renew(
         key, grant.token, as: holder, knowing: grant.fencingToken)
       let values = try await self.values(of: key)
       return next.grant != nil

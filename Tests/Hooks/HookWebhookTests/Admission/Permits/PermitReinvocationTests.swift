@@ -12,7 +12,7 @@ import Testing
 @Suite struct PermitReinvocationTests {
   private func bind(_ admitted: Admitted, in webhookFixture: PermitAdmissionFixture) async throws {
     let holder = Holder(pod: "app-0", podUID: "uid-0", node: "node-1", since: 1)
-    let result = try await webhookFixture.queue.memory.heartbeat(
+    let result = try await webhookFixture.queue.memory.renew(
       Example.key, token: admitted.token, as: holder, deadline: .zero)
     try #require(result == .alive)
   }

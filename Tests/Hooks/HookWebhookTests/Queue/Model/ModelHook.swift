@@ -130,7 +130,7 @@ final class ModelHook {
       pod[self].arrival = position.arrival
       guard limit - counts.inFlight > position.ahead else { return }
       _ = try await permits.reconcile(key, length: limit, deadline: .zero)
-      pod[self].token = try await permits.pop(
+      pod[self].token = try await permits.acquire(
         key, length: limit, ahead: position.ahead, as: holder, lifetime: permits.staleAfter,
         deadline: .zero)
     }

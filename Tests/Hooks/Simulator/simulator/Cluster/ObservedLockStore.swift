@@ -8,11 +8,11 @@ struct ObservedLockStore: LockHolderStore {
 
   var hasReliableWatch: Bool { base.hasReliableWatch }
 
-  func extend(
+  func renew(
     _ key: NamespacedKey, _ grant: LockGrant.Reference, as holder: Holder, ttl: Duration,
     deadline: Duration
-  ) async throws(StoreError) -> LockExtension {
-    let result = try await base.extend(key, grant, as: holder, ttl: ttl, deadline: deadline)
+  ) async throws(StoreError) -> LockRenewal {
+    let result = try await base.renew(key, grant, as: holder, ttl: ttl, deadline: deadline)
     if case .notHeld = result { onLoss(grant.token) }
     return result
   }

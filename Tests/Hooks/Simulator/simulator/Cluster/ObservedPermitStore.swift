@@ -17,22 +17,22 @@ struct ObservedPermitStore: PermitHolderStore {
   var staleAfter: Duration { base.staleAfter }
   var hasReliableWatch: Bool { base.hasReliableWatch }
 
-  func pop(
+  func acquire(
     _ key: NamespacedKey, length: Int, ahead: Int?, as holder: Holder, lifetime: Duration,
     deadline: Duration
   ) async throws(StoreError) -> Token? {
     let start = scheduler.now
-    let token = try await base.pop(
+    let token = try await base.acquire(
       key, length: length, ahead: ahead, as: holder, lifetime: lifetime, deadline: deadline)
     if let token { report(.confirmed(token, sentAt: start)) }
     return token
   }
 
-  func heartbeat(
+  func renew(
     _ key: NamespacedKey, token: Token, as holder: Holder, deadline: Duration
-  ) async throws(StoreError) -> HeartbeatResult {
+  ) async throws(StoreError) -> PermitRenewal {
     let start = scheduler.now
-    let result = try await base.heartbeat(key, token: token, as: holder, deadline: deadline)
+    let result = try await base.renew(key, token: token, as: holder, deadline: deadline)
     report(result == .alive ? .confirmed(token, sentAt: start) : .lost(token))
     return result
   }

@@ -1,5 +1,5 @@
 /// The result of a heartbeat.
-package enum HeartbeatResult: Sendable, Hashable {
+package enum PermitRenewal: Sendable, Hashable {
   /// The caller holds the permit for `PermitHolderStore/staleAfter`, counted from before the call.
   case alive
   /// The permit was reclaimed or was never the caller's. The token will never be valid again.
