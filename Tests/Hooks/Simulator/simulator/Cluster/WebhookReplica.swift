@@ -69,7 +69,8 @@ struct WebhookReplica: Sendable {
     if let leases = store.directAccess {
       let settings = Webhooks.tokenSettings(scenario)
       let tokens = SidecarTokens(
-        settings, client: client, leases: leases, time: process, logger: logger)
+        settings, client: client, leases: leases, cachedSidecar: { control.cache.sidecar(of: $0) },
+        time: process, logger: logger)
       let witness =
         scenario.kind.hook == .lock
         ? Self.makeWitness(process, on: node, store: hook.locks, nodes: nodes, volume: volume) : nil
