@@ -62,6 +62,8 @@ struct PodAdmission: Sendable {
   /// Whether a controller's workload has Pods without the sidecar; `nil` without the controller. It throws
   /// if the API server does not tell in time.
   var hasUnguardedPods: (@Sendable (WorkloadReference, _ deadline: Duration) async throws -> Bool)?
+  /// Whether the watches show that a workload has no such Pod.
+  var isFullyGuarded: @Sendable (WorkloadReference, NamespacedKey) -> Bool = { _, _ in false }
   /// The clock of the deadlines.
   var time: any TimeSource = SystemTime()
 
@@ -112,7 +114,8 @@ struct PodAdmission: Sendable {
         isDryRun: request.isDryRun, deadline: deadline)
       let isDeferred =
         plan.isSuccessor
-        ? true : await followsUnguardedPods(guarded, in: request.namespace, deadline: deadline)
+        ? true
+        : await followsUnguardedPods(guarded, in: request.namespace, annotations.key, deadline)
       return try await GuardedPodAdmission(
         claims: claims, claimCollector: claimCollector,
         injection: SidecarInjection(
@@ -155,11 +158,12 @@ struct PodAdmission: Sendable {
 
   /// Whether the Pod has to wait for its workload's unguarded Pods, or they could not be listed.
   /// ``DeferralRule`` ends that wait.
-  private func followsUnguardedPods(_ pod: GuardedPod, in namespace: String, deadline: Duration)
-    async -> Bool
-  {
+  private func followsUnguardedPods(
+    _ pod: GuardedPod, in namespace: String, _ key: NamespacedKey, _ deadline: Duration
+  ) async -> Bool {
     guard let owner = pod.owner, let hasUnguardedPods else { return false }
     let controller = WorkloadReference(owner, in: namespace)
+    if isFullyGuarded(controller, key) { return false }
     return (try? await hasUnguardedPods(controller, deadline - Self.storeReserve / 2)) ?? true
   }
 

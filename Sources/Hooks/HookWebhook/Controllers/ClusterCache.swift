@@ -23,8 +23,6 @@ final class ClusterCache: Service {
 
   /// The watches of ``run()`` and ``lead()``, which each need a connection.
   static let watchCount = 6 + BuiltInKind.podOwners.count
-  /// A watch that has failed is open again, or has failed again, within this time.
-  static let recoveryTime = Duration.seconds(120)
 
   /// The keys that have changed, as far as this replica looks after them.
   let changedKeys: WorkQueue<NamespacedKey>
@@ -114,15 +112,14 @@ final class ClusterCache: Service {
   /// The Pods that have the sidecar for a key.
   func pods(of key: NamespacedKey) -> [ManagedPod] { state.withLock { $0.pods[key] } }
 
-  /// What the sidecar of a Pod may do. Nil unless the watch has shown the Pod, and would show its deletion.
+  /// What the sidecar of a Pod may do. Nil unless the watch has shown the Pod.
   func sidecar(of pod: ObjectReference) -> AdmittedSidecar? {
-    let hasFailed = pods.failedAt.map { time.now < $0 + Self.recoveryTime } == true
-    return hasFailed || pods.isListing ? nil : state.withLock { $0.pods[uid: pod.uid]?.sidecar }
+    pods.isListing ? nil : state.withLock { $0.pods[uid: pod.uid]?.sidecar }
   }
 
-  /// False if the watch shows that a workload has no Pod without the sidecar. Otherwise a list must tell.
-  func mayHaveUnguardedPods(_ workload: WorkloadReference) -> Bool {
-    state.withLock { $0.unguardedPods.mayHavePods(of: workload, now: time.now) }
+  /// See ``ClusterState/isFullyGuarded(_:by:)``.
+  func isFullyGuarded(_ workload: WorkloadReference, by key: NamespacedKey) -> Bool {
+    state.withLock { $0.isFullyGuarded(workload, by: key) }
   }
 
   /// Gives a new replica a few seconds to list the queue, or to learn that it may not. Without the
@@ -171,7 +168,7 @@ final class ClusterCache: Service {
   /// Begins a lookup, unless it is in progress. Its answer has the key reconciled.
   func begin(_ lookup: Lookup, for key: NamespacedKey) {
     guard state.withLock({ $0.begin(lookup, for: key) }) else { return }
-    if case .unguardedPods(let workload) = lookup, !mayHaveUnguardedPods(workload) {
+    if case .unguardedPods(let workload) = lookup, isFullyGuarded(workload, by: key) {
       return update { $0.finish(lookup, for: key, with: .pods(.init())) }
     }
     let queue = lookup.onlyExplains ? lookups.explaining : lookups.deciding
@@ -233,9 +230,8 @@ final class ClusterCache: Service {
     try await Reflector(
       client: client, selector: .unfinishedPods(label: "!\(identity.managedLabel)"), time: time,
       logger: logger
-    ) { [self] _ in
+    ) { [metrics] _ in
       metrics.watchFailures.increment()
-      update { $0.unguardedPods.didFailToWatch(now: time.now) }
     } decode: { [identity] in
       UnguardedPodIndex.Pod($0, of: identity)
     }.run { change in update { $0.apply(change) } }

@@ -62,19 +62,18 @@ struct ClusterServices: Sendable {
             label, among: ids, in: namespace, timeout: deadline - time.now)
         }
       }, metrics: metrics, time: time, logger: logger)
-    cache = ClusterCache(
-      client: client, nodes: nodes, identity: identity, hook: claims.hook,
-      issuer: store.backend.traits.canSpanClusters ? issuer : nil, metrics: metrics, time: time,
-      logger: logger)
-    hasUnguardedPods = { [cache] controller, deadline in
-      guard cache.mayHaveUnguardedPods(controller) else { return false }
-      return try await share.run(for: controller.namespace, deadline: deadline) {
+    hasUnguardedPods = { controller, deadline in
+      try await share.run(for: controller.namespace, deadline: deadline) {
         try await time.withDeadline(deadline) {
           try await WorkloadClient(admissionClient)
             .pods(ofWorkload: controller, lacking: identity.managedLabel).count > 0
         }
       }
     }
+    cache = ClusterCache(
+      client: client, nodes: nodes, identity: identity, hook: claims.hook,
+      issuer: store.backend.traits.canSpanClusters ? issuer : nil, metrics: metrics, time: time,
+      logger: logger)
     func recorder(interval: Duration) -> PodEventRecorder {
       PodEventRecorder(
         client, controller: identity.name("webhook"), instance: replica, interval: interval,

@@ -11,7 +11,7 @@ struct ClusterState: Sendable {
   private(set) var leaderSince: Duration?
   private(set) var pods = KeyIndex<ManagedPod>()
   private(set) var queue = QueueSnapshot()
-  var unguardedPods = UnguardedPodIndex()
+  private var unguardedPods = UnguardedPodIndex()
   private var workloads = KeyIndex<GuardedWorkload>()
   /// The kinds of workloads whose lists are complete.
   private var listedKinds: Set<BuiltInKind> = []
@@ -57,6 +57,27 @@ struct ClusterState: Sendable {
     view.deadNodes = unreachableNodes.count * 2 <= nodeCount ?? 0 ? unreachableNodes : []
     view.queue = queue[key]
     return view
+  }
+
+  /// Whether a workload is known to have no Pod without the sidecar. Otherwise a list must tell.
+  ///
+  /// A watch that lags can miss a new Pod. So its word counts only once the adoption is over: when a Pod of the
+  /// workload has been let through.
+  func isFullyGuarded(_ controller: WorkloadReference, by key: NamespacedKey) -> Bool {
+    /// The names of a CronJob's Jobs differ only in their last part, like those of a Deployment's ReplicaSets.
+    func workload(of controller: WorkloadReference) -> WorkloadReference {
+      guard controller.kind == "Job", let end = controller.name.lastIndex(of: "-") else {
+        return controller.workload
+      }
+      return .init(
+        kind: "CronJob", namespace: controller.namespace, name: String(controller.name[..<end]))
+    }
+    if unguardedPods.mayHavePods(of: controller) { return false }
+    let owner = workload(of: controller)
+    let hasPod = pods.byKey[key]?.values.contains {
+      $0.condition != .deferred && $0.controller.map(workload) == owner
+    }
+    return hasPod == true || lostHolders.byKey[key]?.contains { $0.workload == owner } == true
   }
 
   // MARK: Changes

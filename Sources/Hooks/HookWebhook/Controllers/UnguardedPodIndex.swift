@@ -44,17 +44,15 @@ struct UnguardedPodIndex: Sendable {
   private var current = Pods()
   /// What a list in progress has shown so far.
   private var listed: Pods?
-  /// From when no Pod can be missing. Nil until the first list has ended.
-  private var completeAt: Duration?
+  private var isSynced = false
 
   /// The Pods that have the hook's annotations.
   var annotated: KeyIndex<PodWithoutSidecar> { current.annotated }
 
-  /// False if a workload has no Pod without the sidecar. The Jobs of a namespace count as one workload, because
+  /// False if the watch has shown no Pod of a workload. The Jobs of a namespace count as one workload, because
   /// a Pod does not name its CronJob.
-  func mayHavePods(of workload: WorkloadReference, now: Duration) -> Bool {
-    guard listed == nil, let completeAt, now >= completeAt else { return true }
-    return current.counts[Self.hash(workload)] != nil
+  func mayHavePods(of workload: WorkloadReference) -> Bool {
+    !isSynced || current.counts[Self.hash(workload)] != nil
   }
 
   /// Returns the keys that a change concerns.
@@ -66,16 +64,12 @@ struct UnguardedPodIndex: Sendable {
     case .listFinished:
       let earlierKeys = Array(current.annotated.byKey.keys)
       current = listed.take() ?? current
-      completeAt = .zero
+      isSynced = true
       return earlierKeys + current.annotated.byKey.keys
     case .upserted(let pod):
       return listed?.update(pod, exists: true) ?? current.update(pod, exists: true)
     case .deleted(let pod): return current.update(pod, exists: false)
     }
-  }
-
-  mutating func didFailToWatch(now: Duration) {
-    completeAt = completeAt.map { _ in now + ClusterCache.recoveryTime }
   }
 
   private static func hash(_ controller: WorkloadReference) -> Int {

@@ -116,7 +116,8 @@ package struct WebhookProcess {
       isRequeued: { [control] in control?.cache.isRequeued($0) == true },
       existingPods: { [control] in control?.cache.pods(of: $0) ?? [] },
       resourcePolicies: { [control] in control?.resourcePolicies(in: $0) ?? [] },
-      hasUnguardedPods: control?.hasUnguardedPods)
+      hasUnguardedPods: control?.hasUnguardedPods,
+      isFullyGuarded: { [control] in control?.cache.isFullyGuarded($0, by: $1) == true })
 
     let storeChecks =
       api.map { [$0.monitor.healthCheck] } ?? stores.map { storeCheck($0, time).healthCheck }

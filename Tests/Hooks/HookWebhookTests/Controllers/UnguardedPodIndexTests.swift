@@ -57,26 +57,21 @@ import Testing
       }
       for owner in Self.owners {
         let expected = pods.values.contains { $0.workload == owner.workload }
-        #expect(index.mayHavePods(of: owner, now: .zero) == expected)
+        #expect(index.mayHavePods(of: owner) == expected)
       }
     }
   }
 
-  @Test func anyWorkloadMayHavePodsWhileTheIndexCouldMissSome() {
-    let owner = Self.owners[0]
-    #expect(UnguardedPodIndex().mayHavePods(of: owner, now: .seconds(1000)))
-    var index = listed()
-    index.didFailToWatch(now: .zero)
-    #expect(index.mayHavePods(of: owner, now: .seconds(119)))
-    #expect(!index.mayHavePods(of: owner, now: .seconds(120)))
+  @Test func anyWorkloadMayHavePodsUntilTheFirstListHasEnded() {
+    var index = UnguardedPodIndex()
     _ = index.apply(.listStarted)
-    #expect(index.mayHavePods(of: owner, now: .seconds(120)))
+    #expect(index.mayHavePods(of: Self.owners[0]))
   }
 
   @Test(arguments: [("a", true), ("b", false)])
   func anyJobOfANamespaceMayBelongToTheSameCronJob(namespace: String, mayHavePods: Bool) throws {
     let index = listed(try pod("old", of: .init(kind: "Job", namespace: "a", name: "by-hand")))
     let job = WorkloadReference(kind: "Job", namespace: namespace, name: "report-1")
-    #expect(index.mayHavePods(of: job, now: .zero) == mayHavePods)
+    #expect(index.mayHavePods(of: job) == mayHavePods)
   }
 }

@@ -63,7 +63,7 @@ package final class Informer<Object: Sendable>: Service {
   private let subscribers = Mutex<[@Sendable (Change) -> Void]>([])
   private let restart = WakeupSignal()
   private let listCount = Observed(0)
-  private let lastFailure = Observed<(at: Duration, wasForbidden: Bool)?>(nil)
+  private let wasForbidden = Observed(false)
 
   /// Creates an informer, which does nothing until ``run()``.
   ///
@@ -82,8 +82,8 @@ package final class Informer<Object: Sendable>: Service {
   ) {
     reflector = Reflector(
       client: client, selector: selector, time: time, logger: logger
-    ) { [lastFailure] error in
-      lastFailure.update { $0 = (time.now, error.kind == .forbidden) }
+    ) { [wasForbidden] error in
+      wasForbidden.update { $0 = error.kind == .forbidden }
       onFailure()
     } decode: { node in
       func text(_ name: String) -> String { (try? node.field("metadata", name))?.string ?? "" }
@@ -103,10 +103,7 @@ package final class Informer<Object: Sendable>: Service {
   package var isSynced: Bool { state.withLock { $0.isSynced } }
 
   /// Whether it has no list because the API server refuses one, and not because it is unreachable.
-  package var isForbidden: Bool { !isSynced && lastFailure.current?.wasForbidden == true }
-
-  /// When a request has last failed, unless a list has ended since. The cache may lack the changes after that.
-  package var failedAt: Duration? { lastFailure.current?.at }
+  package var isForbidden: Bool { !isSynced && wasForbidden.current }
 
   /// Whether the cache is being compared with a new list.
   package var isListing: Bool { state.withLock { $0.unlisted != nil } }
@@ -150,9 +147,7 @@ package final class Informer<Object: Sendable>: Service {
     for subscriber in subscribers.withLock({ $0 }) {
       for case let change? in changes { subscriber(change) }
     }
-    guard case .listFinished = event else { return }
-    lastFailure.update { $0 = nil }
-    listCount.update { $0 += 1 }
+    if case .listFinished = event { listCount.update { $0 += 1 } }
   }
 
   private static func apply(_ event: Reflector<Item>.Change, to state: inout State) -> [Change?] {
