@@ -22,6 +22,22 @@ struct WebhookReplica: Sendable {
     }
   }
 
+  /// The kubelet's readiness probe uses the connection to Redis, so that an idle replica notices an outage too.
+  private struct ReadinessProbe: Service {
+    let store: any KeyStore
+    let time: any TimeSource
+
+    func run() async throws {
+      try? await cancelWhenGracefulShutdown {
+        while true {
+          try await time.sleep(for: .seconds(2))
+          let key = NamespacedKey(namespace: "readiness", key: "probe")
+          _ = try? await store.read(key, .summary, deadline: time.now + .seconds(1))
+        }
+      }
+    }
+  }
+
   private let isStopping = Observed(false)
   let admission: PodAdmission
   /// Nil unless the store is Leases.
@@ -88,6 +104,9 @@ struct WebhookReplica: Sendable {
       if let witness { services.append(LameDuck(witness: witness, isStopping: isStopping)) }
     } else {
       storeAPI = nil
+      if hook.store.resource == .permit {
+        services.append(ReadinessProbe(store: hook.store, time: process))
+      }
     }
     self.admission = admission
     process.run(services)
