@@ -37,6 +37,18 @@ import Testing
     #expect(state.takeChangedKeys() == [Self.key])
   }
 
+  @Test(arguments: ["ReplicaSet", "Job"])
+  mutating func aWorkloadIsFullyGuardedOnlyOnceOneOfItsPodsWasLetThrough(kind: String) throws {
+    let next = WorkloadReference(kind: kind, namespace: Self.key.namespace, name: "web-2")
+    state.apply(Reflector<UnguardedPodIndex.Pod>.Change.listFinished)
+    add(try .running(owner: "\(kind)/other-1"))
+    #expect(!state.isFullyGuarded(next, by: Self.key))
+    add(try .running(owner: "\(kind)/web-1", condition: .deferred))
+    #expect(!state.isFullyGuarded(next, by: Self.key))
+    add(try .running(owner: "\(kind)/web-1"))
+    #expect(state.isFullyGuarded(next, by: Self.key))
+  }
+
   @Test mutating func changesThatNoRuleReadsCostNothing() throws {
     state.setLeader(since: .zero)
     add(try .running())
