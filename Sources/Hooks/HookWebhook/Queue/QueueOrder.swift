@@ -23,8 +23,9 @@ struct QueueOrder {
       else { return false }
       guard entry.times.isRequeued, let requeuedAt = entry.times.requeuedAt else { return true }
       if entry.isWaiting { return view.hasSettled(entry) }
-      // An entry that keeps its Pods could not use a turn before their bar has expired.
-      return .milliseconds(view.unixMilliseconds - requeuedAt) >= Notice.lifetime
+      // An entry that keeps its Pods could not use a turn before their bar has expired. A time that is
+      // further ahead than that comes from a wrong clock.
+      return .milliseconds(abs(view.unixMilliseconds - requeuedAt)) >= Notice.lifetime
         && !turns.contains { $0.uid == uid }
     }
   }
@@ -90,7 +91,7 @@ struct QueueOrder {
     // To a new leader, any old Job that has yet to run may be in its hourly try.
     let old = candidates.turns.filter { !$0.hasRun && $0.entry.queuedAt < now - Self.retryInterval }
     let begun = old.compactMap(\.idleSince).max() ?? 0
-    let known = candidates.queue.lastRequeuedAt.map { retriedAt ?? min(max($0, begun), now) }
+    let known = candidates.queue.lastRequeuedAt.map { min(retriedAt ?? max($0, begun), now) }
     retriedAt = isRetrying ? now : known
     let head = candidates.queue.firstRequeued(where: candidates.contains)
     hasRequeued = head != nil

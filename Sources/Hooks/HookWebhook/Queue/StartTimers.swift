@@ -16,6 +16,9 @@ struct StartTimers {
     var notBefore = 0
   }
 
+  /// A time that is further ahead comes from a wrong clock, and must not hold a timeout back until it is reached.
+  private static let maximumSkew = 30_000
+
   /// The entries that have their turn and want permits, by UID.
   private var turns: [String: Turn] = [:]
   /// The UIDs of the entries that are paused. Their annotations are outdated when they return.
@@ -73,7 +76,9 @@ struct StartTimers {
         next.idleSince = nil
       } else if turn.runningCount == 0, turn.entry.obstacle == nil {
         let since = max(next.idleSince ?? now - next.spent, next.notBefore)
-        next.idleSince = min(max(since, turn.entry.idleSince ?? 0, turn.ranUntil ?? 0), now)
+        let reported = [turn.entry.idleSince, turn.ranUntil].compactMap(\.self)
+        next.idleSince = min(
+          reported.filter { $0 < now + Self.maximumSkew }.reduce(since, max), now)
       }
       entries[index].idleSince = next.idleSince
       turns[turn.uid] = next

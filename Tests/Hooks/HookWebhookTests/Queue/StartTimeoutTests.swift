@@ -44,6 +44,26 @@ struct StartTimeoutTests {
     #expect(try await cluster.run(within: 40) { cluster.starts == ["next"] })
   }
 
+  @Test(arguments: [600.0, 86_400], [false, true])
+  func timesFromAClockThatWasAheadKeepNoJobWaiting(skew: Double, hasRun: Bool) async throws {
+    let cluster = try ModelCluster(limit: nil)
+    cluster.clockSkew = skew
+    let first = ModelJob("first") { $0.startTimeout = 20 }
+    first.crashes = hasRun ? 3 : 0
+    first.defect = hasRun ? nil : .noVolume
+    cluster.submit(first, ModelJob("second"))
+    #expect(try await cluster.run(within: 100) { cluster.starts.contains("second") })
+    cluster.clockSkew = 0
+    if !hasRun {
+      #expect(try await cluster.run(within: 30) { first.resumptions == 2 })
+      cluster.submit("third")
+      #expect(try await cluster.run(within: 35) { cluster.starts.contains("third") })
+      cluster.repair(first)
+    }
+    // The back-offs after its crashes take 70 seconds.
+    #expect(try await cluster.run(within: 120) { first.isComplete })
+  }
+
   @Test func brokenJobsFailByTheirDeadlines() async throws {
     let cluster = try ModelCluster(limit: nil)
     cluster.submit("1", "2", "3", defect: .noServiceAccount)
