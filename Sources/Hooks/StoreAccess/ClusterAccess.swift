@@ -31,7 +31,7 @@ package struct ClusterAccess: Sendable {
     configuration.map {
       KubernetesClient(
         $0, eventLoopGroup: eventLoopGroup ?? MultiThreadedEventLoopGroup.singleton,
-        maximumConnections: maximumConnections, readFile: Self.readFile)
+        maximumConnections: maximumConnections, time: EventLoopTime(), readFile: Self.readFile)
     }
   }
 

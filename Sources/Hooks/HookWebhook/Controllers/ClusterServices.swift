@@ -28,7 +28,7 @@ struct ClusterServices: Sendable {
   /// Returns `nil` without access to the API server.
   ///
   /// - Parameters:
-  ///   - makeClient: Returns a client with this many connections of its own.
+  ///   - makeClient: Returns a client with this many connections of its own, for admission or the controller.
   ///   - clientID: Distinguishes the cluster, if the webhook has a service account.
   ///   - server: The API server's address.
   ///   - nodes: The caller runs it.
@@ -36,16 +36,17 @@ struct ClusterServices: Sendable {
   ///   - replica: The name of this webhook Pod.
   ///   - isTrusted: Whether a sidecar with these CAs accepts the webhook's certificate.
   init?(
-    makeClient: (_ connections: Int) -> KubernetesClient?, clientID: String?, server: String,
+    makeClient: (_ connections: Int, _ isForAdmission: Bool) -> KubernetesClient?,
+    clientID: String?, server: String,
     nodes: Informer<KubernetesNode>, identity: HookIdentity, claims: ClaimProvider,
     storePorts: [Int], replica: String,
     isTrusted: @escaping @Sendable (_ trustBundle: String) -> Bool, metrics: ControllerMetrics,
     time: any TimeSource, logger: Logger
   ) {
     // Admissions, lookups and wakes have their own connections, so that they cannot hold up a rule.
-    guard let client = makeClient(KeyController.connectionCount + ClusterCache.watchCount),
-      let admissionClient = makeClient(Self.podSearches + 2),
-      let backgroundClient = makeClient(3 * WorkQueue<NamespacedKey>.workers)
+    guard let client = makeClient(KeyController.connectionCount + ClusterCache.watchCount, false),
+      let admissionClient = makeClient(Self.podSearches + 2, true),
+      let backgroundClient = makeClient(3 * WorkQueue<NamespacedKey>.workers, false)
     else { return nil }
     issuer = clientID.map { "\($0)/\(identity.serviceName)" }
     let store = claims.hook.store

@@ -77,14 +77,18 @@ package struct WebhookProcess {
       service: serviceName, cluster: cluster, identity: identity, telemetry: telemetry)
     let stores = hook.backends
     let metrics = ControllerMetrics()
-    let nodes = cluster.makeClient(maximumConnections: 1).map {
+    // The controller has its own thread, because decoding a tenant's large objects must delay no renewal.
+    let controllerLoop = MultiThreadedEventLoopGroup(numberOfThreads: 1).next()
+    let nodes = cluster.makeClient(maximumConnections: 1, eventLoopGroup: controllerLoop).map {
       Informer.nodes($0, time: time, logger: logger) { metrics.watchFailures.increment() }
     }
     var control: ClusterServices?
     if options.isControllerEnabled {
       control = nodes.flatMap { nodes in
         ClusterServices(
-          makeClient: { cluster.makeClient(maximumConnections: $0) }, clientID: cluster.clientID,
+          makeClient: {
+            cluster.makeClient(maximumConnections: $0, eventLoopGroup: $1 ? nil : controllerLoop)
+          }, clientID: cluster.clientID,
           server: cluster.server, nodes: nodes, identity: identity, claims: claims,
           storePorts: storeAccess.usesStoreAPI ? [options.storePort] : template.storePorts,
           replica: replica,
@@ -146,12 +150,17 @@ package struct WebhookProcess {
     // Services stop in reverse order, so each one outlives those that use it.
     var entries: [ServiceRunner.Entry] = []
     if let exporter = telemetry.exporter { entries.append(.init(exporter)) }
-    for store in stores { entries.append(.init(store, name: "store")) }
+    let storeLoop = MultiThreadedEventLoopGroup.singleton.next()
+    for store in stores {
+      entries.append(.init(EventLoopService(store, on: storeLoop), name: "store"))
+    }
     if let nodes, control != nil || api?.witness != nil {
-      entries.append(.init(nodes, name: "nodes"))
+      entries.append(.init(EventLoopService(nodes, on: controllerLoop), name: "nodes"))
     }
     if let gauges = hook.gauges { entries.append(.init(gauges)) }
-    for service in control?.services ?? [] { entries.append(.init(service)) }
+    for service in control?.services ?? [] {
+      entries.append(.init(EventLoopService(service, on: controllerLoop)))
+    }
     if control != nil, let nodes, let client = cluster.makeClient(maximumConnections: 1) {
       let spreader = ReplicaSpreader(
         client: client, nodes: nodes, replica: replica, namespace: cluster.namespace,

@@ -1,4 +1,4 @@
-import Core
+package import Core
 import FoundationEssentials
 import HTTPClient
 package import JSON
@@ -30,10 +30,10 @@ package final class KubernetesClient: Sendable {
   /// The default of `maximumConnections` is enough for one watch and a few concurrent requests.
   package convenience init(
     _ configuration: KubernetesConfiguration, eventLoopGroup: any EventLoopGroup,
-    maximumConnections: Int = 8, readFile: @escaping FileReader
+    maximumConnections: Int = 8, time: any TimeSource = SystemTime(), readFile: @escaping FileReader
   ) {
     self.init(
-      configuration, maximumConnections: maximumConnections, time: SystemTime(), readFile: readFile,
+      configuration, maximumConnections: maximumConnections, time: time, readFile: readFile,
       makeTransport: HTTPUpstream.factory(on: eventLoopGroup))
   }
 

@@ -70,7 +70,8 @@ final class KubernetesConnectionPool: Sendable {
   func headers() throws(KubernetesError) -> HTTPHeaders {
     var headers: HTTPHeaders = ["User-Agent": "hippocampus"]
     guard let token = try configuration.token?.read(readFile, "token") else { return headers }
-    let text = String(decoding: token, as: UTF8.self).filter { !$0.isWhitespace }
+    // A file can end in a line break.
+    let text = String(decoding: token.filter { $0 > UInt8(ascii: " ") }, as: UTF8.self)
     headers.add(name: "Authorization", value: "Bearer \(text)")
     return headers
   }

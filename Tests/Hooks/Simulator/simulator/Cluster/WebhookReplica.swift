@@ -66,7 +66,7 @@ struct WebhookReplica: Sendable {
     let nodes = Informer.nodes(client, time: process, logger: logger)
     guard
       let control = ClusterServices(
-        makeClient: { _ in api.makeClient(for: process) }, clientID: "cluster", server: "api",
+        makeClient: { _, _ in api.makeClient(for: process) }, clientID: "cluster", server: "api",
         nodes: nodes, identity: identity, claims: claims, storePorts: [],
         replica: process.name, isTrusted: { _ in true }, metrics: ControllerMetrics(),
         time: process,
