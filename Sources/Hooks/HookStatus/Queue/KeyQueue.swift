@@ -16,6 +16,9 @@ package struct KeyQueue: Sendable {
   /// The entries that have been admitted, and the Jobs that have not settled after a suspension.
   package var active: [QueueEntry] { activeUIDs.compactMap { entries[$0] } }
 
+  /// Whether any entry waits for a turn.
+  package var hasWaiters: Bool { !lines.isEmpty }
+
   /// When an entry last gave way, of those that wait for another try, in Unix milliseconds.
   package var lastRequeuedAt: Int? { lines[nil]?.last.flatMap { entries[$0]?.times.requeuedAt } }
 

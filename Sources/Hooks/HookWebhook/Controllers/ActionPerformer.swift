@@ -19,6 +19,7 @@ struct ActionPerformer: Sendable {
   let notices: any NoticeBoard
   let identity: HookIdentity
   let cache: ClusterCache
+  let collector: OrphanedClaimCollector
   let waker: WorkloadWaker
   let events: PodEventReporter
   /// Publishes the Events of the queue, so that a long one delays no other.
@@ -58,6 +59,7 @@ struct ActionPerformer: Sendable {
   private func perform(_ action: KeyAction, _ key: NamespacedKey) async throws {
     switch action {
     case .release(let grant, let pod, let cause): try await release(grant, of: pod, cause, key)
+    case .collectClaims: collector.add(key)
     case .post(let notice): try await notices.post(notice, deadline: deadline)
     case .revokeCredentials(let pod):
       try await store.revokeCredentials(key, podUID: pod.uid, deadline: deadline)

@@ -104,8 +104,7 @@ struct ClusterServices: Sendable {
         logger: logger),
       actions: ActionPerformer(
         client: client, store: store, notices: claims.hook.notices, identity: identity,
-        cache: cache, waker: waker,
-        events: events,
+        cache: cache, collector: claimCollector, waker: waker, events: events,
         queueEvents: recorder(interval: .milliseconds(20)), metrics: metrics, time: time,
         logger: logger),
       // Replicas of earlier versions use this name too.
@@ -113,7 +112,7 @@ struct ClusterServices: Sendable {
         claims.hook.locks, of: identity.name("reaper"), candidate: replica, time: time,
         logger: logger
       ),
-      collector: claimCollector, time: time)
+      time: time)
     policies = [
       Informer(admissionClient, .all("limitranges"), time: time, logger: logger) {
         try ResourcePolicy(limitRange: $0)

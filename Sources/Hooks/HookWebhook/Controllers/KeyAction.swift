@@ -7,6 +7,8 @@ import PodContract
 enum KeyAction: Sendable, Equatable {
   /// Frees a lock or permit, unless it has been bound to another UID since it was read.
   case release(KeyRecord.Grant, of: ObjectReference, ReleaseCause)
+  /// Begins to release the key's claims whose Pods do not exist.
+  case collectClaims
   case post(Notice)
   /// Keeps a holder from renewing its lock at the API server, where it would not see its notice.
   case revokeCredentials(ObjectReference)
@@ -76,7 +78,7 @@ enum KeyAction: Sendable, Equatable {
     case .setHolderLabel, .setCondition, .evict, .orphan, .scaleDown, .setState,
       .clearStartTime, .dequeue:
       .apiServer
-    case .wake, .lookUp, .report, .publish, .export: nil
+    case .collectClaims, .wake, .lookUp, .report, .publish, .export: nil
     }
   }
 }

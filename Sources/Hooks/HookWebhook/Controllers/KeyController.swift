@@ -19,7 +19,6 @@ struct KeyController: Service {
   let lookups: LookupResolver
   let actions: ActionPerformer
   let election: LeaderElection
-  let collector: OrphanedClaimCollector
   let time: any TimeSource
 
   /// Takes note of an admission that was no dry run.
@@ -42,6 +41,7 @@ struct KeyController: Service {
         group.addTask { try await actions.events.recorder.run() }
         group.addTask { try await actions.queueEvents.run() }
         group.addTask { try await actions.waker.run() }
+        group.addTask { try await actions.collector.run() }
         group.addTask { try await cache.runLookups(with: lookups) }
         group.addTask { try await election.run(lead) }
         try await cache.changedKeys.run(reconciler.reconcile)
@@ -58,7 +58,7 @@ struct KeyController: Service {
       // Releases the claims of Pods that were deleted while no leader watched.
       while true {
         sweptAt = try await cache.gaps.first { [sweptAt] in $0 > sweptAt ? $0 : nil }
-        try await collector.sweep()
+        try await actions.collector.sweep()
       }
     }
   }

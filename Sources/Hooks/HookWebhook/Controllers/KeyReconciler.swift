@@ -32,7 +32,7 @@ final class KeyReconciler: Sendable {
   private struct LeaderRules {
     var since: Duration?
     var release = ReleaseRule()
-    var unschedulable = UnschedulableRule()
+    var unusedClaims = UnusedClaimRule()
     var holderLabel = HolderLabelRule()
     var queue = QueueRule()
     var notices = NoticeRule()
@@ -113,7 +113,7 @@ final class KeyReconciler: Sendable {
   /// What frees the key comes first, then what starts the next Pod, and what only reports comes last.
   private func applyLeaderRules(_ rules: inout LeaderRules, _ pass: inout Pass) async {
     await apply(&rules.release, &pass)
-    await apply(&rules.unschedulable, &pass)
+    await apply(&rules.unusedClaims, &pass)
     await apply(&rules.holderLabel, &pass)
     pass.view.jobsOverQuota = rules.cannotStart.jobsOverQuota
     await apply(&rules.queue, &pass)

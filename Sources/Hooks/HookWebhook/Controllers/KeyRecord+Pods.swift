@@ -15,7 +15,7 @@ extension KeyRecord {
 
   /// A wait queue of this length may be truncated.
   private static let longQueue = 100
-  /// From this age in seconds, a claim without a Pod has been refused by a later admission step.
+  /// From this age in seconds, a claim without a Pod will not get one.
   private static let orphanAge = 3
 
   /// Returns the claim that still waits for a Pod's sidecar.
@@ -38,8 +38,12 @@ extension KeyRecord {
   ///   - now: Unix time in seconds.
   func vacancies(beside pods: [ManagedPod], now: Int) -> Int {
     let free = (length ?? .max) - usedCount - waitingCount
-    guard free <= 0 else { return free }
     // An admission takes over a claim whose Pod was never created.
+    return free > 0 ? free : orphanCount(beside: pods, now: now)
+  }
+
+  /// How many claims are too old to still lack their Pod among `pods`, at the Unix time `now` in seconds.
+  func orphanCount(beside pods: [ManagedPod], now: Int) -> Int {
     let ids = Set(pods.map(\.claimID))
     return grants.count {
       $0.isClaim && $0.holder?.since ?? now < now - Self.orphanAge

@@ -1,13 +1,14 @@
 import Coordination
 import Core
+import Kubernetes
 import Logging
 import PodContract
 import Synchronization
 
 /// Releases claims (locks or permits acquired at admission) whose Pod was never created, for
-/// example because a later admission step refused it.
+/// example because a later admission step refused it, or the webhook died before it responded.
 ///
-/// It does so for a Pod that such a claim would keep out, and when the leader may have missed a
+/// It does so for a Pod or Job that such a claim keeps out, and when the leader may have missed a
 /// deletion. Otherwise the claim expires.
 final class OrphanedClaimCollector: Sendable {
   /// Returns those of the tokens' public IDs that Pods of a namespace have. It is a consistent read.
@@ -42,6 +43,7 @@ final class OrphanedClaimCollector: Sendable {
   private let logger: Logger
   /// The IDs of claims whose Pods were found, so that refusals cause no further API requests.
   private let createdIDs = Mutex<Set<String>>([])
+  private let addedKeys: WorkQueue<NamespacedKey>
 
   init(
     _ claims: ClaimProvider, issuer: String, findPods: @escaping FindPods,
@@ -53,6 +55,20 @@ final class OrphanedClaimCollector: Sendable {
     self.metrics = metrics
     self.time = time
     self.logger = logger
+    addedKeys = WorkQueue(time: time, namespace: \.namespace)
+  }
+
+  /// Has ``run()`` release the claims on `key` whose Pods do not exist. It tries once.
+  func add(_ key: NamespacedKey) { addedKeys.add(key) }
+
+  /// Serves ``add(_:)`` until the task is cancelled. Namespaces take turns.
+  ///
+  /// - Throws: Only `CancellationError`.
+  func run() async throws {
+    try await addedKeys.run { [self] key in
+      _ = try? await sweep(key, in: claims.hook.store)
+      return nil
+    }
   }
 
   /// Releases the claims on `key` whose Pods do not exist, for a Pod that found nothing free.

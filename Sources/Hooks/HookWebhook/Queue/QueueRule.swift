@@ -69,8 +69,7 @@ struct QueueRule: KeyRule {
     decision.actions = actions.filter { refusals.isDue($0.entryUID ?? "", now: view.now) }
 
     let isQuiet = admitted.allSatisfy(\.isSteady) && !replacements.isPending
-    let isAwaited =
-      order.isBusy || queue.entries.count > queue.active.count || queue.lastRequeuedAt != nil
+    let isAwaited = order.isBusy || queue.hasWaiters
     let mayJoin = view.pods.contains { $0.stage == .starting }
     if !isQuiet || isAwaited || mayJoin || !places.isEmpty || !actions.isEmpty {
       let isSlow = isQuiet && view.isStoreWatched && plan.admissions.isEmpty

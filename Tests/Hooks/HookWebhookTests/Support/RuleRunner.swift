@@ -179,6 +179,7 @@ extension KeyAction {
   var summary: String {
     switch self {
     case .release(_, let pod, _): "release \(pod.name)"
+    case .collectClaims: "collect claims"
     case .post(let notice): "post \(notice.kind)"
     case .revokeCredentials(let pod): "revoke \(pod.name)"
     case .setHolderLabel(let pod, let isHolder): (isHolder ? "+" : "-") + pod.name

@@ -111,9 +111,23 @@ import Testing
           $0["status"]?["conditions"] = [["type": "PodScheduled", "reason": "Unschedulable"]]
         })
     }
-    var runner = RuleRunner(UnschedulableRule(), pods, resource: .permit)
+    var runner = RuleRunner(UnusedClaimRule(), pods, resource: .permit)
     runner.record = KeyRecord(
       held: [], claimed: ["a", "b"], waiting: (0..<waiters).map { "w\($0)" }, length: 2)
     #expect(runner.run(until: 9) == Array(["5: release a", "5: release b"].prefix(released)))
+  }
+
+  @Test(arguments: [("gone", ["3: collect claims", "6: collect claims"]), ("a", [])])
+  func aClaimWithoutAPodIsCollectedWhileAPodWaits(claim: String, expected: [String]) throws {
+    var runner = RuleRunner(UnusedClaimRule(), [try .running("a", holds: false)])
+    runner.view.unixMilliseconds = 60_000
+    runner.record = KeyRecord(held: [], claimed: [claim])
+    #expect(runner.run(until: 7) == expected)
+  }
+
+  @Test func aStandbyBesideAHolderCostsNoLookForClaims() throws {
+    var runner = RuleRunner(UnusedClaimRule(), [try .running("a"), try .running("b", holds: false)])
+    #expect(runner.run(until: 60) == [])
+    #expect(runner.queries == [])
   }
 }
