@@ -92,7 +92,7 @@ final class PodSidecar: Service {
   private func renewUntilLost(_ first: HeldGrant, _ holder: Holder) async throws -> LossReason {
     var grant = first
     var isRemembered = false
-    var next = policy.nextRenewal(of: grant, after: time.now, jitter: .random(in: -1...1))
+    var next = policy.nextRenewal(of: grant, start: time.now, now: time.now, jitter: .random(in: -1...1))
     while true {
       let giveUpAt = policy.timing?.giveUpTime(grant)
       try await time.sleep(until: min(next, giveUpAt ?? next))
@@ -106,7 +106,7 @@ final class PodSidecar: Service {
         // Renewals make up for an earlier write that failed, as on a full volume.
         if !isRemembered { isRemembered = remember(grant, as: holder) }
         publish(grant)
-        next = policy.nextRenewal(of: grant, after: time.now, jitter: .random(in: -1...1))
+        next = policy.nextRenewal(of: grant, start: start, now: time.now, jitter: .random(in: -1...1))
       } catch {
         try Task.checkCancellation()
         next = policy.nextAttempt(for: grant, start: start, now: time.now)
@@ -219,7 +219,7 @@ final class PodSidecar: Service {
     guard isRunning else { return nil }
     runtime.restarts.increment()
     if let record = try await earlierGrant() {
-      holder = record.holder ?? holder
+      holder.inherit(from: record)
       let result = try await runtime.retrier.retry(
         "\(resource) could not be resumed", until: giveUpAt
       ) { [store, holder] in
@@ -263,8 +263,7 @@ final class PodSidecar: Service {
   private func usableToken(_ holder: inout Holder) async throws -> Token? {
     if case .acquired(let record) = supervisors.history { return record.token }
     guard let own = try await ownGrant() else { return nil }
-    holder.since = own.holder?.since ?? holder.since
-    holder.owner = own.holder?.owner ?? holder.owner
+    holder.inherit(from: own)
     // A bound grant means that the history is incomplete, as after a reboot of the node.
     if own.holder?.podUID == nil, supervisors.history == .initial { return own.token }
     _ = try await discard(own)
@@ -307,6 +306,14 @@ final class PodSidecar: Service {
       try await store.release(grant.token, podUID: grant.holder?.podUID, deadline: $0)
     }
     return true
+  }
+}
+
+extension Holder {
+  /// Takes what only an earlier grant knows. A claim has no UID, and must be bound to this Pod's.
+  fileprivate mutating func inherit(from grant: LockRecord) {
+    since = grant.holder?.since ?? since
+    owner = grant.holder?.owner ?? owner
   }
 }
 

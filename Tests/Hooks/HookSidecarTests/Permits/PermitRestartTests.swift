@@ -35,6 +35,16 @@ import Testing
     #expect(try await fixture.queue.numbers().inFlight == 0)
   }
 
+  /// A failover of Redis can lose the write that bound the claim.
+  @Test func bindsAClaimUnderWhichTheApplicationRuns() async throws {
+    let fixture = try await PermitSidecarFixture.claimed(length: 1)
+    fixture.supervisors.publish(PermitSidecarFixture.unlimitedGrant)
+    try await fixture.whileRunning { () async throws in
+      await fixture.time.settle()
+      #expect(try await fixture.own().map(\.token) == [fixture.configuration.token])
+    }
+  }
+
   /// With `policy: wait`, or after a reclaim, the token in the manifest is not the one that is
   /// held.
   @Test func findsThePreviousSidecarsPermit() async throws {
