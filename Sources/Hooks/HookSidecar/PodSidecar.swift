@@ -92,7 +92,8 @@ final class PodSidecar: Service {
   private func renewUntilLost(_ first: HeldGrant, _ holder: Holder) async throws -> LossReason {
     var grant = first
     var isRemembered = false
-    var next = policy.nextRenewal(of: grant, start: time.now, now: time.now, jitter: .random(in: -1...1))
+    var next = policy.nextRenewal(
+      of: grant, start: time.now, now: time.now, jitter: .random(in: -1...1))
     while true {
       let giveUpAt = policy.timing?.giveUpTime(grant)
       try await time.sleep(until: min(next, giveUpAt ?? next))
@@ -106,7 +107,8 @@ final class PodSidecar: Service {
         // Renewals make up for an earlier write that failed, as on a full volume.
         if !isRemembered { isRemembered = remember(grant, as: holder) }
         publish(grant)
-        next = policy.nextRenewal(of: grant, start: start, now: time.now, jitter: .random(in: -1...1))
+        next = policy.nextRenewal(
+          of: grant, start: start, now: time.now, jitter: .random(in: -1...1))
       } catch {
         try Task.checkCancellation()
         next = policy.nextAttempt(for: grant, start: start, now: time.now)

@@ -20,7 +20,8 @@ enum RenewalPolicy: Sendable {
   /// When to renew a grant that was requested at `start`, and has arrived `now`.
   ///
   /// - Parameter jitter: From -1 to 1. It spreads the renewals of sidecars that started together.
-  func nextRenewal(of grant: HeldGrant, start: Duration, now: Duration, jitter: Double) -> Duration {
+  func nextRenewal(of grant: HeldGrant, start: Duration, now: Duration, jitter: Double) -> Duration
+  {
     switch self {
     case .failClosed(let timing): timing.nextRenewal(of: grant, after: now, jitter: jitter)
     case .failOpen(let interval): start + interval + interval * (jitter / 10)

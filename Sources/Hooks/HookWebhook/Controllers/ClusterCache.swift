@@ -32,6 +32,7 @@ final class ClusterCache: Service {
   /// The lookups that only explain something have their own workers, so that they delay no handover.
   private let lookups: (deciding: WorkQueue<LookupRequest>, explaining: WorkQueue<LookupRequest>)
   private let pods: Informer<ClusterState.WatchedPod>
+  private let unguardedPods: Reflector<UnguardedPodIndex.Pod>
   private let jobs: Informer<QueueEntry>
   private let priorityClasses: Informer<PriorityClass>
   private let nodes: Informer<KubernetesNode>
@@ -69,6 +70,10 @@ final class ClusterCache: Service {
         managed, try QueueEntry(object, kind: .pod, of: identity, maximumLength: maximumLength)
       )
     }
+    unguardedPods = Reflector(
+      client: client, selector: .unfinishedPods(label: "!\(identity.managedLabel)"), time: time,
+      logger: logger, onFailure: { _ in metrics.watchFailures.increment() },
+      decode: { UnguardedPodIndex.Pod($0, of: identity) })
     jobs = informer(.jobs(label: identity.queueLabel)) {
       try QueueEntry($0, kind: .job, of: identity, maximumLength: maximumLength)
     }
@@ -112,14 +117,14 @@ final class ClusterCache: Service {
   /// The Pods that have the sidecar for a key.
   func pods(of key: NamespacedKey) -> [ManagedPod] { state.withLock { $0.pods[key] } }
 
-  /// What the sidecar of a Pod may do. Nil unless the watch has shown the Pod.
+  /// What the sidecar of a Pod may do. Nil unless the watch has shown the Pod, and would show its deletion.
   func sidecar(of pod: ObjectReference) -> AdmittedSidecar? {
-    pods.isListing ? nil : state.withLock { $0.pods[uid: pod.uid]?.sidecar }
+    pods.isCurrent ? state.withLock { $0.pods[uid: pod.uid]?.sidecar } : nil
   }
 
   /// See ``ClusterState/isFullyGuarded(_:by:)``.
   func isFullyGuarded(_ workload: WorkloadReference, by key: NamespacedKey) -> Bool {
-    state.withLock { $0.isFullyGuarded(workload, by: key) }
+    unguardedPods.isCurrent && state.withLock { $0.isFullyGuarded(workload, by: key) }
   }
 
   /// Gives a new replica a few seconds to list the queue, or to learn that it may not. Without the
@@ -165,6 +170,11 @@ final class ClusterCache: Service {
 
   func forgetRefusals(of key: NamespacedKey) { update { $0.forgetRefusals(of: key) } }
 
+  /// Notes what a list has shown of a workload's Pods without the sidecar.
+  func noteUnguardedPods(_ count: Int, of workload: WorkloadReference) {
+    state.withLock { $0.noteUnguardedPods(count, of: workload) }
+  }
+
   /// Begins a lookup, unless it is in progress. Its answer has the key reconciled.
   func begin(_ lookup: Lookup, for key: NamespacedKey) {
     guard state.withLock({ $0.begin(lookup, for: key) }) else { return }
@@ -192,7 +202,9 @@ final class ClusterCache: Service {
         for informer in [pods, jobs, priorityClasses] as [any Service] {
           group.addTask { try await informer.run() }
         }
-        group.addTask { try await self.followUnguardedPods() }
+        group.addTask { [self] in
+          try await unguardedPods.run { change in update { $0.apply(change) } }
+        }
         try await followLimitsAndStore()
       }
     }
@@ -224,17 +236,6 @@ final class ClusterCache: Service {
         state.apply(change)
       }
     }
-  }
-
-  private func followUnguardedPods() async throws {
-    try await Reflector(
-      client: client, selector: .unfinishedPods(label: "!\(identity.managedLabel)"), time: time,
-      logger: logger
-    ) { [metrics] _ in
-      metrics.watchFailures.increment()
-    } decode: { [identity] in
-      UnguardedPodIndex.Pod($0, of: identity)
-    }.run { change in update { $0.apply(change) } }
   }
 
   private func followWorkloads(_ kind: BuiltInKind) async throws {

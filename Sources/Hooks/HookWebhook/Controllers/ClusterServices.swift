@@ -63,18 +63,20 @@ struct ClusterServices: Sendable {
             label, among: ids, in: namespace, timeout: deadline - time.now)
         }
       }, metrics: metrics, time: time, logger: logger)
-    hasUnguardedPods = { controller, deadline in
-      try await share.run(for: controller.namespace, deadline: deadline) {
-        try await time.withDeadline(deadline) {
-          try await WorkloadClient(admissionClient)
-            .pods(ofWorkload: controller, lacking: identity.managedLabel).count > 0
-        }
-      }
-    }
     cache = ClusterCache(
       client: client, nodes: nodes, identity: identity, hook: claims.hook,
       issuer: store.backend.traits.canSpanClusters ? issuer : nil, metrics: metrics, time: time,
       logger: logger)
+    hasUnguardedPods = { [cache] controller, deadline in
+      let count = try await share.run(for: controller.namespace, deadline: deadline) {
+        try await time.withDeadline(deadline) {
+          try await WorkloadClient(admissionClient)
+            .pods(ofWorkload: controller, lacking: identity.managedLabel, identity.queueLabel).count
+        }
+      }
+      cache.noteUnguardedPods(count, of: controller)
+      return count > 0
+    }
     func recorder(interval: Duration) -> PodEventRecorder {
       PodEventRecorder(
         client, controller: identity.name("webhook"), instance: replica, interval: interval,

@@ -7,6 +7,9 @@ struct ClusterState: Sendable {
   /// What is kept of a Pod with the sidecar.
   typealias WatchedPod = (pod: ManagedPod, entry: QueueEntry?)
 
+  /// How long a deleted Pod shows that its workload's adoption is over. Its successor comes sooner.
+  private static let successorTime = Duration.seconds(60)
+
   /// Nil unless this replica is the leader.
   private(set) var leaderSince: Duration?
   private(set) var pods = KeyIndex<ManagedPod>()
@@ -25,6 +28,8 @@ struct ClusterState: Sendable {
   private var refusedUntil: [NamespacedKey: Duration] = [:]
   private var podsChangedAt: [NamespacedKey: Duration] = [:]
   private var lostHolders = LostHolders()
+  /// The workloads that have lately had a Pod which was let through, and until when that is remembered.
+  private var formerWorkloads: [NamespacedKey: [WorkloadReference: Duration]] = [:]
   private var unreadyNodes: Set<String> = []
   private var unreachableNodes: Set<String> = []
   private var limits = KeyLimits()
@@ -64,20 +69,21 @@ struct ClusterState: Sendable {
   /// A watch that lags can miss a new Pod. So its word counts only once the adoption is over: when a Pod of the
   /// workload has been let through.
   func isFullyGuarded(_ controller: WorkloadReference, by key: NamespacedKey) -> Bool {
-    /// The names of a CronJob's Jobs differ only in their last part, like those of a Deployment's ReplicaSets.
-    func workload(of controller: WorkloadReference) -> WorkloadReference {
-      guard controller.kind == "Job", let end = controller.name.lastIndex(of: "-") else {
-        return controller.workload
-      }
-      return .init(
-        kind: "CronJob", namespace: controller.namespace, name: String(controller.name[..<end]))
-    }
     if unguardedPods.mayHavePods(of: controller) { return false }
-    let owner = workload(of: controller)
+    let workload = Self.workload(of: controller)
     let hasPod = pods.byKey[key]?.values.contains {
-      $0.condition != .deferred && $0.controller.map(workload) == owner
+      $0.condition != .deferred && $0.controller.map(Self.workload) == workload
     }
-    return hasPod == true || lostHolders.byKey[key]?.contains { $0.workload == owner } == true
+    return hasPod == true || formerWorkloads[key]?[workload] != nil
+  }
+
+  /// The names of a CronJob's Jobs differ only in their last part, like those of a Deployment's ReplicaSets.
+  private static func workload(of controller: WorkloadReference) -> WorkloadReference {
+    guard controller.kind == "Job", let end = controller.name.lastIndex(of: "-") else {
+      return controller.workload
+    }
+    return .init(
+      kind: "CronJob", namespace: controller.namespace, name: String(controller.name[..<end]))
   }
 
   // MARK: Changes
@@ -109,8 +115,15 @@ struct ClusterState: Sendable {
   }
 
   mutating func finish(_ lookup: Lookup, for key: NamespacedKey, with answer: Lookup.Answer) {
+    if case (.unguardedPods(let workload), .pods(let found)) = (lookup, answer) {
+      noteUnguardedPods(found.count, of: workload)
+    }
     answers[key, default: [:]][lookup] = answer
     changedKeys.insert(key)
+  }
+
+  mutating func noteUnguardedPods(_ count: Int, of workload: WorkloadReference) {
+    unguardedPods.note(count, of: workload)
   }
 
   mutating func markAllKeys() {
@@ -155,6 +168,9 @@ struct ClusterState: Sendable {
       pod.apply(limits, after: old)
       setEntry(uid, to: nil, isWatched: isWatched)
       lostHolders.update(pod, after: old, isGone: true, now: now)
+      if pod.condition != .deferred, let workload = pod.controller.map(Self.workload) {
+        formerWorkloads[pod.key, default: [:]][workload] = now + Self.successorTime
+      }
       mark(pods.remove(uid))
       mark(pod.key)
       podsChangedAt[pod.key] = pods.byKey[pod.key] == nil ? nil : now
@@ -234,6 +250,7 @@ struct ClusterState: Sendable {
   mutating func removeExpired(now: Duration) {
     for key in lostHolders.removeExpired(now: now) { mark(key) }
     refusedUntil = refusedUntil.filter { $1 > now }
+    formerWorkloads = formerWorkloads.mapValues { $0.filter { $1 > now } }.filter { !$1.isEmpty }
   }
 
   private mutating func set(_ workload: GuardedWorkload) {

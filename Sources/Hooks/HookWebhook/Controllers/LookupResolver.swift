@@ -47,7 +47,7 @@ struct LookupResolver: Sendable {
 
   private func unguardedPods(of workload: WorkloadReference) async throws -> Lookup.UnguardedPods {
     let (count, first) = try await WorkloadClient(client)
-      .pods(ofWorkload: workload, lacking: identity.managedLabel)
+      .pods(ofWorkload: workload, lacking: identity.managedLabel, identity.queueLabel)
     var pods = Lookup.UnguardedPods(count: count, names: first.map(\.name))
     for reference in first where !pods.isServing {
       guard let pod = try? await client.pod(reference), !pod.isBeingDeleted else { continue }

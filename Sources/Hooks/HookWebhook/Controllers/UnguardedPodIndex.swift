@@ -44,15 +44,24 @@ struct UnguardedPodIndex: Sendable {
   private var current = Pods()
   /// What a list in progress has shown so far.
   private var listed: Pods?
-  private var isSynced = false
+  /// The hashes of the workloads of which a consistent read has found Pods that the watch has yet to show.
+  private var foundByRead: Set<Int> = []
 
   /// The Pods that have the hook's annotations.
   var annotated: KeyIndex<PodWithoutSidecar> { current.annotated }
 
-  /// False if the watch has shown no Pod of a workload. The Jobs of a namespace count as one workload, because
+  /// False if no Pod of a workload is known. The Jobs of a namespace count as one workload, because
   /// a Pod does not name its CronJob.
   func mayHavePods(of workload: WorkloadReference) -> Bool {
-    !isSynced || current.counts[Self.hash(workload)] != nil
+    let hash = Self.hash(workload)
+    return current.counts[hash] != nil || foundByRead.contains(hash)
+  }
+
+  /// Notes how many Pods of a workload a consistent read has found.
+  mutating func note(_ count: Int, of workload: WorkloadReference) {
+    let hash = Self.hash(workload)
+    foundByRead.remove(hash)
+    if count > 0, current.counts[hash] == nil { foundByRead.insert(hash) }
   }
 
   /// Returns the keys that a change concerns.
@@ -60,13 +69,14 @@ struct UnguardedPodIndex: Sendable {
     switch change {
     case .listStarted:
       listed = Pods()
+      foundByRead = []
       return []
     case .listFinished:
       let earlierKeys = Array(current.annotated.byKey.keys)
       current = listed.take() ?? current
-      isSynced = true
       return earlierKeys + current.annotated.byKey.keys
     case .upserted(let pod):
+      if let workload = pod.workload { foundByRead.remove(workload) }
       return listed?.update(pod, exists: true) ?? current.update(pod, exists: true)
     case .deleted(let pod): return current.update(pod, exists: false)
     }

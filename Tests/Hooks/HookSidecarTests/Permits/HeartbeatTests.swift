@@ -33,7 +33,8 @@ import Testing
     let policy = RenewalPolicy.failOpen(interval: .seconds(30))
     let grant = HeldGrant(token: .random(), validUntil: .seconds(200))
     #expect(
-      policy.nextRenewal(of: grant, start: .seconds(100), now: .seconds(102), jitter: jitter) == .seconds(seconds))
+      policy.nextRenewal(of: grant, start: .seconds(100), now: .seconds(102), jitter: jitter)
+        == .seconds(seconds))
     #expect(
       policy.nextAttempt(for: grant, start: .seconds(99), now: .seconds(100)) == .seconds(103))
   }

@@ -49,6 +49,17 @@ import Testing
     #expect(state.isFullyGuarded(next, by: Self.key))
   }
 
+  @Test mutating func aDeletedPodShowsForAWhileThatItsWorkloadIsFullyGuarded() throws {
+    let pod = try ManagedPod.running(owner: "DaemonSet/agent")
+    let workload = try #require(pod.controller)
+    add(pod)
+    state.apply(.deleted((pod, nil)), isWatched: true, now: .zero)
+    state.removeExpired(now: .seconds(59))
+    #expect(state.isFullyGuarded(workload, by: Self.key))
+    state.removeExpired(now: .seconds(60))
+    #expect(!state.isFullyGuarded(workload, by: Self.key))
+  }
+
   @Test mutating func changesThatNoRuleReadsCostNothing() throws {
     state.setLeader(since: .zero)
     add(try .running())

@@ -62,10 +62,19 @@ import Testing
     }
   }
 
-  @Test func anyWorkloadMayHavePodsUntilTheFirstListHasEnded() {
-    var index = UnguardedPodIndex()
-    _ = index.apply(.listStarted)
-    #expect(index.mayHavePods(of: Self.owners[0]))
+  @Test(arguments: [true, false])
+  func podsThatAReadHasFoundCountUntilTheyAreKnownToBeGone(isSeenByWatch: Bool) throws {
+    let owner = Self.owners[0]
+    var index = listed()
+    index.note(2, of: owner)
+    #expect(index.mayHavePods(of: owner))
+    if isSeenByWatch {
+      _ = index.apply(.upserted(try pod("late", of: owner)))
+      _ = index.apply(.deleted(try pod("late", of: owner)))
+    } else {
+      index.note(0, of: owner)
+    }
+    #expect(!index.mayHavePods(of: owner))
   }
 
   @Test(arguments: [("a", true), ("b", false)])

@@ -111,6 +111,28 @@ struct PodWatchTests {
     }
   }
 
+  @Test func itIsCurrentOnlyWhileAWatchIsOpen() async throws {
+    let responses: [Response] = [
+      .json(Pods.list([], version: 7)), .watch([Pods.event("ADDED", Pods.pod("a", version: 8))]),
+      .json(429, "{}"), .open([Pods.event("ADDED", Pods.pod("b", version: 9))]),
+    ]
+    try await StubAPIServer.with(responses) { client, _ in
+      let seen = Observed<[String]>([])
+      let isCurrent = Observed<@Sendable () -> Bool>({ true })
+      let watch = Reflector(
+        client: client, selector: .pods(label: "managed=true"), time: time,
+        logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() },
+        onFailure: { _ in seen.update { $0.append("failed \(isCurrent.current())") } },
+        decode: KubernetesPod.init(decoding:))
+      isCurrent.update { $0 = { watch.isCurrent } }
+      async let _ = watch.run { change in
+        seen.update { $0.append("\(Self.text(change)) \(watch.isCurrent)") }
+      }
+      let found = try await seen.first { $0.count == 5 ? $0 : nil }
+      #expect(found == ["listing false", "listed false", "+a true", "failed false", "+b true"])
+    }
+  }
+
   @Test("A list that fails midway restarts")
   func restartsAFailedList() async throws {
     let seen = try await runWatch(

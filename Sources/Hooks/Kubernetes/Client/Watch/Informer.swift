@@ -105,6 +105,9 @@ package final class Informer<Object: Sendable>: Service {
   /// Whether it has no list because the API server refuses one, and not because it is unreachable.
   package var isForbidden: Bool { !isSynced && wasForbidden.current }
 
+  /// See ``Reflector/isCurrent``.
+  package var isCurrent: Bool { reflector.isCurrent }
+
   /// Whether the cache is being compared with a new list.
   package var isListing: Bool { state.withLock { $0.unlisted != nil } }
 

@@ -26,6 +26,10 @@ package struct Reflector<Object: Sendable>: Sendable {
   private let logger: Logger
   private let onFailure: @Sendable (KubernetesError) -> Void
   private let decode: @Sendable (JSONNode) throws(KubernetesError) -> Object
+  private let isWatching = Observed(false)
+
+  /// Whether it would report a change now. It is false during a list, and from a failure until a watch is open.
+  package var isCurrent: Bool { isWatching.current }
 
   /// The server-side timeout of a watch request, which bounds how long a dead connection goes
   /// unnoticed.
@@ -76,6 +80,7 @@ package struct Reflector<Object: Sendable>: Sendable {
         if hasEvents || time.now - start >= .seconds(1) { continue }
         throw KubernetesError(.unreachable, "the watch ended immediately")
       } catch {
+        isWatching.update { $0 = false }
         if error.kind == .cancelled { throw CancellationError() }
         // The resource version is still valid after an outage or rate limiting.
         if error.kind != .unreachable, error.kind != .tooManyRequests { version = nil }
@@ -95,6 +100,7 @@ package struct Reflector<Object: Sendable>: Sendable {
   private func list(
     _ receive: (Change) async -> Void
   ) async throws(KubernetesError) -> String {
+    isWatching.update { $0 = false }
     await receive(.listStarted)
     let version = try await client.list(selector) { node throws(KubernetesError) in
       await receive(.upserted(try decode(node)))
@@ -115,6 +121,7 @@ package struct Reflector<Object: Sendable>: Sendable {
     ])
     let body = try await client.open(
       .init(target: target, accept: selector.mediaType(isList: false)))
+    isWatching.update { $0 = true }
     var lines = LineSplitter(limit: JSONDocument.Limits.object.bytes)
     while let chunk = try await body.next() {
       lines.append(chunk.readableBytesView)

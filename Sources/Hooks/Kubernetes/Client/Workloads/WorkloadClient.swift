@@ -14,11 +14,15 @@ package struct WorkloadClient: Sendable {
   /// Counts the unfinished Pods of a workload that lack a label. That includes
   /// terminating Pods, and those of other revisions.
   ///
+  /// - Parameters:
+  ///   - reference: The workload, or one of its ReplicaSets or Jobs.
+  ///   - label: The label of the Pods to leave out.
+  ///   - jobLabel: The label of the Jobs whose Pods all have `label`.
   /// - Returns: The number, and the first three in the order of their names, with terminating Pods
   ///   last. There are none if the workload is gone or not built in, or for a Job without a CronJob.
   /// - Throws: `KubernetesError` if the workload or the Pods cannot be read.
   package func pods(
-    ofWorkload reference: WorkloadReference, lacking label: String
+    ofWorkload reference: WorkloadReference, lacking label: String, _ jobLabel: String
   ) async throws(KubernetesError) -> (count: Int, first: [ObjectReference]) {
     guard let path = reference.path, let object = try await client.object(at: path) else {
       return (0, [])
@@ -27,7 +31,8 @@ package struct WorkloadClient: Sendable {
     if reference.kind == "Job" {
       let owner = try? WorkloadReference(ownerIn: object.field("metadata"))
       guard let owner, owner.kind == "CronJob" else { return (0, []) }
-      jobs = try await self.jobs(of: owner)
+      jobs = try await self.jobs(of: owner, lacking: jobLabel)
+      if jobs.isEmpty { return (0, []) }
     }
     let requirements = Self.requirements(of: object, kind: reference.kind) + ["!\(label)"]
     let selector = requirements.joined(separator: ",")
@@ -59,8 +64,9 @@ package struct WorkloadClient: Sendable {
       .map { "\($0.key)=\($0.value.string ?? "")" }
   }
 
-  /// Returns all Jobs of a CronJob, including those that were started by hand.
-  private func jobs(of cronJob: WorkloadReference) async throws(KubernetesError)
+  /// Returns the Jobs of a CronJob that lack a label, including those that were started by hand.
+  private func jobs(of cronJob: WorkloadReference, lacking label: String)
+    async throws(KubernetesError)
     -> Set<WorkloadReference>
   {
     let namespace = cronJob.namespace
@@ -69,6 +75,7 @@ package struct WorkloadClient: Sendable {
     var found: Set<WorkloadReference> = []
     _ = try await client.list(selector) { node in
       guard (try? WorkloadReference(ownerIn: node.field("metadata"))) == cronJob,
+        (try? node.field("metadata", "labels", label)) == nil,
         let name = try? node.field("metadata", "name")?.string
       else { return }
       found.insert(WorkloadReference(kind: "Job", namespace: namespace, name: name))

@@ -126,7 +126,8 @@ import Testing
   }
 
   @Test func aStandbyBesideAHolderCostsNoLookForClaims() throws {
-    var runner = RuleRunner(UnusedClaimRule(), [try .running("a"), try .running("b", holds: false)])
+    var runner = RuleRunner(
+      UnusedClaimRule(), [try .running("a"), try .running("b", holds: false)])
     #expect(runner.run(until: 60) == [])
     #expect(runner.queries == [])
   }
