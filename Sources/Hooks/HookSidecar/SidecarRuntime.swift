@@ -238,7 +238,7 @@ struct SidecarRuntime: Sendable {
     recordNotHeld()
     let end = time.now + configuration.shutdownTimeout
     if status.waitReason != nil {
-      await retrier.leaveWaitQueue(of: store.waitQueue, configuration.key, waiter, until: end)
+      await retrier.leaveWaitQueue(of: store.backend, configuration.key, waiter, until: end)
     }
     let wasReleased = try? await retrier.retry(
       "\(resource) could not be released", until: end, pause: .milliseconds(100), releaseOnce)
@@ -282,7 +282,7 @@ struct SidecarRuntime: Sendable {
     -> HeldGrant
   {
     var waiter = waiter
-    let store = store.waitQueue
+    let store = store.backend
     let interval = store.hasReliableWatch ? Self.watchedPollInterval : Self.pollInterval
     while true {
       try await leaveWaitQueueIfTerminating()
@@ -329,7 +329,7 @@ struct SidecarRuntime: Sendable {
   private func leaveWaitQueueIfTerminating() async throws {
     guard status.isShuttingDown || effects.supervisors.isTerminating else { return }
     logger.notice("leaving the wait queue, because the Pod is terminating")
-    await retrier.leaveWaitQueue(of: store.waitQueue, configuration.key, waiter)
+    await retrier.leaveWaitQueue(of: store.backend, configuration.key, waiter)
     while true { try await time.sleep(for: .seconds(3600)) }
   }
 

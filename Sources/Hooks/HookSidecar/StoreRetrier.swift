@@ -57,7 +57,7 @@ struct StoreRetrier: Sendable {
 
   /// Tries once to leave the wait queue, so that the next waiter need not wait for the place to expire.
   func leaveWaitQueue(
-    of store: any WaitQueueStore, _ key: NamespacedKey, _ waiter: Waiter,
+    of store: any HolderStore, _ key: NamespacedKey, _ waiter: Waiter,
     until limit: Duration? = nil
   ) async {
     let deadline = time.now + Self.attemptTimeout

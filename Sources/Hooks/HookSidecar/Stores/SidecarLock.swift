@@ -11,7 +11,7 @@ struct SidecarLock: SidecarStore {
   let ttl: Duration
 
   var resource: ResourceKind { .lock }
-  var waitQueue: any WaitQueueStore { store }
+  var backend: any HolderStore { store }
 
   func acquire(as holder: inout Holder, waiter: Waiter?, retrier: StoreRetrier) async throws
     -> SidecarAcquisition
@@ -34,11 +34,6 @@ struct SidecarLock: SidecarStore {
   {
     let result = try await store.renew(key, grant, as: holder, ttl: ttl, deadline: deadline)
     return if case .renewed(let renewed) = result { HeldGrant(renewed) } else { nil }
-  }
-
-  func release(_ token: Token, podUID: String?, deadline: Duration) async throws(StoreError) -> Bool
-  {
-    try await store.release(key, token: token, podUID: podUID, deadline: deadline)
   }
 
   func ownGrant(of pod: SidecarConfiguration, expecting token: Token?, deadline: Duration)

@@ -12,7 +12,7 @@ struct SidecarSemaphore: SidecarStore {
   let logger: Logger
 
   var resource: ResourceKind { .permit }
-  var waitQueue: any WaitQueueStore { store }
+  var backend: any HolderStore { store }
   private var store: any PermitHolderStore { semaphore.store }
 
   /// A holder without a place bypasses the wait queue, because its application still uses the capacity.
@@ -55,11 +55,6 @@ struct SidecarSemaphore: SidecarStore {
         "permit was reclaimed", metadata: ["overLengthSeconds": "\(overLength.inSeconds)"])
       return nil
     }
-  }
-
-  func release(_ token: Token, podUID: String?, deadline: Duration) async throws(StoreError) -> Bool
-  {
-    try await store.release(key, token: token, podUID: podUID, deadline: deadline)
   }
 
   func ownGrant(of pod: SidecarConfiguration, expecting token: Token?, deadline: Duration)

@@ -7,7 +7,8 @@ import PodContract
 /// Deadlines are on the sidecar's clock. A call that has one throws `StoreError` if the store cannot tell.
 protocol SidecarStore: Sendable {
   var resource: ResourceKind { get }
-  var waitQueue: any WaitQueueStore { get }
+  var key: NamespacedKey { get }
+  var backend: any HolderStore { get }
 
   /// Asks once for a grant, and retries until the store has responded.
   ///
@@ -23,9 +24,6 @@ protocol SidecarStore: Sendable {
   func renew(_ grant: LockGrant.Reference, as holder: Holder, deadline: Duration)
     async throws(StoreError) -> HeldGrant?
 
-  /// Releases a grant that is a claim or is bound to this Pod. Returns false if there was none.
-  func release(_ token: Token, podUID: String?, deadline: Duration) async throws(StoreError) -> Bool
-
   /// Reads the Pod's claim, or the grant that one of its sidecars has acquired.
   ///
   /// A store with many grants lists them only if the Pod has none with the expected token.
@@ -35,6 +33,14 @@ protocol SidecarStore: Sendable {
 
   /// Reads what other Pods want of the key.
   func demand(deadline: Duration) async throws(StoreError) -> FailureDetector.Demand
+}
+
+extension SidecarStore {
+  /// Releases a grant that is a claim or is bound to this Pod. Returns false if there was none.
+  func release(_ token: Token, podUID: String?, deadline: Duration) async throws(StoreError) -> Bool
+  {
+    try await backend.release(key, token: token, podUID: podUID, deadline: deadline)
+  }
 }
 
 /// A lock or a permit, as its holder sees it.

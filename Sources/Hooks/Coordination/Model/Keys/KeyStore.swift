@@ -10,7 +10,7 @@ package import PodContract
 package protocol KeyStore: Sendable {
   var resource: ResourceKind { get }
   /// The store that has the grants. It must be running.
-  var backend: any CoordinationStore { get }
+  var backend: any KeyBackend { get }
 
   /// Acquires a grant, if fewer than `length` are held or awaited. The caller does not join the wait queue.
   ///
@@ -25,12 +25,6 @@ package protocol KeyStore: Sendable {
     _ key: NamespacedKey, length: Int, as holder: Holder, _ terms: ClaimTerms, deadline: Duration
   ) async throws -> KeyAcquisition
 
-  /// Releases the grant with this token, if it is a claim or is bound to this Pod.
-  ///
-  /// - Returns: False if there was nothing to release.
-  func release(_ key: NamespacedKey, token: Token, podUID: String?, deadline: Duration)
-    async throws(StoreError) -> Bool
-
   /// Schedules a release and returns at once, even in a cancelled task.
   func releaseInBackground(_ key: NamespacedKey, token: Token, podUID: String?)
 
@@ -42,17 +36,11 @@ package protocol KeyStore: Sendable {
   func grants(_ key: NamespacedKey, token: Token?, deadline: Duration)
     async throws(StoreError) -> [KeyRecord.Grant]
 
-  /// Returns the held locks, or the semaphores that are in use, sorted. It scans the whole store.
-  func keys(deadline: Duration) async throws(StoreError) -> [NamespacedKey]
-
   /// Sets the number of a semaphore's permits. A lock always has one.
   func setLength(_ length: Int, of key: NamespacedKey, deadline: Duration) async throws(StoreError)
 
   /// Takes or renews a place in the wait queue, without acquiring.
   func joinWaitQueue(_ key: NamespacedKey, _ waiter: Waiter, as holder: Holder, deadline: Duration)
-    async throws(StoreError)
-
-  func leaveWaitQueue(_ key: NamespacedKey, _ waiter: Waiter, deadline: Duration)
     async throws(StoreError)
 
   /// See ``LockStore/directRenewer(of:)``.
@@ -61,6 +49,26 @@ package protocol KeyStore: Sendable {
   /// See ``LockStore/revokeCredentials(_:podUID:deadline:)``.
   func revokeCredentials(_ key: NamespacedKey, podUID: String, deadline: Duration)
     async throws(StoreError)
+}
+
+extension KeyStore {
+  /// See ``HolderStore/release(_:token:podUID:deadline:)``.
+  package func release(_ key: NamespacedKey, token: Token, podUID: String?, deadline: Duration)
+    async throws(StoreError) -> Bool
+  {
+    try await backend.release(key, token: token, podUID: podUID, deadline: deadline)
+  }
+
+  /// See ``KeyBackend/keys(deadline:)``.
+  package func keys(deadline: Duration) async throws(StoreError) -> [NamespacedKey] {
+    try await backend.keys(deadline: deadline)
+  }
+
+  package func leaveWaitQueue(_ key: NamespacedKey, _ waiter: Waiter, deadline: Duration)
+    async throws(StoreError)
+  {
+    try await backend.leaveWaitQueue(key, waiter, deadline: deadline)
+  }
 }
 
 /// The durations that apply to an acquisition at admission.

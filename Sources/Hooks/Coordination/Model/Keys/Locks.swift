@@ -13,7 +13,7 @@ package struct Locks: KeyStore {
   }
 
   package var resource: ResourceKind { .lock }
-  package var backend: any CoordinationStore { store }
+  package var backend: any KeyBackend { store }
 
   package func acquire(
     _ key: NamespacedKey, length: Int, as holder: Holder, _ terms: ClaimTerms, deadline: Duration
@@ -26,12 +26,6 @@ package struct Locks: KeyStore {
       return .refused(record)
     case .taken(let owner): return .refused(KeyRecord(grants: [.init(owner)], waiters: []))
     }
-  }
-
-  package func release(_ key: NamespacedKey, token: Token, podUID: String?, deadline: Duration)
-    async throws(StoreError) -> Bool
-  {
-    try await store.release(key, token: token, podUID: podUID, deadline: deadline)
   }
 
   package func releaseInBackground(_ key: NamespacedKey, token: Token, podUID: String?) {
@@ -56,22 +50,12 @@ package struct Locks: KeyStore {
     }
   }
 
-  package func keys(deadline: Duration) async throws(StoreError) -> [NamespacedKey] {
-    try await store.keys(deadline: deadline)
-  }
-
   package func setLength(_ length: Int, of key: NamespacedKey, deadline: Duration) {}
 
   package func joinWaitQueue(
     _ key: NamespacedKey, _ waiter: Waiter, as holder: Holder, deadline: Duration
   ) async throws(StoreError) {
     _ = try await store.joinWaitQueue(key, waiter, as: holder, deadline: deadline)
-  }
-
-  package func leaveWaitQueue(_ key: NamespacedKey, _ waiter: Waiter, deadline: Duration)
-    async throws(StoreError)
-  {
-    try await store.leaveWaitQueue(key, waiter, deadline: deadline)
   }
 
   package func directRenewer(of key: NamespacedKey) -> Holder? { store.directRenewer(of: key) }

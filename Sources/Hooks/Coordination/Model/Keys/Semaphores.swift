@@ -22,7 +22,7 @@ package struct Semaphores: KeyStore {
   }
 
   package var resource: ResourceKind { .permit }
-  package var backend: any CoordinationStore { store }
+  package var backend: any KeyBackend { store }
 
   package func acquire(
     _ key: NamespacedKey, length: Int, as holder: Holder, _ terms: ClaimTerms, deadline: Duration
@@ -34,12 +34,6 @@ package struct Semaphores: KeyStore {
     case .granted(let token): .granted(token, fencingToken: nil)
     case .exhausted(let counts): .refused(summary(counts))
     }
-  }
-
-  package func release(_ key: NamespacedKey, token: Token, podUID: String?, deadline: Duration)
-    async throws(StoreError) -> Bool
-  {
-    try await store.release(key, token: token, podUID: podUID, deadline: deadline)
   }
 
   package func releaseInBackground(_ key: NamespacedKey, token: Token, podUID: String?) {
@@ -62,10 +56,6 @@ package struct Semaphores: KeyStore {
     }
   }
 
-  package func keys(deadline: Duration) async throws(StoreError) -> [NamespacedKey] {
-    try await store.keys(deadline: deadline)
-  }
-
   package func setLength(_ length: Int, of key: NamespacedKey, deadline: Duration)
     async throws(StoreError)
   {
@@ -76,12 +66,6 @@ package struct Semaphores: KeyStore {
     _ key: NamespacedKey, _ waiter: Waiter, as holder: Holder, deadline: Duration
   ) async throws(StoreError) {
     _ = try await store.joinWaitQueue(key, waiter, as: holder, deadline: deadline)
-  }
-
-  package func leaveWaitQueue(_ key: NamespacedKey, _ waiter: Waiter, deadline: Duration)
-    async throws(StoreError)
-  {
-    try await store.leaveWaitQueue(key, waiter, deadline: deadline)
   }
 
   /// Only the webhook renews a permit.

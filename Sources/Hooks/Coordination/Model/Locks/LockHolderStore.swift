@@ -10,7 +10,7 @@ package import PodContract
 /// A request that has failed can still take effect, at any later time. That is harmless, except for
 /// a release. So never renew a token whose release you have requested, nor one that a failed call
 /// acquired: release it, and acquire the lock again.
-package protocol LockHolderStore: WaitQueueStore {
+package protocol LockHolderStore: HolderStore {
   /// Acquires the lock if it is free and no earlier waiter is queued.
   ///
   /// - Parameters:
@@ -42,13 +42,6 @@ package protocol LockHolderStore: WaitQueueStore {
     _ key: NamespacedKey, _ grant: LockGrant.Reference, as holder: Holder, ttl: Duration,
     deadline: Duration
   ) async throws(StoreError) -> LockRenewal
-
-  /// Releases the lock if it has this token and is a claim or is bound to this Pod.
-  ///
-  /// - Returns: False if there was nothing to release.
-  func release(
-    _ key: NamespacedKey, token: Token, podUID: String?, deadline: Duration
-  ) async throws(StoreError) -> Bool
 
   /// Reads a lock without changing anything.
   ///

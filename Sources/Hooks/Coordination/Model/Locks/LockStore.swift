@@ -2,7 +2,7 @@ package import PodContract
 
 /// Keeps distributed locks. It adds what admission, the controllers and the status commands need to
 /// the operations of a holder.
-package protocol LockStore: LockHolderStore, CoordinationStore {
+package protocol LockStore: LockHolderStore, KeyBackend {
   /// Schedules a release and returns at once, even in a cancelled task. If the release fails, the
   /// lock expires by itself.
   func releaseInBackground(_ key: NamespacedKey, token: Token, podUID: String?)
@@ -30,9 +30,6 @@ package protocol LockStore: LockHolderStore, CoordinationStore {
   /// Ends the direct renewals and the promises of the lock, if this Pod holds it. It stays until it expires.
   func revokeCredentials(_ key: NamespacedKey, podUID: String, deadline: Duration)
     async throws(StoreError)
-
-  /// Returns all locked keys, sorted. It scans the whole store, so use it only for diagnostics.
-  func keys(deadline: Duration) async throws(StoreError) -> [NamespacedKey]
 }
 
 extension LockStore {

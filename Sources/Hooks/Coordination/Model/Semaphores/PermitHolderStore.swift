@@ -9,7 +9,7 @@ package import PodContract
 /// Heartbeat ages use the store's clock and never a client's.
 ///
 /// Deadlines are on the store's `TimeSource`, and errors are as in ``LockHolderStore``.
-package protocol PermitHolderStore: WaitQueueStore {
+package protocol PermitHolderStore: HolderStore {
   /// How long after its last heartbeat a holder counts as dead.
   var staleAfter: Duration { get }
 
@@ -55,14 +55,7 @@ package protocol PermitHolderStore: WaitQueueStore {
     _ key: NamespacedKey, token: Token, as holder: Holder, deadline: Duration
   ) async throws(StoreError) -> PermitRenewal
 
-  /// Releases the permit if it is a claim or is bound to this Pod. A second call does nothing.
-  ///
-  /// - Returns: False if there was nothing to release.
-  func release(
-    _ key: NamespacedKey, token: Token, podUID: String?, deadline: Duration
-  ) async throws(StoreError) -> Bool
-
-  /// Schedules ``release(_:token:podUID:deadline:)`` and returns at once, even in a cancelled task.
+  /// Schedules a release and returns at once, even in a cancelled task.
   func releaseInBackground(_ key: NamespacedKey, token: Token, podUID: String?)
 
   /// Reads a semaphore's counts without changing anything, and without listing its permits.

@@ -2,7 +2,7 @@ package import PodContract
 
 /// Keeps counting semaphores. It adds what the controllers and the status commands need to the
 /// operations of a holder.
-package protocol SemaphoreStore: PermitHolderStore, CoordinationStore {
+package protocol SemaphoreStore: PermitHolderStore, KeyBackend {
   /// Nil if notices must be kept as locks.
   var noticeBoard: (any NoticeBoard)? { get }
 
@@ -14,9 +14,6 @@ package protocol SemaphoreStore: PermitHolderStore, CoordinationStore {
   /// - Parameter allowsCached: Whether the result may be a few seconds old, for callers that poll.
   func inspect(_ key: NamespacedKey, allowsCached: Bool, deadline: Duration)
     async throws(StoreError) -> SemaphoreSnapshot
-
-  /// Returns all keys that have free or in-flight permits, sorted. It scans the whole store.
-  func keys(deadline: Duration) async throws(StoreError) -> [NamespacedKey]
 }
 
 extension SemaphoreStore {

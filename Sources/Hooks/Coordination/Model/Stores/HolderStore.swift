@@ -1,9 +1,15 @@
 package import PodContract
 
-/// The operations on the wait queue of a lock or a semaphore that are the same for both.
-package protocol WaitQueueStore: RunnableStore {
+/// The operations of a holder or a waiter that are the same for locks and semaphores.
+package protocol HolderStore: RunnableStore {
   /// Whether a watch also reports expiries and lost connections, so that waiters seldom poll.
   var hasReliableWatch: Bool { get }
+
+  /// Releases the lock or permit with this token, if it is a claim or is bound to this Pod.
+  ///
+  /// - Returns: False if there was nothing to release, as in a second call.
+  func release(_ key: NamespacedKey, token: Token, podUID: String?, deadline: Duration)
+    async throws(StoreError) -> Bool
 
   /// Removes a waiter from the wait queue.
   func leaveWaitQueue(_ key: NamespacedKey, _ waiter: Waiter, deadline: Duration)
@@ -18,6 +24,6 @@ package protocol WaitQueueStore: RunnableStore {
     _ key: NamespacedKey, _ waiter: Waiter, onWakeup: @escaping @Sendable () -> Void) async
 }
 
-extension WaitQueueStore {
+extension HolderStore {
   package var hasReliableWatch: Bool { false }
 }
