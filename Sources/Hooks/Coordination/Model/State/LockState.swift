@@ -1,4 +1,4 @@
-import PodContract
+package import PodContract
 
 /// The state of one lock: its owner and its wait queue. `LockStore` describes the operations.
 package struct LockState: KeyState {
@@ -104,7 +104,7 @@ package struct LockState: KeyState {
     return owner
   }
 
-  mutating func release(_ token: Token, podUID: String?, now: Duration) -> Bool {
+  package mutating func release(_ token: Token, podUID: String?, now: Duration) -> Bool {
     removeExpired(now: now)
     guard isOwned(by: token, podUID: podUID) else { return false }
     owner = nil

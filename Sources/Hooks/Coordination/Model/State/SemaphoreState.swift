@@ -1,4 +1,4 @@
-import PodContract
+package import PodContract
 
 /// The state of one semaphore. It has `length` permits, each free or in flight (held by a Pod).
 /// `SemaphoreStore` describes the operations.
@@ -124,7 +124,7 @@ package struct SemaphoreState: KeyState {
     return .alive
   }
 
-  mutating func release(_ token: Token, podUID: String?, now: Duration) -> Bool {
+  package mutating func release(_ token: Token, podUID: String?, now: Duration) -> Bool {
     guard let index = index(of: token) else {
       // A Pod that ends before its next heartbeat discovers the loss of its permit here.
       if podUID != nil { _ = recordLoss(token, now: now) }

@@ -2,15 +2,11 @@ import Core
 package import PodContract
 
 /// A lock store that keeps each lock as one ``LockState``: in memory, or in a Kubernetes Lease.
-package struct StateLockStore<Storage: StateStorage<LockState>>: LockStore {
-  let storage: Storage
+package struct StateLockStore<Storage: StateStorage<LockState>>: StateStore, LockStore {
+  package let storage: Storage
   let time: any TimeSource
   /// Whether other machines decide on expiry, whose clocks may run faster.
   let allowsForClockDrift: Bool
-
-  package var traits: StoreTraits { storage.traits }
-  package var watch: (any LeaseWatch)? { storage.watch }
-  package var directAccess: (any DirectLeaseAccess)? { storage.directAccess }
 
   package func acquire(
     _ key: NamespacedKey, as holder: Holder, ttl: Duration, waiter: Waiter?, deadline: Duration
@@ -43,12 +39,6 @@ package struct StateLockStore<Storage: StateStorage<LockState>>: LockStore {
     try await storage.update(key, deadline: deadline) { state, _ in state.waitQueue.leave(waiter) }
   }
 
-  package func watchWaitQueue(
-    _ key: NamespacedKey, _ waiter: Waiter, onWakeup: @escaping @Sendable () -> Void
-  ) async {
-    await storage.watch(key, waiter, onWakeup: onWakeup)
-  }
-
   package func renew(
     _ key: NamespacedKey, _ grant: LockGrant.Reference, as holder: Holder, ttl: Duration,
     deadline: Duration
@@ -57,16 +47,6 @@ package struct StateLockStore<Storage: StateStorage<LockState>>: LockStore {
     return try await storage.update(key, deadline: deadline) {
       $0.renew(grant.token, as: holder, ttl: ttl, validUntil: validUntil, $1)
     }
-  }
-
-  package func release(
-    _ key: NamespacedKey, token: Token, podUID: String?, deadline: Duration
-  ) async throws(StoreError) -> Bool {
-    try await storage.update(key, deadline: deadline, Self.release(token, podUID: podUID))
-  }
-
-  package func releaseInBackground(_ key: NamespacedKey, token: Token, podUID: String?) {
-    storage.updateInBackground(key, Self.release(token, podUID: podUID))
   }
 
   package func inspect(
@@ -120,20 +100,6 @@ package struct StateLockStore<Storage: StateStorage<LockState>>: LockStore {
       .filter(\.isTenantKey).sortedByName()
   }
 
-  package func check(deadline: Duration) async throws(StoreError) {
-    try await storage.check(deadline: deadline)
-  }
-
-  package func findings(deadline: Duration) async -> [StoreFinding] {
-    await storage.findings(deadline: deadline)
-  }
-
-  package func members(deadline: Duration) async -> [StoreMember] {
-    await storage.members(deadline: deadline)
-  }
-
-  package func run() async throws { try await storage.run() }
-
   /// An estimate never makes a lock look free, because the webhooks may have seen its renewal later.
   private func snapshot(of state: LockState) -> LockSnapshot {
     let snapshot = state.snapshot(now: time.now)
@@ -147,9 +113,5 @@ package struct StateLockStore<Storage: StateStorage<LockState>>: LockStore {
 
   private func validUntil(_ ttl: Duration) -> Duration {
     time.now + (allowsForClockDrift ? ttl.minusClockDrift : ttl)
-  }
-
-  private static func release(_ token: Token, podUID: String?) -> StateChange<LockState, Bool> {
-    { $0.release(token, podUID: podUID, now: $1.now) }
   }
 }

@@ -3,14 +3,12 @@ package import PodContract
 
 /// A semaphore store that keeps each semaphore as one ``SemaphoreState``: in memory, or in a
 /// Kubernetes Lease.
-package struct StateSemaphoreStore<Storage: StateStorage<SemaphoreState>>: SemaphoreStore {
-  let storage: Storage
+package struct StateSemaphoreStore<Storage: StateStorage<SemaphoreState>>: StateStore,
+  SemaphoreStore
+{
+  package let storage: Storage
   package let staleAfter: Duration
   let time: any TimeSource
-
-  package var traits: StoreTraits { storage.traits }
-  package var watch: (any LeaseWatch)? { storage.watch }
-  package var directAccess: (any DirectLeaseAccess)? { storage.directAccess }
 
   package func reconcile(
     _ key: NamespacedKey, length: Int, deadline: Duration
@@ -51,12 +49,6 @@ package struct StateSemaphoreStore<Storage: StateStorage<SemaphoreState>>: Semap
     try await storage.update(key, deadline: deadline) { state, _ in state.waitQueue.leave(waiter) }
   }
 
-  package func watchWaitQueue(
-    _ key: NamespacedKey, _ waiter: Waiter, onWakeup: @escaping @Sendable () -> Void
-  ) async {
-    await storage.watch(key, waiter, onWakeup: onWakeup)
-  }
-
   package func waiters(
     _ key: NamespacedKey, deadline: Duration
   ) async throws(StoreError) -> [Holder] {
@@ -69,16 +61,6 @@ package struct StateSemaphoreStore<Storage: StateStorage<SemaphoreState>>: Semap
     try await storage.update(key, deadline: deadline) {
       $0.renew(token, as: holder, staleAfter: staleAfter, $1)
     }
-  }
-
-  package func release(
-    _ key: NamespacedKey, token: Token, podUID: String?, deadline: Duration
-  ) async throws(StoreError) -> Bool {
-    try await storage.update(key, deadline: deadline, Self.release(token, podUID: podUID))
-  }
-
-  package func releaseInBackground(_ key: NamespacedKey, token: Token, podUID: String?) {
-    storage.updateInBackground(key, Self.release(token, podUID: podUID))
   }
 
   package func counts(
@@ -115,24 +97,5 @@ package struct StateSemaphoreStore<Storage: StateStorage<SemaphoreState>>: Semap
 
   package func keys(deadline: Duration) async throws(StoreError) -> [NamespacedKey] {
     try await storage.readAll(deadline: deadline).filter(\.value.isInUse).keys.sortedByName()
-  }
-
-  package func check(deadline: Duration) async throws(StoreError) {
-    try await storage.check(deadline: deadline)
-  }
-
-  package func findings(deadline: Duration) async -> [StoreFinding] {
-    await storage.findings(deadline: deadline)
-  }
-
-  package func members(deadline: Duration) async -> [StoreMember] {
-    await storage.members(deadline: deadline)
-  }
-
-  package func run() async throws { try await storage.run() }
-
-  private static func release(_ token: Token, podUID: String?) -> StateChange<SemaphoreState, Bool>
-  {
-    { $0.release(token, podUID: podUID, now: $1.now) }
   }
 }
