@@ -33,7 +33,7 @@ struct Release: AsyncParsableCommand {
   }
 
   func run() async throws {
-    let permits: [KeyRecord.Grant] = try await semaphores.withInspection {
+    let permits: [KeyRecord.Grant] = try await semaphores.makeInspection().run {
       [key, value, pod] inspection in
       guard let value else { return try await inspection.release(key, pod: pod ?? "") }
       return try await inspection.release(key, token: Token(value)).map { [$0] } ?? []

@@ -9,14 +9,8 @@ struct SemaphoreCommandOptions: ParsableArguments {
   @OptionGroup(title: "Store") var queue: QueueOptions
   @OptionGroup(title: "Cluster") var kubernetes: KubernetesOptions
 
-  /// Runs the stores for the duration of `body`.
-  func withInspection<Value: Sendable>(
-    _ body: @escaping @Sendable (KeyInspection) async throws -> Value
-  ) async throws -> Value {
+  func makeInspection() throws -> KeyInspection {
     let stores = try StoreFactory.forCommand(of: AtLeastSemaphorePodHook.identity, kubernetes)
-    let permits = try stores.makePermitStore(queue)
-    return try await withRunningStores([permits]) {
-      try await body(KeyInspection(store: Semaphores(permits)))
-    }
+    return KeyInspection(store: Semaphores(try stores.makePermitStore(queue)))
   }
 }

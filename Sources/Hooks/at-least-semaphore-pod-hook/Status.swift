@@ -16,7 +16,7 @@ struct Status: AsyncParsableCommand {
 
   func run() async throws {
     let queue = try QueueReader(of: AtLeastSemaphorePodHook.identity, semaphores.kubernetes)
-    try await semaphores.withInspection { [status] inspection in
+    try await semaphores.makeInspection().run { [status] inspection in
       try await status.printer.run {
         await queue.complete(try await inspection.status(status.selector))
       }

@@ -8,14 +8,8 @@ struct LockCommandOptions: ParsableArguments {
   @OptionGroup(title: "Store") var store: StoreOptions
   @OptionGroup(title: "Cluster") var kubernetes: KubernetesOptions
 
-  /// Runs the store for the duration of `body`.
-  func withInspection<Value: Sendable>(
-    _ body: @escaping @Sendable (KeyInspection) async throws -> Value
-  ) async throws -> Value {
+  func makeInspection() throws -> KeyInspection {
     let stores = try StoreFactory.forCommand(of: ExactlyOnePodHook.identity, kubernetes)
-    let locks = try stores.makeLockStore(store)
-    return try await withRunningStores([locks]) {
-      try await body(KeyInspection(store: Locks(locks)))
-    }
+    return KeyInspection(store: Locks(try stores.makeLockStore(store)))
   }
 }

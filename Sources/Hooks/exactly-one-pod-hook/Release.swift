@@ -43,7 +43,7 @@ struct Release: AsyncParsableCommand {
 
   func run() async throws {
     let token = value.map { Token($0) }
-    let result = try await locks.withInspection { [key] inspection in
+    let result = try await locks.makeInspection().run { [key] inspection in
       let report = try await inspection.report(key)
       print(StatusTables(of: .lock, now: SystemTime().unixSeconds).text([report]), terminator: "")
       fflush(nil)

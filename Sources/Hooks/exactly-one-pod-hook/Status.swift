@@ -11,7 +11,7 @@ struct Status: AsyncParsableCommand {
 
   func run() async throws {
     let queue = try QueueReader(of: ExactlyOnePodHook.identity, locks.kubernetes)
-    try await locks.withInspection { [status] inspection in
+    try await locks.makeInspection().run { [status] inspection in
       try await status.printer.run {
         await queue.complete(try await inspection.status(status.selector))
       }

@@ -17,6 +17,28 @@ package struct KeyInspection: Sendable {
     self.time = time
   }
 
+  /// Runs the store for the duration of `body`, as a one-shot command such as `status` must.
+  ///
+  /// - Throws: The error of `body`. A store error is wrapped in `FatalError` for the command line.
+  package func run<Value: Sendable>(
+    _ body: @escaping @Sendable (KeyInspection) async throws -> Value
+  ) async throws -> Value {
+    do {
+      return try await withThrowingTaskGroup(of: Value?.self) { group in
+        group.addTask {
+          try await store.backend.run()
+          return nil
+        }
+        group.addTask { try await body(self) }
+        defer { group.cancelAll() }
+        for try await case let value? in group { return value }
+        throw CancellationError()
+      }
+    } catch let error as StoreError {
+      throw FatalError("\(error)")
+    }
+  }
+
   /// Reads the selected locks or semaphores.
   ///
   /// - Throws: `StoreError` if the store is unavailable. An unreadable key is part of the result.

@@ -52,10 +52,7 @@ import Testing
     let other = NamespacedKey(namespace: "demo", key: "a")
     try await hold(kind)
     try await hold(kind, other)
-    let reports = try await withRunningStores([store(kind).backend]) {
-      [inspection = inspection(kind)] in
-      try await inspection.status(.all).reports
-    }
+    let reports = try await inspection(kind).run { try await $0.status(.all).reports }
     #expect(reports.map(\.key) == [other, key])
     #expect(reports.map(\.record.grantCount) == [1, 1])
   }
@@ -144,7 +141,7 @@ import Testing
     locks.fail(listsAll ? .keys : .inspect)
     permits.fail(listsAll ? .keys : .permits)
     let error = await #expect(throws: FatalError.self) {
-      try await withRunningStores([store(kind).backend]) { [inspection = inspection(kind), key] in
+      try await inspection(kind).run { [key] inspection in
         _ = try await inspection.status(listsAll ? .all : .one(key))
       }
     }
