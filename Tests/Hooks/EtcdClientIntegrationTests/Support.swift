@@ -80,3 +80,8 @@ extension EtcdClient {
     try await get(key, timeout: testTimeout)?.valueText
   }
 }
+
+extension EtcdKeyValue {
+  /// Nil if it is not UTF-8.
+  var keyText: String? { String(validating: key, as: UTF8.self) }
+}

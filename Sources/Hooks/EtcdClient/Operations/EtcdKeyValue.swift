@@ -7,8 +7,6 @@ package struct EtcdKeyValue: Sendable, Hashable {
   package let lease: EtcdLease?
 
   /// Nil if it is not UTF-8.
-  package var keyText: String? { String(validating: key, as: UTF8.self) }
-  /// Nil if it is not UTF-8.
   package var valueText: String? { String(validating: value, as: UTF8.self) }
 }
 

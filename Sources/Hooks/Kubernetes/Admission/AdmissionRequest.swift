@@ -28,14 +28,12 @@ package struct AdmissionRequest: Sendable {
   /// The stored object that an update replaces; nil for any other operation.
   package let oldObject: JSONNode?
 
-  /// Parses an AdmissionReview. A body that exceeds `limits` is rejected.
+  /// Parses an AdmissionReview. A body that exceeds `JSONDocument`'s default limits is rejected.
   ///
   /// - Throws: `AdmissionReviewError` unless `bytes` is a valid `admission.k8s.io/v1` request.
-  package init(
-    parsing bytes: [UInt8], limits: JSONDocument.Limits = .init()
-  ) throws(AdmissionReviewError) {
+  package init(parsing bytes: [UInt8]) throws(AdmissionReviewError) {
     do {
-      let review = try JSONDocument(parsing: bytes, limits: limits).root
+      let review = try JSONDocument(parsing: bytes).root
       guard review.isObject else { throw AdmissionReviewError.invalid("the body", "an object") }
       guard try review.field("kind")?.string == "AdmissionReview" else {
         throw AdmissionReviewError.invalid("kind", "AdmissionReview")
