@@ -4,6 +4,6 @@ struct PermitSettings: Sendable, Hashable {
   var length: Int
   /// The TTL of the lock that protects the queue of free permits, in case its holder crashes.
   var lockTTL: Duration
-  /// The time between heartbeats, before jitter.
+  /// The time between renewals, before jitter.
   var heartbeatInterval: Duration
 }

@@ -12,9 +12,9 @@ package struct PermitTerms: Sendable, Hashable {
   /// The `expiration` annotation: the TTL of the lock that protects the queue of free permits, in
   /// case its holder crashes.
   package var lockSeconds: Int
-  /// How often the holder sends a heartbeat.
+  /// How often the holder renews its permit.
   package var heartbeatIntervalSeconds: Int
-  /// How long a permit lasts without a heartbeat.
+  /// How long a permit lasts without a renewal.
   package var staleThresholdSeconds: Int
 
   package init(

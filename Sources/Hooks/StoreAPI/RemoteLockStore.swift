@@ -87,12 +87,12 @@ package struct RemoteLockStore: LockHolderStore {
       result = try await firstSuccess(
         request.key, deadline: deadline, whenOvertaken: client.recordOverdueCall
       ) { () throws(StoreError) in
-        try await extendAtWebhook(request, deadline: deadline)
+        try await renewAtWebhook(request, deadline: deadline)
       } fallback: { () throws(StoreError) in
         try await renewDirectly(request.key, token, at: apiServer, deadline: deadline)
       }
     } else {
-      result = try await extendAtWebhook(request, deadline: deadline)
+      result = try await renewAtWebhook(request, deadline: deadline)
     }
     switch result {
     case .renewed(let grant): witness?.recordWrite(request.key, grant, start: start)
@@ -174,11 +174,11 @@ package struct RemoteLockStore: LockHolderStore {
     }
   }
 
-  private func extendAtWebhook(
+  private func renewAtWebhook(
     _ request: StoreRequest, deadline: Duration
   ) async throws(StoreError) -> LockRenewal {
     let validUntil = client.time.now + Duration.milliseconds(request.ttl ?? 0).minusClockDrift
-    let response = try await client.call(.extend, request, deadline: deadline)
+    let response = try await client.call(.renewLock, request, deadline: deadline)
     if let grant = response.grant(validUntil: validUntil) { return .renewed(grant) }
     return .notHeld(response.owner?.value)
   }

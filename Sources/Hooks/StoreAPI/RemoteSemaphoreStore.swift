@@ -7,16 +7,16 @@ import Synchronization
 /// The semaphore store of a sidecar with `--lock-mode kubernetes`, which is the webhook's store
 /// API. It lists only this Pod's permits, and its counts have no cumulative counters.
 ///
-/// A failed `pop` may have taken a permit whose token never arrived. That permit is released before
+/// A failed acquisition may have taken a permit whose token never arrived. That permit is released before
 /// the semaphore is read again, so that the Pod does not wait for its own permit. This relies on a
-/// sidecar popping only while it holds no permit.
+/// sidecar acquiring only while it holds no permit.
 package final class RemoteSemaphoreStore: PermitHolderStore {
   package let staleAfter: Duration
   package let hasReliableWatch = true
   private let client: StoreAPIClient
   private let apiServer: KubernetesClient?
-  /// The holder of each key's failed `pop`, until its permit is known not to be in flight.
-  private let failedPops = Mutex<[NamespacedKey: Holder]>([:])
+  /// The holder of each key's failed acquisition, until its permit is known not to be in flight.
+  private let failedAcquisitions = Mutex<[NamespacedKey: Holder]>([:])
 
   /// - Parameters:
   ///   - apiServer: A client without credentials, for releases while the webhook fails.
@@ -30,7 +30,7 @@ package final class RemoteSemaphoreStore: PermitHolderStore {
   package func reconcile(
     _ key: NamespacedKey, length: Int, deadline: Duration
   ) async throws(StoreError) -> SemaphoreCounts {
-    try await undoFailedPop(key, deadline: deadline)
+    try await undoFailedAcquisition(key, deadline: deadline)
     return try await client.call(.reconcile, .init(key: key, length: length), deadline: deadline) {
       $0.counts?.value
     }
@@ -40,32 +40,34 @@ package final class RemoteSemaphoreStore: PermitHolderStore {
     _ key: NamespacedKey, length: Int, ahead: Int?, as holder: Holder, lifetime: Duration,
     deadline: Duration
   ) async throws(StoreError) -> Token? {
-    try await undoFailedPop(key, deadline: deadline)
+    try await undoFailedAcquisition(key, deadline: deadline)
     let request = StoreRequest(
       key: key, holder: holder, ttl: lifetime.inMilliseconds, length: length, ahead: ahead)
     do throws(StoreError) {
-      return try await client.call(.pop, request, deadline: deadline).token
+      return try await client.call(.acquirePermit, request, deadline: deadline).token
     } catch {
-      failedPops.withLock { $0[key] = holder }
+      failedAcquisitions.withLock { $0[key] = holder }
       throw error
     }
   }
 
-  private func undoFailedPop(_ key: NamespacedKey, deadline: Duration) async throws(StoreError) {
-    guard let holder = failedPops.withLock({ $0[key] }) else { return }
+  private func undoFailedAcquisition(_ key: NamespacedKey, deadline: Duration)
+    async throws(StoreError)
+  {
+    guard let holder = failedAcquisitions.withLock({ $0[key] }) else { return }
     for permit in try await permits(key, deadline: deadline)
     where permit.holder?.claimID == holder.claimID {
       try await client.call(
         .releasePermit, .init(key: key, token: permit.token, podUID: holder.podUID),
         deadline: deadline)
     }
-    failedPops.withLock { $0[key] = nil }
+    failedAcquisitions.withLock { $0[key] = nil }
   }
 
   package func joinWaitQueue(
     _ key: NamespacedKey, _ waiter: Waiter, as holder: Holder, deadline: Duration
   ) async throws(StoreError) -> (position: QueuePosition, counts: SemaphoreCounts) {
-    try await undoFailedPop(key, deadline: deadline)
+    try await undoFailedAcquisition(key, deadline: deadline)
     let request = StoreRequest(key: key, holder: holder, waiter: waiter)
     return try await client.call(.joinPermitQueue, request, deadline: deadline) {
       response -> (position: QueuePosition, counts: SemaphoreCounts)? in
@@ -90,7 +92,7 @@ package final class RemoteSemaphoreStore: PermitHolderStore {
     _ key: NamespacedKey, token: Token, as holder: Holder, deadline: Duration
   ) async throws(StoreError) -> PermitRenewal {
     let request = StoreRequest(key: key, token: token, holder: holder)
-    return try await client.call(.heartbeat, request, deadline: deadline) {
+    return try await client.call(.renewPermit, request, deadline: deadline) {
       response -> PermitRenewal? in
       if response.done == true { return .alive }
       return response.overLength.map { .lost(overLength: .milliseconds(max($0, 0))) }
@@ -100,7 +102,7 @@ package final class RemoteSemaphoreStore: PermitHolderStore {
   package func release(
     _ key: NamespacedKey, token: Token, podUID: String?, deadline: Duration
   ) async throws(StoreError) -> Bool {
-    try await undoFailedPop(key, deadline: deadline)
+    try await undoFailedAcquisition(key, deadline: deadline)
     let request = StoreRequest(key: key, token: token, podUID: podUID)
     return try await client.release(.releasePermit, request, orAt: apiServer, deadline: deadline)
   }
@@ -112,7 +114,7 @@ package final class RemoteSemaphoreStore: PermitHolderStore {
   package func counts(
     _ key: NamespacedKey, deadline: Duration
   ) async throws(StoreError) -> SemaphoreCounts {
-    try await undoFailedPop(key, deadline: deadline)
+    try await undoFailedAcquisition(key, deadline: deadline)
     return try await client.call(.counts, .init(key: key), deadline: deadline) {
       $0.counts?.value
     }

@@ -280,7 +280,7 @@ package final class StoreAPIClient: NoticeReader {
       let body = operation == .promise ? [] : [ByteBuffer(bytes: try request.encoded())]
       let message = HTTPUpstreamRequest(
         .POST, operation.path, headers: headers, body: .bytes(body),
-        isIdempotent: operation != .pop,
+        isIdempotent: operation != .acquirePermit,
         responseTimeout: operation.isWatch ? Self.silenceTimeout : HedgedRequest.timeout)
       let upstream = try currentUpstream(allowsDNS: timeout > HedgedRequest.hedgeTimeout * 0.8)
       used = upstream

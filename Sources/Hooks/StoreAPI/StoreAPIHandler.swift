@@ -79,7 +79,7 @@ struct StoreAPIHandler: Sendable {
           try await refuse(operation, request, ofOverdue: pod, deadline)
         }
         // This renewal must not restore the direct ones that the controller has ended.
-        if operation == .extend, isOverdue == true { credentials.credentialIDs = [] }
+        if operation == .renewLock, isOverdue == true { credentials.credentialIDs = [] }
         let reply = try await endpoint.respond(
           to: operation, request, from: pod, credentialIDs: credentials.credentialIDs,
           notices: notices, deadline: deadline)

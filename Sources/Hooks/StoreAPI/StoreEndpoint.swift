@@ -84,7 +84,7 @@ package enum StoreEndpoint: Sendable {
           token: grant.token, fencingToken: grant.fencingToken, renewalID: grant.renewalID)
       case .taken(let owner): response.owner = .init(owner)
       }
-    case (.extend, .locks(let store, _)):
+    case (.renewLock, .locks(let store, _)):
       // The fencing token is always read from the store, so that a Pod cannot choose it.
       let reference = try LockGrant.Reference(token: token)
       switch try await store.renew(key, reference, as: holder, ttl: lockTTL, deadline: deadline) {
@@ -114,11 +114,11 @@ package enum StoreEndpoint: Sendable {
 
     case (.reconcile, .permits(let store, _)):
       response.counts = .init(try await store.reconcile(key, length: length, deadline: deadline))
-    case (.pop, .permits(let store, _)):
+    case (.acquirePermit, .permits(let store, _)):
       response.token = try await store.acquire(
         key, length: length, ahead: request.ahead, as: holder, lifetime: min(ttl, store.staleAfter),
         deadline: deadline)
-    case (.heartbeat, .permits(let store, _)):
+    case (.renewPermit, .permits(let store, _)):
       switch try await store.renew(key, token: token, as: holder, deadline: deadline) {
       case .alive: response.done = true
       case .lost(let overLength): response.overLength = overLength.inMilliseconds
@@ -161,7 +161,7 @@ package enum StoreEndpoint: Sendable {
     if pod.namespace == key.namespace { return true }
     guard case .permits(let store, let limits) = self else { return false }
     if limits().resolve(key.key, in: pod.namespace) == key { return true }
-    guard ![.reconcile, .pop, .joinPermitQueue].contains(operation) else { return false }
+    guard ![.reconcile, .acquirePermit, .joinPermitQueue].contains(operation) else { return false }
     return try await store.inspect(key, allowsCached: true, deadline: deadline).permits.contains {
       $0.holder?.podUID == pod.uid
     }

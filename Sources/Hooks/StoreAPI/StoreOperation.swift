@@ -3,7 +3,7 @@
 /// `PermitHolderStore`, `NoticeReader` or `Witness`.
 enum StoreOperation: String, CaseIterable, Sendable {
   case acquire = "locks/acquire"
-  case extend = "locks/extend"
+  case renewLock = "locks/extend"
   case releaseLock = "locks/release"
   case inspect = "locks/inspect"
   case leaveLockQueue = "locks/leave"
@@ -12,8 +12,8 @@ enum StoreOperation: String, CaseIterable, Sendable {
   /// Its bearer token is a witness's ticket.
   case promise = "locks/promise"
   case reconcile = "permits/reconcile"
-  case pop = "permits/pop"
-  case heartbeat = "permits/heartbeat"
+  case acquirePermit = "permits/pop"
+  case renewPermit = "permits/heartbeat"
   case releasePermit = "permits/release"
   case counts = "permits/counts"
   case permit = "permits/get"
@@ -31,9 +31,9 @@ enum StoreOperation: String, CaseIterable, Sendable {
   }
 
   var isWatch: Bool { self == .watchLockQueue || self == .watchPermitQueue }
-  var isRenewal: Bool { self == .extend || self == .heartbeat }
+  var isRenewal: Bool { self == .renewLock || self == .renewPermit }
   /// Whether it asks for a lock, a permit or a place in their wait queues.
-  var isAcquisition: Bool { [.acquire, .pop, .joinPermitQueue].contains(self) }
+  var isAcquisition: Bool { [.acquire, .acquirePermit, .joinPermitQueue].contains(self) }
   /// Whether a delay can stop no holder and keeps nothing held.
   var canWait: Bool { isWatch || isAcquisition || self == .readNotice }
   /// Whether its response can bring a new token. A holder's token works at the API server only once the

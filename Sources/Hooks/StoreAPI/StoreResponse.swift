@@ -10,7 +10,7 @@ struct StoreResponse: StoreMessage {
 
   /// Why the request failed.
   var message: String?
-  /// Whether a release or a heartbeat had an effect, or a notice is posted.
+  /// Whether a release or a renewal had an effect, or a notice is posted.
   var done: Bool?
   /// The lock or permit that the caller now holds. A grant's end is not sent, because it is on the
   /// webhook's clock.
@@ -111,11 +111,11 @@ struct StoreResponse: StoreMessage {
     init(_ permit: Permit) {
       token = permit.token
       holder = permit.holder
-      heartbeatAge = permit.heartbeatAge.inMilliseconds
+      heartbeatAge = permit.renewalAge.inMilliseconds
     }
 
     var value: Permit {
-      Permit(token: token, holder: holder, heartbeatAge: .milliseconds(max(heartbeatAge, 0)))
+      Permit(token: token, holder: holder, renewalAge: .milliseconds(max(heartbeatAge, 0)))
     }
   }
 }

@@ -11,7 +11,7 @@ struct Release: AsyncParsableCommand {
     abstract: "Releases a Pod's permit manually.",
     discussion: """
       Either --value or --pod is required.
-      The Pod notices at its next heartbeat, and acquires another permit or stops. Until then, one \
+      The Pod notices at its next renewal, and acquires another permit or stops. Until then, one \
       extra Pod can run.
       """)
 

@@ -12,7 +12,7 @@ struct Sidecar: AsyncParsableCommand {
 
   struct Keep: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      commandName: "keep", abstract: "Holds this Pod's permit and sends heartbeats.",
+      commandName: "keep", abstract: "Holds this Pod's permit and renews it.",
       usage: """
         at-least-semaphore-pod-hook sidecar <key> <token> [<options>]
         at-least-semaphore-pod-hook sidecar check --probe-address <probe-address> --path <path>

@@ -6,7 +6,7 @@ struct Status: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     abstract: "Shows the permit holders of one semaphore or of all semaphores.",
     discussion: """
-      LENGTH is the number of permits. STALE counts holders whose heartbeats are overdue, and \
+      LENGTH is the number of permits. STALE counts holders whose renewals are overdue, and \
       RECLAIMED the permits that were taken from such holders. In JSON, FREE is `queue` and \
       IN USE is `inFlight`.
       """)

@@ -37,7 +37,7 @@ enum StoreRequestTarget {
     let freeLock = try await send(calls, to: .locks(MemoryLockStore()))
     let freePermits = try await send(calls, to: .permits(MemorySemaphoreStore()))
     try await contend(calls, at: .locks(MemoryLockStore()), rivalUses: .acquire)
-    try await contend(calls, at: .permits(MemorySemaphoreStore()), rivalUses: .pop)
+    try await contend(calls, at: .permits(MemorySemaphoreStore()), rivalUses: .acquirePermit)
     return freeLock || freePermits
   }
 
@@ -59,7 +59,7 @@ enum StoreRequestTarget {
     request.holder = Holder(pod: "app-1", podUID: "uid-1", since: 1)
     request.ttl = 120_000
     request.length = 1
-    if operation == .pop {
+    if operation == .acquirePermit {
       _ = try await respond(to: .reconcile, request, from: rival, at: endpoint)
     }
     let grant = try await respond(to: operation, request, from: rival, at: endpoint)

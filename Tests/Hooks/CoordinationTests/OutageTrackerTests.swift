@@ -16,7 +16,7 @@ struct OutageTrackerTests {
 
   private func protectsHolders(_ tracker: OutageTracker, at second: Int) -> Bool {
     tracker.recent(now: .seconds(second)).contains {
-      $0.explainsMissedHeartbeats(staleAfter: .seconds(20))
+      $0.explainsMissedRenewals(staleAfter: .seconds(20))
     }
   }
 

@@ -54,7 +54,8 @@ import Testing
     let client = try webhook.makeClient()
     let polls = await webhook.receives(Array(repeating: .acquire, count: 4), from: client)
     #expect(polls == [true, true, true, false])
-    let others = await webhook.receives([.extend, .releaseLock, .heartbeat, .pop], from: client)
+    let others = await webhook.receives(
+      [.renewLock, .releaseLock, .renewPermit, .acquirePermit], from: client)
     #expect(others == [true, true, true, false])
     webhook.time.advance(by: .seconds(8))
     #expect(await webhook.receives([.acquire], from: client) == [true])

@@ -209,7 +209,7 @@ import Testing
     }
   }
 
-  @Test(arguments: [(StoreOperation.extend, true), (.readNotice, false), (.inspect, false)])
+  @Test(arguments: [(StoreOperation.renewLock, true), (.readNotice, false), (.inspect, false)])
   func aNewTokenComesOnlyWithARequestThatStoresItsID(
     operation: StoreOperation, isIssued: Bool
   ) async throws {
@@ -239,7 +239,7 @@ import Testing
     let request = StoreRequest(
       key: Self.key, token: Token("t"), holder: Self.holder, ttl: 9000, timeout: 10_000)
     _ = try await handler.respond(
-      to: .extend, request.encoded(), from: #require(tokens.review("good")),
+      to: .renewLock, request.encoded(), from: #require(tokens.review("good")),
       start: time.now - .seconds(delay))
     #expect(timeLeft.current == .seconds(expected))
   }

@@ -82,11 +82,11 @@ import Testing
     #expect(await isForbidden(at: permits))
     #expect(await isForbidden(at: sharing(with: "other")))
     #expect(await !isForbidden(at: sharing(with: "lab")))
-    for step in [StoreOperation.reconcile, .pop] {
+    for step in [StoreOperation.reconcile, .acquirePermit] {
       _ = try await sharing(with: "lab").respond(
         to: step, Self.request, from: guest, deadline: .zero)
     }
-    let acquires = [.reconcile, .pop, .joinPermitQueue].contains(operation)
+    let acquires = [.reconcile, .acquirePermit, .joinPermitQueue].contains(operation)
     #expect(await isForbidden(at: .permits(store)) == acquires)
   }
 
@@ -96,14 +96,14 @@ import Testing
     let endpoint = StoreEndpoint.permits(store) { KeyLimits(lengths: [key: 1]) }
     var request = Self.request
     request.holder?.setNamespace("lab", for: key)
-    for operation in [StoreOperation.reconcile, .pop, .pop] {
+    for operation in [StoreOperation.reconcile, .acquirePermit, .acquirePermit] {
       _ = try await endpoint.respond(to: operation, request, from: Self.pod, deadline: .zero)
     }
     #expect(try await store.permits(key, deadline: .zero).map(\.holder) == [Self.holder])
   }
 
   @Test(
-    arguments: [StoreOperation.acquire, .extend],
+    arguments: [StoreOperation.acquire, .renewLock],
     [(60, 60_606), (Int.min, 1010), (Int.max, 3_636_363), (nil, 3_636_363)] as [(Int?, Int64)])
   func aLockLastsNoLongerThanItsPodsExpiration(
     operation: StoreOperation, limit: (expiration: Int?, ttl: Int64)
@@ -139,7 +139,9 @@ import Testing
     #expect(refusal == (operation == .readNotice ? nil : .invalid))
   }
 
-  @Test(arguments: [StoreOperation.acquire, .extend, .pop, .heartbeat, .joinPermitQueue])
+  @Test(arguments: [
+    StoreOperation.acquire, .renewLock, .acquirePermit, .renewPermit, .joinPermitQueue,
+  ])
   func aHolderMustBeBound(operation: StoreOperation) async throws {
     #expect(try await refusal(operation, body(["holder": ["pod": "", "since": 1]])) == .invalid)
   }
@@ -209,7 +211,7 @@ import Testing
           #expect(counts.stale <= counts.inFlight && counts.free + counts.waiting >= 0)
         }
         #expect((response.position?.value.ahead ?? 0) + 1 > 0)
-        #expect(response.permits?.first?.value.heartbeatAge ?? .zero >= .zero)
+        #expect(response.permits?.first?.value.renewalAge ?? .zero >= .zero)
       }
     }
   }

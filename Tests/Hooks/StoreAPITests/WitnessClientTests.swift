@@ -119,11 +119,11 @@ import Testing
       try await sidecar.bind()
       time.advance(by: .seconds(99))
       #expect(await sidecar.renew()?.fencingToken == 7)
-      #expect(replicas.operations.current == [.extend, .bind, .promise])
+      #expect(replicas.operations.current == [.renewLock, .bind, .promise])
       time.advance(by: .seconds(1))
       await sidecar.renew()
-      try await waitUntil("the Lease is written") { replicas.count(.extend) == 2 }
-      #expect(replicas.operations.current == [.extend, .bind, .promise, .promise, .extend])
+      try await waitUntil("the Lease is written") { replicas.count(.renewLock) == 2 }
+      #expect(replicas.operations.current == [.renewLock, .bind, .promise, .promise, .renewLock])
     }
   }
 
@@ -132,7 +132,7 @@ import Testing
       let sidecar = try start()
       let writtenAt = time.now
       try await sidecar.bind()
-      replicas.failing.update { $0 = [.extend] }
+      replicas.failing.update { $0 = [.renewLock] }
       replicas.latency.update { $0 = .milliseconds(500) }
       #expect(await sidecar.renew()?.validUntil == writtenAt + Self.ttl.minusClockDrift)
       time.advance(to: writtenAt + Duration.seconds(700).minusClockDrift - Self.ttl)
@@ -145,7 +145,7 @@ import Testing
     try await withPod { start in
       let sidecar = try start()
       try await sidecar.bind()
-      replicas.failing.update { $0 = [.extend] }
+      replicas.failing.update { $0 = [.renewLock] }
       replicas.latency.update { $0 = .milliseconds(500) }
       #expect(await sidecar.renew(timeLeft: .milliseconds(400)) == nil)
       #expect(await sidecar.renew(timeLeft: nil) == nil)
@@ -156,7 +156,7 @@ import Testing
   @Test func aRestartedSidecarNeedsOnlyItsWitness() async throws {
     try await withPod { start in
       try await start().bind()
-      replicas.failing.update { $0 = [.extend] }
+      replicas.failing.update { $0 = [.renewLock] }
       #expect(try await start().renew()?.fencingToken == 7)
     }
   }
@@ -180,7 +180,7 @@ import Testing
       try await sidecar.bind()
       time.advance(by: .seconds(8))
       replicas.promise.update { $0 = .declined }
-      replicas.failing.update { $0 = [.extend] }
+      replicas.failing.update { $0 = [.renewLock] }
       #expect(await sidecar.renew() == nil)
       #expect(sidecar.hasWitness)
       replicas.failing.update { $0 = [] }
@@ -195,12 +195,12 @@ import Testing
       try await sidecar.bind()
       replicas.promise.update { $0 = .givenButUnfit }
       // After the outage, the first write shows only that the API server is back.
-      for (index, failing) in [Set([StoreOperation.extend]), [], []].enumerated() {
+      for (index, failing) in [Set([StoreOperation.renewLock]), [], []].enumerated() {
         #expect(replicas.count(.bind) == 1)
         time.advance(by: .seconds(8))
         replicas.failing.update { $0 = failing }
         #expect(await sidecar.renew() != nil)
-        try await waitUntil("the sidecar writes") { replicas.count(.extend) == index + 2 }
+        try await waitUntil("the sidecar writes") { replicas.count(.renewLock) == index + 2 }
         // Only a write of this very moment leaves room for such a grant.
         let ttl = Duration.seconds(690)
         if failing.isEmpty {
@@ -208,7 +208,7 @@ import Testing
         }
       }
       try await waitUntil("the sidecar binds again") { replicas.count(.bind) == 2 }
-      #expect(replicas.operations.current.suffix(3) == [.promise, .extend, .bind])
+      #expect(replicas.operations.current.suffix(3) == [.promise, .renewLock, .bind])
     }
   }
 
@@ -216,7 +216,7 @@ import Testing
     try await withPod { start in
       replicas.ineligible.update { $0 = 3 }
       try await start().bind()
-      #expect(replicas.operations.current == [.extend, .bind, .bind, .bind, .bind])
+      #expect(replicas.operations.current == [.renewLock, .bind, .bind, .bind, .bind])
     }
   }
 }

@@ -21,7 +21,7 @@ struct EtcdLockEntry: Sendable {
   /// False while the lock has no Pod UID, because the webhook took it before the Pod existed.
   var isBound: Bool { holder?.podUID != nil }
 
-  /// Whether this Pod may extend or release the lock. A lock of another program is never available.
+  /// Whether this Pod may renew or release the lock. A lock of another program is never available.
   func isAvailable(to podUID: String?) -> Bool { holder?.isAvailable(to: podUID) ?? false }
 
   /// Encodes `<nonce> <pod uid or -> <JSON>`. The nonce makes each attempt's value unique, so

@@ -20,7 +20,7 @@ package final class EtcdLockStore: LockStore {
   /// Held locks by token. A missing entry is rebuilt on the next extension.
   let held = EtcdLockCache()
   /// The tokens that are being renewed.
-  private let extending = Observed<Set<Token>>([])
+  private let renewing = Observed<Set<Token>>([])
   private let time: any TimeSource
   private let leasePool: EtcdLeasePool
   private let waitQueue: EtcdWaitQueue
@@ -189,7 +189,7 @@ package final class EtcdLockStore: LockStore {
     await waitQueue.watch(keys(of: key), onWakeup: onWakeup)
   }
 
-  // MARK: Extending
+  // MARK: Renewing
 
   package func renew(
     _ key: NamespacedKey, _ grant: LockGrant.Reference, as holder: Holder, ttl: Duration,
@@ -199,7 +199,7 @@ package final class EtcdLockStore: LockStore {
     return try await etcd.withStoreError(for: key) { () throws(EtcdError) -> LockRenewal in
       if holder.podUID != nil, keys.mayOwn(grant.token) {
         try await beginExtension(of: grant.token, deadline: deadline)
-        defer { extending.update { _ = $0.remove(grant.token) } }
+        defer { renewing.update { _ = $0.remove(grant.token) } }
         if let renewed = try await renew(grant.token, as: holder, ttl: ttl, deadline: deadline) {
           return .renewed(renewed)
         }
@@ -211,15 +211,15 @@ package final class EtcdLockStore: LockStore {
     }
   }
 
-  /// Waits until no other call extends this token. The client hedges each request by itself.
+  /// Waits until no other call renews this token. The client hedges each request by itself.
   ///
   /// An abandoned move can still be applied, and would tie the lock to a lease that nobody renews.
   /// Only a call that begins after it knows that it must move the lock again.
   private func beginExtension(of token: Token, deadline: Duration) async throws(EtcdError) {
-    while !extending.update({ $0.insert(token).inserted }) {
+    while !renewing.update({ $0.insert(token).inserted }) {
       do {
-        try await time.withDeadline(deadline) { [extending] in
-          try await extending.first { $0.contains(token) ? nil : () }
+        try await time.withDeadline(deadline) { [renewing] in
+          try await renewing.first { $0.contains(token) ? nil : () }
         }
       } catch {
         if Task.isCancelled { throw .cancelled }

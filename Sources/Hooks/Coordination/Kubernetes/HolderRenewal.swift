@@ -1,4 +1,4 @@
-/// What a renewal or a heartbeat stores about one holder.
+/// What a renewal stores about one holder.
 package struct HolderRenewal: Sendable, Equatable {
   let renewal: Renewal
   private let podUID: String?

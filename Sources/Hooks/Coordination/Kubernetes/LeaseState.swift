@@ -24,7 +24,7 @@ package protocol LeaseState: KeyState {
   /// Begins or ends the wait queue's liveness check. Every change ends with this.
   mutating func updateLivenessCheck(_ context: ChangeContext)
   /// Whether a holder is late whose expiry an outage of the API server would postpone.
-  func hasLateHeartbeat(now: Duration) -> Bool
+  func hasLateRenewal(now: Duration) -> Bool
   /// Whether nothing is free and the holders are those of `old`. The change is then worth less than
   /// a renewal or a release with which it could conflict.
   func competesWithHolders(of old: Self) -> Bool
@@ -85,7 +85,7 @@ extension LockState: LeaseState {
     waitQueue.updateLivenessCheck(isFree: ownership(now: context.now) == nil, context)
   }
 
-  package func hasLateHeartbeat(now: Duration) -> Bool { false }
+  package func hasLateRenewal(now: Duration) -> Bool { false }
 
   package func competesWithHolders(of old: LockState) -> Bool { owner != nil && owner == old.owner }
 }
@@ -137,7 +137,7 @@ extension SemaphoreState: LeaseState {
     waitQueue.updateLivenessCheck(isFree: hasFreePermit(now: context.now), context)
   }
 
-  package func hasLateHeartbeat(now: Duration) -> Bool {
+  package func hasLateRenewal(now: Duration) -> Bool {
     inFlight.contains { $0.renewal.expiresAt - now < $0.renewal.ttl / 2 }
   }
 

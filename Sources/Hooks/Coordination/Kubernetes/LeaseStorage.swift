@@ -23,7 +23,7 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
   private static var cleanUpInterval: Duration { .seconds(2) }
   /// Bounds the delay that a broken watch can cause.
   private static var recentAge: Duration { .seconds(5) }
-  /// About the longest write that a heartbeat has time for.
+  /// About the longest write that a renewal has time for.
   private static var slowWrite: Duration { .milliseconds(2500) }
   /// Each handover wakes all waiters. Only so many of them, from the front, are worth a read.
   private static var frontOfQueue: Int { 4 }
@@ -186,7 +186,7 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
       if now - start >= Self.slowWrite { slowUntil.withLock { $0 = now + HedgedRequest.timeout } }
     }
     let written = try await client.update(lease)
-    // Only a fast write ends an outage. Reads and slow writes can work while heartbeats fail.
+    // Only a fast write ends an outage. Reads and slow writes can work while renewals fail.
     if time.now - start < Self.slowWrite {
       outages.withLock { $0.recordSuccess(now: time.now, latency: time.now - start) }
       slowUntil.withLock { $0 = nil }
@@ -405,16 +405,16 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
     await releaser.run(clients: [
       // They end only on cancellation.
       { try? await self.cache.follow(reflector) }, { try? await self.cleanUpPeriodically() },
-      { try? await self.probeWhileHeartbeatsAreLate() },
+      { try? await self.probeWhileRenewalsAreLate() },
     ])
   }
 
-  /// Lets this replica notice an outage even if the failing heartbeats go to other replicas.
-  private func probeWhileHeartbeatsAreLate() async throws {
+  /// Lets this replica notice an outage even if the failing renewals go to other replicas.
+  private func probeWhileRenewalsAreLate() async throws {
     while true {
       try await time.sleep(for: Self.probeInterval)
       let now = time.now
-      guard cache.all.values.contains(where: { $0.state.hasLateHeartbeat(now: now) }) else {
+      guard cache.all.values.contains(where: { $0.state.hasLateRenewal(now: now) }) else {
         continue
       }
       try? await request(nil, deadline: now + Self.probeInterval) { try await self.writeProbe() }

@@ -5,7 +5,7 @@ package import Logging
 /// The settings of the stores that keep locks and semaphores in Kubernetes Leases.
 package struct LeaseStoreConfiguration: Sendable {
   /// The greatest `length` of a semaphore. All its permits share one annotation, which is rewritten
-  /// for each heartbeat and which the API server limits to 256 KiB.
+  /// for each renewal and which the API server limits to 256 KiB.
   package static let maximumPermits = 200
   /// The number of waiters per key whose order is stored. Further ones join when there is room.
   static let maximumWaiters = 100
@@ -64,7 +64,7 @@ extension LeaseSemaphoreStore {
   /// - Parameters:
   ///   - client: Must be allowed to get, list, watch, create, update and delete Leases.
   ///   - configuration: The namespace of the Leases, and how they are maintained.
-  ///   - staleAfter: How long after its last heartbeat a holder counts as dead.
+  ///   - staleAfter: How long after its last renewal a holder counts as dead.
   ///   - time: The clock that deadlines refer to, and on which expiry is measured.
   ///   - logger: Receives failures of the watch and of the clean-up.
   package init(

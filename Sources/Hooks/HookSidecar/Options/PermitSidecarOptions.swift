@@ -23,7 +23,7 @@ package struct PermitSidecarOptions: ParsableArguments, Sendable {
 
   package init() {}
 
-  /// The size of the semaphore, and how often the sidecar sends heartbeats.
+  /// The size of the semaphore, and how often the sidecar renews.
   var settings: PermitSettings {
     PermitSettings(length: length, lockTTL: lockTTL, heartbeatInterval: permit.heartbeatInterval)
   }

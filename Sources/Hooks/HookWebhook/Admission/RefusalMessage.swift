@@ -50,7 +50,7 @@ enum RefusalMessage {
         $0.namespace == pod.namespace ? describe($0) : "a Pod in another namespace"
       } ?? "an unknown holder"
     let age = brief(seconds: Int(oldest.renewalAge?.components.seconds ?? 0))
-    return text + " (oldest heartbeat: \(holder), \(age) ago)"
+    return text + " (oldest renewal: \(holder), \(age) ago)"
   }
 
   /// Formats a duration in one unit, rounded down: `90 s`, `5 min`, `2 h` or `3 days`.

@@ -30,8 +30,8 @@ extension MetricCatalog {
     "at_least_semaphore_queue": "Free permits of a semaphore.",
     "at_least_semaphore_inflight": "Permits of a semaphore that Pods hold.",
     "at_least_semaphore_length": "The most recently set number of permits.",
-    "at_least_semaphore_reclaimed_total": "Permits reclaimed after missed heartbeats.",
-    "at_least_semaphore_lost_total": "Holders that sent a heartbeat for a reclaimed permit.",
+    "at_least_semaphore_reclaimed_total": "Permits reclaimed after missed renewals.",
+    "at_least_semaphore_lost_total": "Holders that tried to renew a reclaimed permit.",
     "at_least_semaphore_over_length_seconds_total":
       "Time that a holder kept running after its permit was reclaimed and reissued.",
   ]

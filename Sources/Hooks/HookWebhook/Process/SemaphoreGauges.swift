@@ -11,7 +11,7 @@ import Synchronization
 /// Polls the store and exports the permit counts of recently used semaphores as metrics.
 ///
 /// Every replica reports the same store-wide totals, such as permits reclaimed after missed
-/// heartbeats. Aggregate them with `max`, not `sum`.
+/// renewals. Aggregate them with `max`, not `sum`.
 final class SemaphoreGauges: Service {
   private let store: any SemaphoreStore
   private let time: any TimeSource

@@ -181,7 +181,7 @@ extension LeaseTests {
         _ = state.waitQueue.join(Waiter(id: "w\(state.waitQueue.ids.count)"), holder, context)
       }
       try mutate(SemaphoreState(), seed: seed) { state in
-        _ = state.counts(staleAfter: ttl, now: .zero).oldest?.heartbeatAge.components
+        _ = state.counts(staleAfter: ttl, now: .zero).oldest?.renewalAge.components
         _ = state.release(token, podUID: "u1", now: .zero)
         for lifetime in [Duration.zero, ttl] {
           state.reconcile(length: 3, ChangeContext(now: .seconds(1)))

@@ -20,7 +20,7 @@ import Testing
         pauses.insert(pause)
         await fixture.time.step()
         #expect(fixture.isReady)
-        #expect(try await fixture.own().first?.heartbeatAge == .zero)
+        #expect(try await fixture.own().first?.renewalAge == .zero)
       }
       #expect(pauses.count > 1)
       #expect(fixture.queue.calls.count { $0 == .heartbeat } == 21)
@@ -63,7 +63,7 @@ import Testing
       fixture.queue.recover()
       await fixture.time.step()
       #expect(fixture.isReady)
-      #expect(try await fixture.own().first?.heartbeatAge == .zero)
+      #expect(try await fixture.own().first?.renewalAge == .zero)
       let pause = try #require(fixture.time.nextAlarm) - fixture.time.now
       #expect(pause >= .seconds(27))
     }
@@ -91,7 +91,7 @@ import Testing
       await fixture.time.settle()
       #expect(fixture.isReady)
       #expect(try await fixture.own().map(\.token) == [fixture.configuration.token])
-      #expect(try await fixture.own().first?.heartbeatAge == .zero)
+      #expect(try await fixture.own().first?.renewalAge == .zero)
     }
   }
 
@@ -102,7 +102,7 @@ import Testing
       await fixture.time.step(3)
       let silent = try await fixture.queue.inFlight().filter { others.contains($0.token) }
       let expected = fixture.time.now - .seconds(1000)
-      #expect(silent.map(\.heartbeatAge) == [expected, expected])
+      #expect(silent.map(\.renewalAge) == [expected, expected])
     }
   }
 }

@@ -21,7 +21,7 @@ import Testing
       // Taking over a claim does not need the lock on the permit queue.
       #expect(fixture.locks.calls == [])
       let permit = try #require(try await fixture.own().first)
-      #expect(permit.token == fixture.configuration.token && permit.heartbeatAge == .zero)
+      #expect(permit.token == fixture.configuration.token && permit.renewalAge == .zero)
       // The owner and start time are kept from admission.
       var holder = Holder(
         pod: "app-0", podUID: PermitSidecarFixture.uid, node: "node-1", owner: "ReplicaSet/app",

@@ -28,7 +28,7 @@ import Testing
       #expect(fixture.isReady)
       let own = try await fixture.own()
       #expect(own.map(\.token) == [before.configuration.token])
-      #expect(own.first?.heartbeatAge == .zero)
+      #expect(own.first?.renewalAge == .zero)
       #expect(fixture.exposes("permit_sidecar_crashes_total 1"))
       #expect(fixture.exposes("permit_lost_total 0"))
     }
@@ -61,7 +61,7 @@ import Testing
       #expect(fixture.exposes("permit_lost_total 0"))
       #expect(fixture.locks.calls.count { $0 == .acquire } == 1)
       await fixture.time.step(2)
-      #expect(try await fixture.own().first?.heartbeatAge == .zero)
+      #expect(try await fixture.own().first?.renewalAge == .zero)
     }
     #expect(try await fixture.queue.numbers().inFlight == 0)
   }

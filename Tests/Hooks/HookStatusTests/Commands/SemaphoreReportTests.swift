@@ -33,11 +33,11 @@ import Testing
           holder: Holder(
             pod: "web-1", podUID: "uid", node: "node-1", owner: "ReplicaSet/web",
             since: now - 3725),
-          heartbeatAge: .milliseconds(121_900)),
+          renewalAge: .milliseconds(121_900)),
         Permit(
           token: token, holder: Holder(pod: "web-", isGeneratedName: true, since: now + 5),
-          heartbeatAge: .zero),
-        Permit(token: token, holder: nil, heartbeatAge: .seconds(7)),
+          renewalAge: .zero),
+        Permit(token: token, holder: nil, renewalAge: .seconds(7)),
       ]),
     report("unused", length: nil, queue: 0),
   ]

@@ -33,8 +33,8 @@ package struct KeyRecord: Sendable {
 
     init(_ permit: Permit, staleAfter: Duration) {
       self.init(token: permit.token, holder: permit.holder)
-      timeLeft = staleAfter - permit.heartbeatAge
-      renewalAge = permit.heartbeatAge
+      timeLeft = staleAfter - permit.renewalAge
+      renewalAge = permit.renewalAge
     }
 
     /// Whether it is an expired permit, which stays until another Pod asks for one.

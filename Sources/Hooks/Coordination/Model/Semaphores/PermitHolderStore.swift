@@ -5,12 +5,12 @@ package import PodContract
 /// Pods hold.
 ///
 /// A permit is in flight from ``acquire(_:length:ahead:as:lifetime:deadline:)`` until it is released or
-/// reclaimed. Reconciliation reclaims a permit whose last heartbeat is older than ``staleAfter``.
-/// Heartbeat ages use the store's clock and never a client's.
+/// reclaimed. Reconciliation reclaims a permit whose last renewal is older than ``staleAfter``.
+/// Renewal ages use the store's clock and never a client's.
 ///
 /// Deadlines are on the store's `TimeSource`, and errors are as in ``LockHolderStore``.
 package protocol PermitHolderStore: HolderStore {
-  /// How long after its last heartbeat a holder counts as dead.
+  /// How long after its last renewal a holder counts as dead.
   var staleAfter: Duration { get }
 
   /// Reclaims stale permits, then fills or trims the queue so that `length` permits exist, and
@@ -31,7 +31,7 @@ package protocol PermitHolderStore: HolderStore {
   ///   - holder: With a `podUID`, the permit is bound to that Pod at once. Without one it is a
   ///     claim: the webhook takes it before the Pod has a UID, and the first sidecar that presents
   ///     the token binds it to its Pod.
-  ///   - lifetime: How long the permit lives without a heartbeat, at most ``staleAfter``.
+  ///   - lifetime: How long the permit lives without a renewal, at most ``staleAfter``.
   ///   - deadline: When the call fails at the latest.
   /// - Returns: The permit's token, or nil if none was available.
   func acquire(
@@ -68,7 +68,7 @@ package protocol PermitHolderStore: HolderStore {
     _ key: NamespacedKey, token: Token, deadline: Duration
   ) async throws(StoreError) -> Permit?
 
-  /// Returns all in-flight permits, oldest heartbeat first. It reads every one, so use it only for
+  /// Returns all in-flight permits, oldest renewal first. It reads every one, so use it only for
   /// diagnostics and for a restarted sidecar. The store API returns only the calling Pod's.
   func permits(_ key: NamespacedKey, deadline: Duration) async throws(StoreError) -> [Permit]
 }

@@ -1,4 +1,4 @@
-/// The result of a heartbeat.
+/// The result of a renewal.
 package enum PermitRenewal: Sendable, Hashable {
   /// The caller holds the permit for `PermitHolderStore/staleAfter`, counted from before the call.
   case alive

@@ -4,7 +4,7 @@ package import PodContract
 /// A distributed counting semaphore, which limits how many Pods run at once.
 ///
 /// To acquire a permit, it reconciles the queue of free permits (reclaims those of dead holders and
-/// applies the requested number), then pops one. Concurrent calls for a key share one
+/// applies the requested number), then acquires one. Concurrent calls for a key share one
 /// reconciliation, so a burst of a hundred Pods causes only a few.
 ///
 /// Each step is atomic in every store. Permits in Redis can be shared with other implementations,
@@ -22,7 +22,7 @@ package final class Semaphore: RunnableStore {
   /// the delay that an unavailable store server causes.
   private static let unlockTimeout = Duration.milliseconds(100)
 
-  /// The store of the permits, for heartbeats, releases and reads.
+  /// The store of the permits, for renewals, releases and reads.
   package let store: any PermitHolderStore
   private let lock: ReconciliationLock?
   private let time: any TimeSource
@@ -66,7 +66,7 @@ package final class Semaphore: RunnableStore {
   ///   - lockTTL: How long the lock, if there is one, lives if this process crashes. More than 5
   ///     seconds count as 5.
   ///   - holder: The Pod that the permit is for.
-  ///   - lifetime: How long the permit lives without a heartbeat.
+  ///   - lifetime: How long the permit lives without a renewal.
   ///   - ahead: The number of waiters ahead of the caller, or nil to rank behind all of them.
   ///   - deadline: When the call fails at the latest.
   /// - Returns: The permit's token, or the counts if no permit is available.
@@ -81,7 +81,7 @@ package final class Semaphore: RunnableStore {
     async let finished: Void = finish(
       key, after: reconciliation, until: min(deadline, time.now + Self.unlockTimeout))
     do throws(SemaphoreError) {
-      let result = try await popPermit(
+      let result = try await acquirePermit(
         key, length: length, after: reconciliation.counts, ahead: ahead, as: holder,
         lifetime: lifetime, deadline: deadline)
       await finished
@@ -105,7 +105,7 @@ package final class Semaphore: RunnableStore {
     return reconciliation.counts
   }
 
-  private func popPermit(
+  private func acquirePermit(
     _ key: NamespacedKey, length: Int, after counts: SemaphoreCounts, ahead: Int?,
     as holder: Holder, lifetime: Duration, deadline: Duration
   ) async throws(SemaphoreError) -> Acquisition {

@@ -10,7 +10,7 @@ package struct SemaphoreCounts: Sendable, Hashable {
   package let stale: Int
   /// The number of waiters.
   package let waiting: Int
-  /// The permit with the oldest heartbeat.
+  /// The permit with the oldest renewal.
   package let oldest: Permit?
   /// The total number of permits reclaimed from stale holders.
   package let reclaimed: Int

@@ -1,7 +1,7 @@
 /// The state of a semaphore at about one moment.
 package struct SemaphoreSnapshot: Sendable {
   let counts: SemaphoreCounts
-  /// The permits in flight, oldest heartbeat first.
+  /// The permits in flight, oldest renewal first.
   package let permits: [Permit]
   /// In arrival order. A long queue is truncated.
   let waiters: [Holder]

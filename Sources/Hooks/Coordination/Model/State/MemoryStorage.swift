@@ -16,7 +16,7 @@ extension MemoryLockStore {
 }
 
 extension MemorySemaphoreStore {
-  /// Creates an empty store whose holders are stale after `staleAfter` without a heartbeat.
+  /// Creates an empty store whose holders are stale after `staleAfter` without a renewal.
   package init(staleAfter: Duration = .seconds(120), time: any TimeSource = SystemTime()) {
     self.init(storage: MemoryStorage(time: time), staleAfter: staleAfter, time: time)
   }

@@ -32,7 +32,7 @@ package struct SemaphoreState: KeyState {
   // The numbers are narrow, so that no stored value can make arithmetic in `Int` overflow.
   private(set) var length: UInt32?
   private var available: UInt32 = 0
-  /// In the order of their last heartbeats.
+  /// In the order of their last renewals.
   private(set) var inFlight: [InFlightPermit] = []
   /// In the order in which they were reclaimed.
   private var tombstones: [Tombstone] = []
@@ -61,12 +61,12 @@ package struct SemaphoreState: KeyState {
     available = UInt32(clamping: length - inFlight.count)
   }
 
-  /// After an outage every holder looks dead, so holders first get time to send a heartbeat.
+  /// After an outage every holder looks dead, so holders first get time to renew.
   mutating func reclaim(_ context: ChangeContext) {
     let now = context.now
     func isDead(_ permit: InFlightPermit) -> Bool {
       permit.renewal.expiresAt < now
-        && !context.outages.contains { $0.explainsMissedHeartbeats(staleAfter: permit.renewal.ttl) }
+        && !context.outages.contains { $0.explainsMissedRenewals(staleAfter: permit.renewal.ttl) }
     }
     // As in Redis, the permit that expired first is the first to count as retaken.
     let stale = inFlight.filter(isDead).sorted { $0.renewal.expiresAt < $1.renewal.expiresAt }
@@ -126,7 +126,7 @@ package struct SemaphoreState: KeyState {
 
   package mutating func release(_ token: Token, podUID: String?, now: Duration) -> Bool {
     guard let index = index(of: token) else {
-      // A Pod that ends before its next heartbeat discovers the loss of its permit here.
+      // A Pod that ends before its next renewal discovers the loss of its permit here.
       if podUID != nil { _ = recordLoss(token, now: now) }
       return false
     }
@@ -165,7 +165,7 @@ package struct SemaphoreState: KeyState {
     inFlight.sorted { $0.renewal.expiresAt < $1.renewal.expiresAt }.map {
       Permit(
         token: $0.token, holder: $0.holder,
-        heartbeatAge: max(.zero, staleAfter - ($0.renewal.expiresAt - now)))
+        renewalAge: max(.zero, staleAfter - ($0.renewal.expiresAt - now)))
     }
   }
 }

@@ -1,14 +1,14 @@
-/// A period in which a store could not be reached, so that no heartbeat could arrive.
+/// A period in which a store could not be reached, so that no renewal could arrive.
 package struct Outage: Sendable {
   let duration: Duration
   /// Zero if the outage has not ended.
   let endedAgo: Duration
 
-  /// Whether this outage may be the reason that a live holder has sent no heartbeat.
+  /// Whether this outage may be the reason that a live holder has not renewed.
   ///
-  /// Holders send more than two heartbeats per `staleAfter`, so a shorter outage cannot make them
+  /// Holders renew more than twice per `staleAfter`, so a shorter outage cannot make them
   /// stale. Clients reconnect within two seconds of its end.
-  func explainsMissedHeartbeats(staleAfter: Duration) -> Bool {
+  func explainsMissedRenewals(staleAfter: Duration) -> Bool {
     duration >= staleAfter / 4 && endedAgo < max(staleAfter / 8, .seconds(5))
   }
 }

@@ -2,7 +2,7 @@
 struct OutageTracker: Sendable {
   /// A server that is starting can cause a few short outages after a long one.
   private static let maximumOutages = 8
-  /// A store that takes this long for a write can fail the heartbeats that queue behind one another,
+  /// A store that takes this long for a write can fail the renewals that queue behind one another,
   /// although each write succeeds.
   private static let contendedLatency = Duration.milliseconds(250)
   /// How long nothing must have failed for such a write to end an outage.

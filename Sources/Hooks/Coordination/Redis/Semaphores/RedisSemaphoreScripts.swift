@@ -150,7 +150,7 @@ enum RedisSemaphoreScripts {
       }
       """)
 
-  /// Reads one page of permits, oldest heartbeat first.
+  /// Reads one page of permits, oldest renewal first.
   ///
   /// - ARGV: minimum score, number of entries with that score to skip, page size.
   /// - Returns: {{token, score, …}, {holder or nil, …}, now}.

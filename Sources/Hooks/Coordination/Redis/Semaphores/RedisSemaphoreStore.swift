@@ -7,7 +7,7 @@ import Redis
 /// Keeps the semaphores that limit how many Pods run at once on one Redis server.
 /// `RedisSemaphoreKeys` describes the layout, which other implementations share.
 ///
-/// Reconciling reclaims the permits of stale holders, which have stopped sending heartbeats, and
+/// Reconciling reclaims the permits of stale holders, which have stopped renewing, and
 /// refills the free permits so that there are `length` in total.
 package final class RedisSemaphoreStore: SemaphoreStore, NoticeBoard {
   /// The settings of a ``RedisSemaphoreStore``.
@@ -16,7 +16,7 @@ package final class RedisSemaphoreStore: SemaphoreStore, NoticeBoard {
     package var keyPrefix = ""
     /// The timeout for one command.
     package var commandTimeout = Duration.milliseconds(500)
-    /// How long after its last heartbeat a holder counts as dead.
+    /// How long after its last renewal a holder counts as dead.
     package var staleAfter = Duration.seconds(120)
     /// Whether reconciliation reclaims the permits of stale holders. Disable it where `staleAfter`
     /// may differ from the holders' setting, such as in an operator's command.
@@ -88,7 +88,7 @@ package final class RedisSemaphoreStore: SemaphoreStore, NoticeBoard {
   /// to reconnect.
   private var mayReclaim: Bool {
     let hasJustRecovered = connections.all.contains {
-      $0.client.recentOutage?.explainsMissedHeartbeats(staleAfter: staleAfter) ?? false
+      $0.client.recentOutage?.explainsMissedRenewals(staleAfter: staleAfter) ?? false
     }
     return configuration.isReclaiming && !hasJustRecovered
   }
@@ -242,12 +242,12 @@ package final class RedisSemaphoreStore: SemaphoreStore, NoticeBoard {
   ) async throws(StoreError) -> Permit? {
     let reply = try await run(RedisSemaphoreScripts.permit, key, [token.text], deadline)
     guard let fields = reply.array, fields.count == 2 else { return nil }
-    return Permit(token: token.text, holder: fields[1], heartbeatAge: fields[0])
+    return Permit(token: token.text, holder: fields[1], renewalAge: fields[0])
   }
 
   /// Reads all permits, one page at a time.
   ///
-  /// A permit whose heartbeat arrives between two pages is read twice. The later entry wins.
+  /// A permit whose renewal arrives between two pages is read twice. The later entry wins.
   package func permits(
     _ key: NamespacedKey, deadline: Duration
   ) async throws(StoreError) -> [Permit] {
@@ -266,7 +266,7 @@ package final class RedisSemaphoreStore: SemaphoreStore, NoticeBoard {
         let score = entry.value.string.flatMap(Double.init) ?? now
         let permit = Permit(
           token: Token(entry.key.string ?? ""), holder: Holder(reply: holder),
-          heartbeatAge: .seconds(min(max(0, now - score), 1e9)))
+          renewalAge: .seconds(min(max(0, now - score), 1e9)))
         found[permit.token] = (score, permit)
       }
       guard page.count == pageSize, let last = page.last?.value.string else { break }
@@ -377,17 +377,17 @@ extension SemaphoreCounts {
       length: clampedInteger(0), free: clampedInteger(4) ?? 0, inFlight: clampedInteger(5) ?? 0,
       stale: clampedInteger(6) ?? 0,
       waiting: clampedInteger(10) ?? 0,
-      oldest: token.map { Permit(token: $0, holder: fields[9], heartbeatAge: fields[8]) },
+      oldest: token.map { Permit(token: $0, holder: fields[9], renewalAge: fields[8]) },
       reclaimed: clampedInteger(1) ?? 0, lost: clampedInteger(2) ?? 0,
       overLength: .milliseconds(clampedInteger(3) ?? 0))
   }
 }
 
 extension Permit {
-  fileprivate init(token: String, holder: RESPValue, heartbeatAge: RESPValue) {
+  fileprivate init(token: String, holder: RESPValue, renewalAge: RESPValue) {
     self.init(
       token: Token(token), holder: Holder(reply: holder),
-      heartbeatAge: .microseconds(heartbeatAge.integer ?? 0))
+      renewalAge: .microseconds(renewalAge.integer ?? 0))
   }
 }
 

@@ -21,13 +21,13 @@ extension StoreContractTests {
       #expect(permits.map(\.token) == [tokens[0], tokens[2], tokens[3], tokens[1]])
       #expect(permits.map { $0.holder?.pod } == ["p0", "p2", "p3", "p1"])
       let first = try #require(permits.first)
-      #expect(first.heartbeatAge >= store.staleAfter * 0.4)
-      #expect(first.heartbeatAge < store.staleAfter * 0.9)
-      #expect(try #require(permits.last).heartbeatAge < store.staleAfter * 0.1)
+      #expect(first.renewalAge >= store.staleAfter * 0.4)
+      #expect(first.renewalAge < store.staleAfter * 0.9)
+      #expect(try #require(permits.last).renewalAge < store.staleAfter * 0.1)
       let counts = try await store.counts(key)
       #expect(counts.oldest?.token == tokens[0])
       #expect(counts.oldest?.holder == .pod("p0", uid: "p0"))
-      #expect(try #require(counts.oldest).heartbeatAge >= first.heartbeatAge)
+      #expect(try #require(counts.oldest).renewalAge >= first.renewalAge)
     }
 
     @Test(arguments: SemaphoreKind.allCases)
@@ -59,7 +59,7 @@ extension StoreContractTests {
       #expect(Set(permits.map(\.token)) == tokens)
       #expect(Set(permits.map { $0.holder?.pod }).count == count)
       #expect(
-        zip(permits, permits.dropFirst()).allSatisfy { $0.heartbeatAge >= $1.heartbeatAge - skew })
+        zip(permits, permits.dropFirst()).allSatisfy { $0.renewalAge >= $1.renewalAge - skew })
     }
   }
 }

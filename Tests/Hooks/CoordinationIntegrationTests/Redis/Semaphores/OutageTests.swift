@@ -23,7 +23,7 @@ import Testing
   ) {
     #expect(
       Outage(duration: .seconds(outage), endedAgo: .seconds(endedAgo))
-        .explainsMissedHeartbeats(staleAfter: .seconds(120)) == isExcuse)
+        .explainsMissedRenewals(staleAfter: .seconds(120)) == isExcuse)
   }
 
   @Test func reclaimingIsSuspendedAfterAnOutage() async throws {

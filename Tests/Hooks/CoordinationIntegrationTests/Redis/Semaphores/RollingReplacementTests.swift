@@ -125,7 +125,7 @@ import Testing
     let token = try await store.permit(key, of: 1, as: holder)
     try await other.queue.age(key, by: .seconds(-3600))
     #expect(try await store.renew(key, token, as: holder) == .alive)
-    #expect(try await store.counts(key).oldest?.heartbeatAge == .zero)
+    #expect(try await store.counts(key).oldest?.renewalAge == .zero)
     #expect(try await store.reconcile(key, 1).numbers == [1, 0, 1])
     try await other.queue.age(key, by: .seconds(121))
     #expect(try await store.reconcile(key, 1).numbers == [1, 1, 0])

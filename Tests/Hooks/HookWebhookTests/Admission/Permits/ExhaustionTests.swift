@@ -23,7 +23,7 @@ import Testing
     // Both have the same heartbeat time.
     let texts = (1...2).map {
       "no semaphore available: 2 of 2 permits are in use "
-        + "(oldest heartbeat: Pod other-\($0) on node node-7, 42 s ago)"
+        + "(oldest renewal: Pod other-\($0) on node node-7, 42 s ago)"
     }
     #expect(texts.contains(refusal.message))
     try await webhookFixture.expectNoLock()
@@ -36,7 +36,7 @@ import Testing
     #expect(
       verdict.response.denial?.message
         == "no semaphore available: 1 of 1 permit is in use "
-        + "(oldest heartbeat: Pod app-…, which is starting, 0 s ago)")
+        + "(oldest renewal: Pod app-…, which is starting, 0 s ago)")
   }
 
   @Test func concurrentAdmissionsMatchThePermitCount() async throws {

@@ -56,7 +56,7 @@ struct WitnessChain {
 
   private func dropWrites(of node: Machine, for duration: Duration) {
     nemesis.separate(node, from: api, for: duration)
-    nemesis.drop(.extend, of: node, for: duration)
+    nemesis.drop(.renewLock, of: node, for: duration)
   }
 
   private func injectLink(on node: Machine, _ witness: Host) async throws {
