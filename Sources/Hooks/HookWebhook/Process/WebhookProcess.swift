@@ -169,10 +169,10 @@ package struct WebhookProcess {
       entries.append(.init(spreader, name: "replica spreader"))
     }
     if let limits = hook.limits { entries.append(.init(limits, name: "limits")) }
-    if let view { entries.append(.init(view, name: "view")) }
+    if let view { entries.append(.init(EventLoopService(view, on: controllerLoop), name: "view")) }
     if let api {
       if let witness = api.witness { entries.append(.init(witness, name: "witness")) }
-      entries.append(.init(api.monitor, name: "store monitor"))
+      entries.append(.init(EventLoopService(api.monitor, on: storeLoop), name: "store monitor"))
       entries.append(.init(api.server, name: "store API"))
     } else {
       let monitor = StoreMonitor(stores: stores, time: time, logger: logger)

@@ -25,8 +25,6 @@ package final class WorkQueue<Key: Hashable & Sendable>: Sendable {
   private static var maximumPollDelay: Duration { .seconds(60) }
   /// The least time before a key runs again without a change.
   private static var minimumDelay: Duration { .milliseconds(10) }
-  /// A sleep that is cancelled keeps its timer until it would have ended.
-  private static var maximumSleep: Duration { .seconds(1) }
 
   private struct Lane: Hashable {
     let namespace: String
@@ -61,7 +59,7 @@ package final class WorkQueue<Key: Hashable & Sendable>: Sendable {
   private let wakeup = WakeupSignal()
 
   /// - Parameters:
-  ///   - time: The clock of the due times.
+  ///   - time: The clock of the due times. Each change cancels a sleep, which should free its timer.
   ///   - namespace: Returns on whose behalf a key runs.
   package init(time: any TimeSource, namespace: @escaping @Sendable (Key) -> String) {
     self.time = time
@@ -92,7 +90,7 @@ package final class WorkQueue<Key: Hashable & Sendable>: Sendable {
           group.addTask { self.finish(key, dueAt: await reconcile(key)) }
         }
         if let nextTimer {
-          try await wakeup.wait(until: min(nextTimer, now + Self.maximumSleep), time: time)
+          try await wakeup.wait(until: nextTimer, time: time)
         } else {
           try await wakeup.wait()
         }
