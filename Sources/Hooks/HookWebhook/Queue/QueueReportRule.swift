@@ -80,7 +80,9 @@ struct QueueReportRule: KeyRule {
     let pods = record.holders.filter {
       $0.podUID != own[0] && view.queue?.entries[$0.podUID ?? ""]?.ownerUID != own[0]
     }
-    let turns = view.turns.filter { $0.holders.isEmpty && $0.demand > 0 && !own.contains($0.uid) }
+    // The store also has the Pods that are ending.
+    let named = own + view.pods.filter { record.role(of: $0) == .holder }.map(\.jobUID)
+    let turns = view.turns.filter { $0.holders.isEmpty && $0.demand > 0 && !named.contains($0.uid) }
     return PodEventReporter.describe(
       pods + turns.map(\.entry.holder), of: view.key, to: entry.reference)
   }

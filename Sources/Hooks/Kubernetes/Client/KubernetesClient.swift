@@ -215,7 +215,7 @@ package final class KubernetesClient: Sendable {
         latest = time
         message = try? event.field("message")?.string
       }
-      return message?.truncated(toBytes: 512)
+      return message.map { $0.utf8.count > 512 ? $0.truncated(toBytes: 509) + "…" : $0 }
     }
   }
 

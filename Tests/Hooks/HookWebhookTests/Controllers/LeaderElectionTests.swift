@@ -1,6 +1,7 @@
 import Coordination
 import Core
 import Logging
+import PodContract
 import ServiceLifecycle
 import TestSupport
 import Testing
@@ -50,6 +51,23 @@ struct LeaderElectionTests {
         time.advance(by: .seconds(1))
         await Task.yield()
       }
+    }
+  }
+
+  @Test(arguments: [("a", ["a"]), ("b", []), ("", [])])
+  func onlyARestartedLeaderDoesNotWaitForItsEarlierLock(dead: String, leaders: [String])
+    async throws
+  {
+    let key = NamespacedKey(namespace: "_reaper", key: "hook")
+    let holder = Holder(pod: dead, podUID: "earlier", since: time.unixSeconds)
+    _ = try await store.acquire(
+      key, as: holder, ttl: .seconds(15), deadline: time.now + .seconds(1))
+    await withDiscardingTaskGroup { group in
+      group.addTask { try? await self.run(dead.isEmpty ? "" : "a") }
+      // A leader has two sleepers, and a candidate has one.
+      await time.settle(leaders.count + 1)
+      #expect(leading.current == leaders)
+      group.cancelAll()
     }
   }
 

@@ -25,7 +25,7 @@ package struct LeaderElection: Sendable {
   /// - Parameters:
   ///   - store: Keeps the lock.
   ///   - name: The name of the election, which all candidates share.
-  ///   - candidate: This replica's display name.
+  ///   - candidate: This replica's name. No other running process may have it, unless it is empty.
   ///   - time: The clock of the store's deadlines.
   ///   - logger: Receives each election, and a failure of the leader's work.
   package init(
@@ -78,16 +78,20 @@ package struct LeaderElection: Sendable {
     }
   }
 
-  /// A Lease expires only once a replica has watched it for its whole lifetime. So after all replicas
-  /// were killed, gated Pods would wait that long. This trusts the time of day instead, but only at the
-  /// start, so that a wrong clock can cause no more than one change of the leader.
+  /// Ends the term of a leader that is known to be dead, so that the queue need not wait for its lock to expire.
+  ///
+  /// - An earlier process of this replica is dead.
+  /// - A Lease expires only once a replica has watched it for its whole lifetime. This trusts the time of day
+  ///   instead, but only at the start, so that a wrong clock can cause no more than one change of the leader.
   private func releaseAbandonedLock() async {
     let deadline = time.now + Self.storeTimeout
-    guard store.traits.measuresExpiryLocally,
-      let record = try? await store.inspect(key, deadline: deadline).owner?.record,
-      let leader = record.holder,
-      .seconds(time.unixSeconds - leader.since) > Self.ttl + Self.interval
+    guard let record = try? await store.inspect(key, deadline: deadline).owner?.record,
+      let leader = record.holder
     else { return }
+    let isPredecessor = !leader.pod.isEmpty && leader.pod == candidate.pod
+    let age = Duration.seconds(time.unixSeconds - leader.since)
+    let isOverdue = store.traits.measuresExpiryLocally && age > Self.ttl + Self.interval
+    guard isPredecessor || isOverdue else { return }
     _ = try? await store.release(
       key, token: record.token, podUID: leader.podUID, deadline: deadline)
   }
