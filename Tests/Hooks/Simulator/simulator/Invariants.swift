@@ -22,6 +22,8 @@ final class Invariants: @unchecked Sendable {
   private var lastHolder: (pod: Pod, grant: LocalGrant)?
   /// Each Pod's last confirmed permit, and until when the store must keep it, by the Pod's name.
   private var permits: [String: (token: Token, validUntil: Duration)] = [:]
+  /// When each Job was last submitted or resumed, or its application has last stopped, by the Job's name.
+  private var idleSince: [String: Duration] = [:]
 
   init(_ scenario: Scenario, in world: World) {
     self.scenario = scenario
@@ -49,7 +51,10 @@ final class Invariants: @unchecked Sendable {
     world.timeline.record("\(pod.name)/app", how)
     running.removeAll { $0 === pod }
     blameless.remove(pod.name)
+    if let job = pod.job { beginStartTimeout(of: job) }
   }
+
+  func beginStartTimeout(of job: String) { idleSince[job] = world.now }
 
   func didBecomeUnreachable(_ node: Machine) { suspectedNodes.insert(node.name) }
 
@@ -75,11 +80,15 @@ final class Invariants: @unchecked Sendable {
     world.fail("\(pod.name) is stopped, although it could reach its store")
   }
 
-  /// A Pod gives up its lock or permit only if it cannot run, or should have ended.
+  /// A Pod gives up its lock or permit only if it cannot run, should have ended, or belongs to a Job that has
+  /// run nothing for its start timeout.
   func didTake(_ branch: Branch, in process: SimulatedProcess) {
     guard let pod = pods.first(where: { $0.sidecar === process }) else { return }
     let hasBeenSuspected = suspectedNodes.contains(process.machine.name)
-    let wasUnable = pod.cannotRun || !pod.isActive || hasBeenSuspected
+    // Kubernetes reports the end of a run in whole seconds.
+    let idleTime = pod.job.flatMap { idleSince[$0] }.map { world.now - $0 + .seconds(1) }
+    let hasTimedOut = idleTime ?? .zero >= JobController.startTimeout
+    let wasUnable = pod.cannotRun || !pod.isActive || hasBeenSuspected || hasTimedOut
     if branch == .gaveWay, running.contains(where: { $0 === pod }) {
       world.fail("\(pod.name) gives way while its application runs")
     } else if branch == .gaveWay, !wasUnable {

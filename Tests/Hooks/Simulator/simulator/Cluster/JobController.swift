@@ -83,6 +83,7 @@ final class JobController: @unchecked Sendable {
     object[path: "metadata", "uid"] = .string(api.newUID())
     object[path: "metadata", "creationTimestamp"] = api.timestamp
     api.jobs.put(object, as: name)
+    cluster.invariants.beginStartTimeout(of: name)
     jobs.append(
       Job(name: name, isUrgent: isUrgent, defect: defect, size: size, submittedAt: world.now))
     let remarks = (isUrgent ? ", urgent" : "") + (defect.map { ", \($0)" } ?? "")
@@ -172,6 +173,7 @@ final class JobController: @unchecked Sendable {
     world.timeline.onBranch(.jobResumed, api.host.process)
     guard let job = jobs.first(where: { $0.name == name }) else { return }
     update(job) { $0.hasHadTurn = true }
+    cluster.invariants.beginStartTimeout(of: name)
     let resumed = jobs.filter { !isSuspended($0) && $0.defect == nil }.map(\.size).reduce(0, +)
     if isClusterHealthy, resumed > cluster.scenario.limit {
       world.fail("\(name) is resumed, although the Jobs then have \(resumed) Pods")
