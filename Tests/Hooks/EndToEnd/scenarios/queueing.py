@@ -7,7 +7,7 @@ import re
 import time
 
 from case import has_condition, require, scenario
-from installation import SEMAPHORE
+from installation import HOOKS, SEMAPHORE
 from workloads import (
     FOLDER,
     KEY,
@@ -214,6 +214,27 @@ def order_and_timeouts_survive_the_loss_of_all_replicas(case):
     history.require_no_overlap(pods=8, limit=2)
     require(resumed == names, f"the Jobs were resumed in this order: {resumed}")
     return f"all 8 Complete in order, longest gap {max(history.gaps(), default=0):.0f} s"
+
+
+@scenario(alone=True)
+def killed_webhooks_keep_no_job_from_its_key(case):
+    """An invalid Pod leaves what an interrupted admission would: a claim without a Pod."""
+    hooks = case.cluster.hooks
+    # The kubelet restarts a container at once only after its first crash.
+    hooks.restart(*HOOKS)
+    replicas = [case.cluster.processes(each, "webhook")[0] for hook in HOOKS for each in hooks.webhooks(hook)]
+    for annotations in lock("a"), permit(1, "b"):
+        case.expect_refusal(annotations=annotations, restartPolicy="Always", dnsPolicy="Unknown", words=["dnsPolicy"])
+    case.apply(named_job(case, "lock", 2, lock("a"), key="a"), named_job(case, "permit", 2, permit(1, "b"), key="b"))
+    for process in replicas:
+        process.signal()
+    killed = case.note("kill all replicas")
+    require(all(each["spec"]["suspend"] for each in case.list("jobs")), "no claim was in the way")
+    case.wait("both Jobs to be resumed", lambda: not any(each["spec"]["suspend"] for each in case.list("jobs")), timeout=10)
+    waited = time.time() - killed
+    wait_for_completion(case, timeout=60)
+    hooks.wait_until_ready()
+    return f"resumed {waited:.1f} s after the kill"
 
 
 @scenario(limit=480, alone=True, store="leases")
