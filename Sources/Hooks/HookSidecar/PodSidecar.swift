@@ -195,7 +195,7 @@ final class PodSidecar: Service {
       case .undecided(let delay, _): try await time.sleep(for: delay.jittered)
       case .refused(let refusal):
         runtime.recordNotHeld()
-        logger.error("\(resource) lost, and none is free", metadata: refusal.metadata)
+        logger.error("permit lost, and none is free", metadata: refusal.metadata)
         runtime.effects.setTerminationMessage(
           "\(resource) of \(configuration.key) lost, and none is free")
         var ending = RenewalPolicy.unlimitedGrant

@@ -17,7 +17,7 @@ package import PodContract
 /// attempt, and an abandoned attempt is voided (undone, and blocked from being applied later).
 package final class EtcdLockStore: LockStore {
   let etcd: EtcdBackend
-  /// Held locks by token. A missing entry is rebuilt on the next extension.
+  /// Held locks by token. A missing entry is rebuilt on the next renewal.
   let held = EtcdLockCache()
   /// The tokens that are being renewed.
   private let renewing = Observed<Set<Token>>([])
@@ -197,8 +197,8 @@ package final class EtcdLockStore: LockStore {
   ) async throws(StoreError) -> LockRenewal {
     let keys = keys(of: key)
     return try await etcd.withStoreError(for: key) { () throws(EtcdError) -> LockRenewal in
-      if holder.podUID != nil, keys.mayOwn(grant.token) {
-        try await beginExtension(of: grant.token, deadline: deadline)
+      if keys.mayOwn(grant.token) {
+        try await beginRenewal(of: grant.token, deadline: deadline)
         defer { renewing.update { _ = $0.remove(grant.token) } }
         if let renewed = try await renew(grant.token, as: holder, ttl: ttl, deadline: deadline) {
           return .renewed(renewed)
@@ -215,7 +215,7 @@ package final class EtcdLockStore: LockStore {
   ///
   /// An abandoned move can still be applied, and would tie the lock to a lease that nobody renews.
   /// Only a call that begins after it knows that it must move the lock again.
-  private func beginExtension(of token: Token, deadline: Duration) async throws(EtcdError) {
+  private func beginRenewal(of token: Token, deadline: Duration) async throws(EtcdError) {
     while !renewing.update({ $0.insert(token).inserted }) {
       do {
         try await time.withDeadline(deadline) { [renewing] in

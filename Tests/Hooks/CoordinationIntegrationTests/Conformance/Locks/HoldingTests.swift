@@ -45,6 +45,21 @@ extension StoreContractTests {
       #expect(again.grant?.fencingToken == claim.fencingToken)
     }
 
+    /// The webhook keeps its notices so.
+    @Test(arguments: StoreKind.allCases)
+    func aClaimCanBeRenewedWithoutBindingIt(kind: StoreKind) async throws {
+      let store = try store(kind)
+      let key = NamespacedKey(namespace: "team", key: "renewed-claim")
+      let claim = try await store.take(key, as: .pod("a"), ttl: .seconds(100))
+      for _ in 0..<2 {
+        let next = try await store.renew(key, claim.token, as: .pod("a"), ttl: .seconds(500))
+        #expect(next.grant?.token == claim.token)
+      }
+      let owner = try #require(try await store.inspect(key, deadline: later).owner)
+      #expect(try #require(owner.timeLeft) > .seconds(300))
+      #expect(try await store.release(key, token: claim.token, podUID: nil, deadline: later))
+    }
+
     @Test(arguments: StoreKind.allCases)
     func aLockTakenWithAUIDIsBoundAtOnce(kind: StoreKind) async throws {
       let store = try store(kind)
