@@ -97,7 +97,8 @@ let hooks: [Target] = [
   tests("Hooks/HookStatus", ["HookTestSupport"]),
   // These also test PodInjection through admission, and that a sidecar reads what the webhook
   // wrote.
-  tests("Hooks/HookWebhook", ["HookSidecar", "HookTestSupport", "JSONPatchSupport"]),
+  tests(
+    "Hooks/HookWebhook", fixtures: true, ["HookSidecar", "HookTestSupport", "JSONPatchSupport"]),
 
   integrationTests("Hooks/ImageRegistry", [.crypto]),
   integrationTests("Hooks/EtcdClient"),

@@ -40,6 +40,7 @@ package struct SupervisorDirectory: Sendable {
   package var grantFile: GrantStorage { GrantStorage(path: "\(path)/grant") }
   /// The file in which a sidecar tells its successor what it holds. Supervisors do not read it.
   package var historyPath: String { "\(path)/history" }
+  package var runRecord: RunRecord { RunRecord(path: "\(path).runs") }
   private var statePath: String { "\(path)/state" }
   private var terminationPath: String { "\(path)/terminating" }
 
@@ -62,6 +63,25 @@ package struct SupervisorDirectory: Sendable {
   /// Whether a termination message says that this directory's grant was lost.
   package func isFencedMessage(_ message: String) -> Bool {
     message.hasPrefix(Self.fencedMessagePrefix) && message.hasSuffix(" (\(path))")
+  }
+
+  /// Removes the grant and the history if they are from another boot, whose clock their deadlines refer to. The
+  /// volume is memory, so this matters only where something has saved or replaced it.
+  ///
+  /// - Throws: If the directory cannot be changed.
+  package func discardEarlierBoot(than bootID: String? = Boot.currentID) throws(GrantFileError) {
+    guard let bootID else { return }
+    // The installer and the sidecar can start together.
+    let descriptor = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+    defer { close(descriptor) }
+    guard flock(descriptor, LOCK_EX) == 0 else { throw GrantFileError("lock", path) }
+    let boot = Marker(directory: path, name: "boot")
+    if let earlier = boot.text, earlier != bootID {
+      try grantFile.remove()
+      unlink(historyPath)
+      unlink(boot.path)
+    }
+    try boot.write(bootID)
   }
 
   /// Creates the state file unless it exists. It must never be replaced, which would hide its locks.

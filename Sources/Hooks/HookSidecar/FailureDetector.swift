@@ -26,6 +26,8 @@ struct FailureDetector: Sendable {
     case overdue
     /// It has just acquired, but has given way in the queue.
     case withdrawn
+    /// It is terminating, and its guarded containers have stopped.
+    case ended
   }
 
   /// How long no guarded container must have run. The kubelet's second restart delay is 10 s.
@@ -35,6 +37,9 @@ struct FailureDetector: Sendable {
   /// The backoff starts over after a turn that lasted this long, like the kubelet's.
   static let backoffResetTime = Duration.seconds(600)
   private static let interval = Duration.seconds(1)
+  /// How often ``waitForEnd()`` looks while an application runs, and otherwise. These delays are part of a handover.
+  private static let runningInterval = Duration.milliseconds(500)
+  private static let endingInterval = Duration.milliseconds(100)
   /// The same for a Pod that pauses, or that has run under a permit for the failure timeout.
   private static let slowInterval = Duration.seconds(5)
   /// How often notices are read, and how often by a holder under which nothing runs.
@@ -56,7 +61,7 @@ struct FailureDetector: Sendable {
   /// The Pod's condition, as its kubelet shows it.
   var label: PodCondition? { effects.readPodInfo(.condition).flatMap(PodCondition.init) }
 
-  /// Whether the Pod has given way in the queue, and no application keeps it from releasing.
+  /// Whether the Pod has given way in the queue or has finished, and no application keeps it from releasing.
   var mustWithdraw: Bool { label == .withdrawn && effects.supervisors.runsOnlyHelpers }
 
   /// Returns when the Pod should give way.
@@ -108,6 +113,23 @@ struct FailureDetector: Sendable {
       if effects.supervisors.hasRunningApplication { continue }
       wasStranded.update { [isStranded] in $0 = isStranded }
       return .cannotRun(turn: now - heldSince)
+    }
+  }
+
+  /// Returns when the guarded containers have ended for good. A native sidecar gets its stop signal only after all
+  /// other containers have ended, and those may take long or never do.
+  func waitForEnd() async throws -> Failure {
+    while true {
+      if status.grant(at: time.now) == nil {
+        try await status.waitForGrant(validAt: time.now, after: nil)
+      }
+      let supervisors = effects.supervisors
+      let isTerminating = supervisors.isTerminating
+      let isIdle = supervisors.runsOnlyHelpers
+      if isTerminating, !supervisors.hasRunningApplication { return .ended }
+      if isIdle, label == .withdrawn { return .cannotRun(turn: .zero) }
+      try await time.sleep(
+        for: isIdle || isTerminating ? Self.endingInterval : Self.runningInterval)
     }
   }
 

@@ -14,6 +14,9 @@ import ServiceLifecycle
 /// On graceful shutdown, it goes on renewing until no application runs, and then releases. Cancellation
 /// releases nothing.
 ///
+/// A Pod that has run and may have kept data gets its lock again only if no other Pod has had it since. Otherwise
+/// it is *outdated*: ``run()`` throws, and the webhook has the Pod replaced.
+///
 /// ```
 ///            no claim            acquired           lost, and not replaced
 ///  claiming ──────────▶ waiting ─────────▶ holding ───────────────────────▶ claiming
@@ -80,6 +83,7 @@ final class PodSidecar: Service {
   private func hold() async throws {
     var holder = configuration.holder
     holder.claimID = configuration.token.publicID
+    holder.firstGrantID = supervisors.firstTerm?.hexString
     var kept = try await resume(&holder)
     while true {
       let grant = if let kept { kept } else { try await acquire(&holder) }
@@ -193,6 +197,7 @@ final class PodSidecar: Service {
       switch try await store.acquire(as: &holder, waiter: nil, retrier: runtime.retrier) {
       case .granted(let grant): return didAcquire(grant, as: holder, "acquired")
       case .undecided(let delay, _): try await time.sleep(for: delay.jittered)
+      case .outdated: throw SidecarRuntime.Outdated()
       case .refused(let refusal):
         runtime.recordNotHeld()
         logger.error("permit lost, and none is free", metadata: refusal.metadata)
@@ -275,7 +280,10 @@ final class PodSidecar: Service {
   private func poll(_ waiter: inout Waiter, _ holder: inout Holder) async throws
     -> SidecarAcquisition
   {
+    // No grant is valid now, so no first run can begin after this read.
+    holder.firstGrantID = supervisors.firstTerm?.hexString
     switch try await store.acquire(as: &holder, waiter: waiter, retrier: runtime.retrier) {
+    case .outdated: throw SidecarRuntime.Outdated()
     case .granted(let grant):
       status.didReceive(grant.token)
       try await runtime.confirmStart()
@@ -284,6 +292,10 @@ final class PodSidecar: Service {
       // A response was lost, so a release of this token may be in flight. Start over with a new one.
       if let blocker = refusal.blocker, configuration.owns(blocker), try await discard(blocker) {
         return .undecided(retryAfter: SidecarRuntime.shortestPollInterval)
+      }
+      // Older sidecars and other programs acquire in Redis or etcd without recording that.
+      if holder.firstGrantID != nil, refusal.blocker.map(configuration.owns) == false {
+        throw SidecarRuntime.Outdated()
       }
       runtime.reportWaiting(
         refusal.detail, ahead: refusal.position?.ahead ?? 0, metadata: refusal.metadata)

@@ -23,6 +23,8 @@ struct SidecarConfiguration: Sendable {
   var isWithdrawable = false
   /// The guarded native sidecars, which do not keep the Pod's turn in the queue.
   var helperContainers: [String] = []
+  /// Whether the Pod has containers that can run on after the guarded ones have ended.
+  var hasUnguardedContainers = false
   /// This Pod, including its UID.
   let holder: Holder
 

@@ -41,13 +41,15 @@ struct SidecarProcess {
   ///   - store: The store that must run while the sidecar does. If it stops, the process exits.
   ///   - notices: Reads the webhook's notices from that store.
   ///   - makeSidecar: Creates the sidecar with the real side effects.
-  /// - Throws: `FatalError` if the probe address cannot be bound.
+  /// - Throws: `FatalError` if the probe address or the shared directory cannot be used, or `ExitWithCode` if
+  ///   the Pod is outdated.
   func run(
     store: any RunnableStore, notices: (any NoticeReader)?,
     makeSidecar: (SidecarEffects) -> PodSidecar
   ) async throws {
     let directory = SupervisorDirectory(path: configuration.sharedDirectory)
     directory.cancelTermination()
+    do { try directory.discardEarlierBoot() } catch { throw FatalError(error.description) }
     let supervisors = SupervisorFiles(
       directory: directory,
       prerequisites: configuration.prerequisiteDirectories.map(SupervisorDirectory.init(path:)),

@@ -1,6 +1,7 @@
 import Coordination
 import Core
 import CoreMetrics
+import GrantFile
 import JSON
 import Logging
 import NIOHTTP1
@@ -16,6 +17,8 @@ import ServiceLifecycle
 struct SidecarRuntime: Sendable {
   /// Ends a turn before the application has started.
   private struct Withdrawn: Error {}
+  /// Ends the sidecar of a Pod that may have kept data from before another Pod had the lock.
+  struct Outdated: Error {}
 
   /// How long `/startupz/<id>?wait` holds back its response while the gate is closed. The kubelet
   /// then learns of an open gate at once instead of at its next probe.
@@ -73,6 +76,7 @@ struct SidecarRuntime: Sendable {
   /// with them. This order is safe for both.
   ///
   /// - Parameter hold: Acquires and renews the lock or permit until it is cancelled.
+  /// - Throws: `ExitWithCode` if the Pod is outdated.
   func run(hold: @escaping @Sendable () async throws -> Void) async throws {
     held.record(0)
     // A copy of a guarded Pod has its sidecar, but the webhook has not seen it.
@@ -83,6 +87,11 @@ struct SidecarRuntime: Sendable {
         "the \(resource) is not requested, because the Pod lacks the hook's annotations")
       try? await gracefulShutdown()
       return status.beginShutdown()
+    }
+    if effects.supervisors.isOutdated {
+      // The kubelet would report a postStart hook that finds its container gone.
+      try? await time.sleep(for: Self.pollInterval * 2)
+      try await exitAsOutdated()
     }
     let turns: @Sendable () async throws -> Void = {
       // Outside Kubernetes, nobody can tell that the application is failing.
@@ -108,11 +117,28 @@ struct SidecarRuntime: Sendable {
         defer { group.cancelAll() }
         try await group.next()
       }
-    } catch is CancellationError {}
+    } catch is CancellationError {
+    } catch is Outdated {
+      try await exitAsOutdated()
+    }
     guard await supervision.prepareForFinalRelease() else {
       return logger.warning("\(resource) not released, because an application may still be running")
     }
     await release()
+  }
+
+  /// Leaves the wait queue, and tells the webhook and the user through the container's status.
+  private func exitAsOutdated() async throws -> Never {
+    effects.supervisors.markOutdated()
+    let reason =
+      "outdated: another Pod may have had the lock \(configuration.key) since this one ran, so what it has "
+      + "prepared can be old; the Pod must be replaced"
+    logger.error("Pod is outdated, because another may have had the lock since it ran")
+    _ = status.setWaitReason(reason)
+    effects.setTerminationMessage(reason)
+    status.beginShutdown()
+    await revokeAndRelease()
+    throw ExitWithCode(RunRecord.outdatedExitCode)
   }
 
   /// Waits until the webhook has found that the workload's unguarded Pods leave room for this one.
@@ -127,7 +153,7 @@ struct SidecarRuntime: Sendable {
   }
 
   /// Runs `hold`, but gives way to another Pod whenever the application cannot run, and for good once
-  /// the Pod is past its deletion deadline. Ends only by throwing.
+  /// it has ended or the Pod is past its deletion deadline. Ends only by throwing.
   private func takeTurns(_ hold: @escaping @Sendable () async throws -> Void) async throws {
     let detector = FailureDetector(
       configuration: configuration, effects: effects, status: status, time: time, logger: logger,
@@ -141,6 +167,9 @@ struct SidecarRuntime: Sendable {
           throw CancellationError()
         }
         group.addTask { try await detector.waitForFailure() }
+        if configuration.hasUnguardedContainers {
+          group.addTask { try await detector.waitForEnd() }
+        }
         return try await group.next()
       }
       try Task.checkCancellation()
@@ -148,7 +177,13 @@ struct SidecarRuntime: Sendable {
         try await waitWhileWithdrawn()
         continue
       }
-      guard case .cannotRun(let turn) = failure else { return try await retire() }
+      if case .overdue = failure { return try await retire() }
+      guard case .cannotRun(let turn) = failure else {
+        // A container can still restart before the kubelet stops it.
+        guard !effects.supervisors.hasRunningApplication else { continue }
+        await revokeAndRelease()
+        while true { try await time.sleep(for: .seconds(3600)) }
+      }
       // An application can start while the renewals end.
       if detector.mustWithdraw {
         try await waitWhileWithdrawn()
@@ -304,6 +339,7 @@ struct SidecarRuntime: Sendable {
         let timeout: Duration
         switch try await poll(&waiter) {
         case .granted(let grant): return grant
+        case .outdated: throw Outdated()
         case .refused(let refusal): timeout = (refusal.retryAfter ?? interval).jittered
         case .undecided(let delay, _): timeout = delay.jittered
         }

@@ -36,6 +36,12 @@ struct SupervisorFiles: SupervisorLink {
     }
   }
 
+  var firstTerm: UInt64? { directory.runRecord.firstTerm }
+  var isOutdated: Bool { directory.runRecord.isOutdated }
+
+  /// After a failure, the next sidecar asks the store again.
+  func markOutdated() { try? directory.runRecord.markOutdated() }
+
   func remember(_ record: LockRecord) {
     do {
       try record.text.write(toFile: directory.historyPath, atomically: true, encoding: .utf8)

@@ -20,6 +20,14 @@ protocol SupervisorLink: Sendable {
   /// Whether the grants of the sidecars that start before this one are all in force.
   var hasPrerequisites: Bool { get }
 
+  /// The term in which a guarded container first ran. Nil if none has, or if the Pod can keep nothing.
+  var firstTerm: UInt64? { get }
+  /// Whether a sidecar has found that another Pod has had the lock since then.
+  var isOutdated: Bool { get }
+
+  /// Sets ``isOutdated``, if that is possible.
+  func markOutdated()
+
   /// Sets ``history`` to a lock that was just acquired.
   func remember(_ record: LockRecord)
 

@@ -152,6 +152,9 @@ package final class HookIdentity: Sendable {
   /// The full name of an annotation or label.
   package func name(_ short: String) -> String { prefix + short }
 
+  /// Whether this is exactly-one-pod-hook, in any variant.
+  package var guardsLocks: Bool { guardName == "exactly-one-pod" }
+
   /// The full name of an annotation of whichever hook has the label `queue`.
   package static func name(_ short: String, besideQueueLabel queue: String) -> String {
     queue.dropLast("queue".count) + short

@@ -9,6 +9,7 @@ package enum PodCondition: String, Sendable {
   case failing
   /// The Pod's node is unreachable, and its lock has expired. The webhook is about to delete it.
   case unreachable
-  /// The Pod or its Job has given way in the queue, so its application must not start.
+  /// The Pod or its Job has given way in the queue, or its guarded containers have ended for good. So its
+  /// application must not start, and its sidecar releases.
   case withdrawn
 }

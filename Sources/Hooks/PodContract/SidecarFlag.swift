@@ -12,5 +12,6 @@ enum SidecarFlag: String, CaseIterable {
   case prerequisiteDirectory = "--prerequisite-directory"
   case issuer = "--issuer"
   case helperContainer = "--helper-container"
+  case unguardedContainers = "--unguarded-containers"
   case withdrawable = "--withdrawable"
 }

@@ -22,6 +22,11 @@ package struct SidecarSettings: Sendable, Hashable {
   /// Where the Secret with the store's credentials is mounted in a sidecar.
   package static let secretDirectory = "/var/run/secrets/hippocampus"
 
+  /// The words that set ``hasUnguardedContainers``.
+  package static let unguardedContainersArguments = [
+    SidecarFlag.unguardedContainers.rawValue, "true",
+  ]
+
   package var key: NamespacedKey
   /// Proves ownership of the lock or permit that the webhook acquired. If none was free and the Pod
   /// was created anyway (`policy: wait`), it is a random value that owns nothing.
@@ -42,6 +47,8 @@ package struct SidecarSettings: Sendable, Hashable {
   package var isWithdrawable = false
   /// The guarded native sidecars of a Pod that can complete. They do not keep its turn in the queue.
   package var helperContainers: [String] = []
+  /// Whether the Pod has containers that can run on after the guarded ones have ended.
+  package var hasUnguardedContainers = false
   /// The arguments that say how to reach the store. They contain no secrets.
   package var storeArguments: [String] = []
 
@@ -77,6 +84,7 @@ package struct SidecarSettings: Sendable, Hashable {
     if let issuer { add(.issuer, issuer) }
     for name in helperContainers { add(.helperContainer, name) }
     if isWithdrawable { add(.withdrawable, true) }
+    if hasUnguardedContainers { list += Self.unguardedContainersArguments }
     return (list + storeArguments).map(\.escapingDollars)
   }
 
@@ -137,6 +145,7 @@ package struct SidecarSettings: Sendable, Hashable {
       case (.helperContainer, _): helperContainers.append(value)
       case (.issuer, _): issuer = value
       case (.withdrawable, _): isWithdrawable = value == "true"
+      case (.unguardedContainers, _): hasUnguardedContainers = value == "true"
       case (_, nil): return nil
       }
     }

@@ -35,9 +35,13 @@ package struct RemoteLockStore: LockHolderStore {
   ) async throws(StoreError) -> LockAcquisition {
     let validUntil = client.time.now + ttl.minusClockDrift
     let start = witness?.uptime() ?? .zero
-    let request = StoreRequest(key: key, holder: holder, ttl: ttl.inMilliseconds, waiter: waiter)
+    let request = StoreRequest(
+      key: key, holder: holder, ttl: ttl.inMilliseconds, waiter: waiter,
+      firstGrantID: holder.firstGrantID)
     return try await client.call(.acquire, request, deadline: deadline) {
       response -> LockAcquisition? in
+      // An older webhook knows no last holder.
+      if holder.firstGrantID != nil, response.isLastHolder != true { return .outdated }
       guard let grant = response.grant(validUntil: validUntil) else {
         return response.owner.map { .taken($0.value) }
       }

@@ -68,6 +68,7 @@ package enum StoreEndpoint: Sendable {
         var holder = try Self.require(request.holder, "holder")
         _ = try Self.require(holder.podUID, "holder with a UID")
         holder.credentialIDs = credentialIDs
+        holder.firstGrantID = request.firstGrantID
         holder.setNamespace(pod.namespace, for: key)
         return holder
       }
@@ -83,7 +84,9 @@ package enum StoreEndpoint: Sendable {
         response = .init(
           token: grant.token, fencingToken: grant.fencingToken, renewalID: grant.renewalID)
       case .taken(let owner): response.owner = .init(owner)
+      case .outdated: return .body(StoreResponse(isLastHolder: false))
       }
+      if request.firstGrantID != nil { response.isLastHolder = true }
     case (.renewLock, .locks(let store, _)):
       // The fencing token is always read from the store, so that a Pod cannot choose it.
       let reference = try LockGrant.Reference(token: token)
@@ -108,7 +111,8 @@ package enum StoreEndpoint: Sendable {
       return .wakeups { await store.watchWaitQueue(key, watcher, onWakeup: $0) }
     case (.bind, .locks(_, let witness?)):
       (response.witness, response.renewalID) = try await witness.bind(
-        key, podUID: pod.uid, after: Self.require(request.renewalID, "renewalID"),
+        key, podUID: pod.uid, bootID: request.bootID,
+        after: Self.require(request.renewalID, "renewalID"),
         toleranceSeconds: Self.require(request.toleranceSeconds, "toleranceSeconds"),
         deadline: deadline)
 

@@ -31,7 +31,9 @@ struct StoreRequest: StoreMessage, Equatable {
   var length: Int?
   var ahead: Int?
   var notice: Notice.Kind?
+  var firstGrantID: String?
   var renewalID: String?
+  var bootID: String?
   var toleranceSeconds: Int?
   var timeout: Int64?
 
@@ -56,7 +58,9 @@ extension StoreRequest {
     }
     try Self.check("token", identifier: token?.text)
     try Self.check("podUID", identifier: podUID)
+    try Self.check("firstGrantID", identifier: firstGrantID)
     try Self.check("renewalID", identifier: renewalID)
+    try Self.check("bootID", identifier: bootID)
     try Self.check("toleranceSeconds", toleranceSeconds, in: LockTerms.toleranceRange)
     try Self.check("waiter.id", identifier: waiter?.id)
     try Self.check("waiter.arrival", waiter?.arrival, in: 0...Self.maximumArrival)

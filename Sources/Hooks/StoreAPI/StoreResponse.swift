@@ -18,6 +18,8 @@ struct StoreResponse: StoreMessage {
   var fencingToken: UInt64?
   /// The write after which the caller can bind a witness.
   var renewalID: String?
+  /// Whether the last holder is the one in the request, if that names one.
+  var isLastHolder: Bool?
   var witness: WitnessBinding?
   var promise: Witness.Promise?
   var owner: Owner?

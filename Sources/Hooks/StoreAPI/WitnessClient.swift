@@ -23,6 +23,7 @@ package final class WitnessClient: Sendable {
     let token: Token
     let fencingToken: UInt64
     let binding: WitnessBinding
+    let bootID: String?
     /// When the last successful write was requested, in milliseconds of uptime.
     var writtenAt: Int64
 
@@ -58,13 +59,14 @@ package final class WitnessClient: Sendable {
   /// The writes in one outage tolerance. A holder outlasts the rest of it after the last one.
   private static let writesPerTolerance = 7
   /// A bind follows only a write that was requested at most this long ago. The holder is without a
-  /// witness meanwhile, and a slow bind would conflict with the renewal that it then needs (rule 11).
+  /// witness meanwhile, and a slow bind would conflict with the renewal that it then needs (rule 13).
   private static let bindWindow = Duration.seconds(2.5)
   /// How many connections one attempt tries. Each reaches a random replica.
   private static let connectionsPerBind = 4
 
   private let client: StoreAPIClient
   private let toleranceSeconds: Int
+  private let bootID: String?
   private let path: String?
   private let logger: Logger
   private let state = Mutex(State())
@@ -72,25 +74,28 @@ package final class WitnessClient: Sendable {
   private let isWitnessed = Gauge(label: "lock_witnessed")
   let uptime: @Sendable () -> Duration
 
-  /// Reads the binding of an earlier sidecar, if there is one.
+  /// Reads the binding of an earlier sidecar, if there is one from this boot.
   ///
   /// - Parameters:
   ///   - client: Reaches the webhook's Service.
   ///   - toleranceSeconds: The outage tolerance to ask for.
+  ///   - bootID: The boot ID of the kernel, if that has one.
   ///   - uptime: A monotonic clock that all sidecars of the Pod share.
   ///   - logger: Receives each new witness, and why none was found.
   package init(
-    client: StoreAPIClient, toleranceSeconds: Int, uptime: @escaping @Sendable () -> Duration,
+    client: StoreAPIClient, toleranceSeconds: Int, bootID: String? = nil,
+    uptime: @escaping @Sendable () -> Duration,
     logger: Logger
   ) {
     self.client = client
     self.toleranceSeconds = toleranceSeconds
+    self.bootID = bootID
     self.uptime = uptime
     self.logger = logger
     path = client.settings.stateFile.map { "\($0).witness" }
     isWitnessed.record(0)
     if let bytes = path.flatMap({ FileManager.default.contents(atPath: $0) }),
-      let saved = try? Saved(decoding: Array(bytes))
+      let saved = try? Saved(decoding: Array(bytes)), saved.bootID == nil || saved.bootID == bootID
     {
       state.withLock { $0.witness = (saved, client.client(of: saved.binding)) }
     }
@@ -217,7 +222,7 @@ package final class WitnessClient: Sendable {
     guard forget() else { return }
     state.withLock { $0.nextBindAt = time.now + $0.backoff.next() }
     var request = StoreRequest(
-      key: key, renewalID: grant.renewalID, toleranceSeconds: toleranceSeconds)
+      key: key, renewalID: grant.renewalID, bootID: bootID, toleranceSeconds: toleranceSeconds)
     for attempt in 0..<Self.connectionsPerBind where request.renewalID != nil {
       let start = uptime()
       let response: StoreResponse
@@ -230,7 +235,7 @@ package final class WitnessClient: Sendable {
       if let binding = response.witness {
         return use(
           Saved(
-            token: grant.token, fencingToken: grant.fencingToken, binding: binding,
+            token: grant.token, fencingToken: grant.fencingToken, binding: binding, bootID: bootID,
             writtenAt: start.inMilliseconds))
       }
       request.renewalID = response.renewalID

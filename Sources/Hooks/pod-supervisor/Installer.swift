@@ -6,7 +6,12 @@ enum Installer {
   /// Creates the state file and copies this program. An existing copy is kept: containers may be
   /// running it, and the volume is memory.
   static func install(into directory: SupervisorDirectory) throws(Failure) {
-    do { try directory.createStateFile() } catch { throw Failure(error.description) }
+    do {
+      try directory.discardEarlierBoot()
+      try directory.createStateFile()
+    } catch {
+      throw Failure(error.description)
+    }
     // Serializes concurrent installations until this process exits.
     guard flock(open(directory.path, O_RDONLY), LOCK_EX) == 0 else {
       throw .cannot("lock \(directory.path)")

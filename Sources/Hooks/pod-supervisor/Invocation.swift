@@ -26,6 +26,8 @@ enum Invocation {
       --probe-user-agent VALUE    Identifies an HTTP probe, besides kube-probe/*. Repeatable.
       --after-wait restart        After more than 2 s of waiting, exits with 75 instead of
                                   running COMMAND, so that the kubelet restarts the container.
+      --after-fence wait          Delays the exit with 42 until there is a new grant, so that one
+                                  restart is enough.
     pod-supervisor exec --directory DIR --container NAME [OPTION VALUE] -- COMMAND...
       Runs COMMAND if the application is running. Exits with 0 if its supervisor is waiting.
       --while-waiting fail        Exits with 1 instead of 0 if the supervisor is waiting.
@@ -69,6 +71,7 @@ struct Options {
   private(set) var probePorts: [UInt16] = []
   private(set) var probeUserAgents: [String] = []
   private(set) var restartsAfterWait = false
+  private(set) var waitsAfterFence = false
   private(set) var failsWhileWaiting = false
 
   fileprivate init(_ words: ArraySlice<String>, _ command: Command, isRun: Bool) throws(Failure) {
@@ -94,6 +97,9 @@ struct Options {
           throw .usage("--after-wait must be restart, not '\(value)'")
         }
         restartsAfterWait = true
+      case "--after-fence" where isRun:
+        guard value == "wait" else { throw .usage("--after-fence must be wait, not '\(value)'") }
+        waitsAfterFence = true
       case "--while-waiting" where !isRun:
         guard value == "fail" else { throw .usage("--while-waiting must be fail, not '\(value)'") }
         failsWhileWaiting = true
@@ -117,12 +123,10 @@ struct Options {
     directory.grantFile.read().flatMap { $0.isValid(at: LocalGrant.now) ? $0 : nil }
   }
 
-  /// Reports that the application runs until this process exits, which is after the kill.
+  /// Returns the grant of `term`. Call this after reporting that the application runs.
   ///
-  /// - Returns: The grant, which is read after the report.
-  /// - Throws: If the grant of `term` is no longer valid.
-  func reportRunning(in term: UInt64) throws(Failure) -> LocalGrant {
-    _ = try report(.running)
+  /// - Throws: If that grant is no longer valid.
+  func confirmGrant(in term: UInt64) throws(Failure) -> LocalGrant {
     guard let grant = validGrant, grant.term == term else { throw .fenced(.revoked, by: directory) }
     return grant
   }

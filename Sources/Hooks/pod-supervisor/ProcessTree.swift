@@ -44,18 +44,20 @@ enum ProcessTree {
 
   /// Kills all descendants and waits until they are gone. PID 1 kills its whole namespace.
   ///
-  /// Returns early if a process cannot be found or signaled. The caller must then exit, on which
-  /// the kernel or the container runtime kills what is left.
-  static func killAll() {
+  /// - Returns: False if a process cannot be found or signaled. The caller must then exit, on which
+  ///   the kernel or the container runtime kills what is left.
+  @discardableResult
+  static func killAll() -> Bool {
     if getpid() == 1 { kill(-1, SIGKILL) }
     var pause: useconds_t = 1000
     while hasLiveChildren() {
       let results = descendants().map { send(SIGKILL, to: $0) }
-      if results.isEmpty || results.contains(false) { return }
+      if results.isEmpty || results.contains(false) { return false }
       usleep(pause)
       // A process in uninterruptible I/O can take arbitrarily long to die.
       pause = min(pause + 1000, 100_000)
     }
+    return true
   }
 
   /// Sends a signal, and returns `false` if that is not permitted.

@@ -32,18 +32,44 @@ struct Supervisor {
   /// - Parameter outerFencingToken: What the application gets if this grant has no fencing token.
   func run(outerFencingToken: UInt64? = nil) throws(Failure) -> Never {
     let watch = GrantWatch(options.directory, signals: signals)
-    let grant = try options.reportRunning(in: waitForGrant(watch))
+    let (term, hasWaited) = try waitForGrant(
+      watch, reportsAfter: options.restartsAfterWait ? Self.restartDelay : .zero
+    ) { exit(128 + $0) }
+    if hasWaited, options.restartsAfterWait {
+      throw Failure(
+        "restarting: the Pod now holds its lock or permit; postStart and probes start again",
+        exitCode: Self.restartExitCode)
+    }
+    let runningReport = try options.report(.running)
+    let grant = try options.confirmGrant(in: term)
+    do { try options.directory.runRecord.recordRun(in: term) } catch {
+      throw Failure(error.description)
+    }
     watchdog.start(
       Launch(
-        term: grant.term, fencingToken: grant.fencingToken ?? outerFencingToken,
+        term: term, fencingToken: grant.fencingToken ?? outerFencingToken,
         terminal: Terminal.release()))
-    let outcome = supervise(term: grant.term, watch)
-    ProcessTree.killAll()
+    var isTerminating = false
+    let outcome = supervise(term: term, watch, isTerminating: &isTerminating)
+    let isGone = ProcessTree.killAll()
+    if case .failure(let fence) = outcome, options.waitsAfterFence, isGone, !isTerminating {
+      // The next run would have to restart after its wait, which the kubelet delays. It would then also
+      // delete this run's log and exit code.
+      Log.write(fence.message)
+      close(runningReport)
+      _ = try waitForGrant(watch, reportsAfter: .zero) { _ throws(Failure) in throw fence }
+    }
     exit(try outcome.get())
   }
 
-  /// Returns the term of the first valid grant. Exits on a stop signal.
-  private func waitForGrant(_ watch: GrantWatch) throws(Failure) -> UInt64 {
+  /// Returns the term of the first valid grant, and whether hooks and probes may have seen the wait.
+  ///
+  /// - Parameters:
+  ///   - delay: From then on, hooks are skipped and probes succeed without the application.
+  ///   - stop: Called with the number of a stop signal.
+  private func waitForGrant(
+    _ watch: GrantWatch, reportsAfter delay: Duration, stop: (Int32) throws(Failure) -> Never
+  ) throws(Failure) -> (term: UInt64, hasWaited: Bool) {
     let start = LocalGrant.now
     var responder = ProbeResponder(ports: options.probePorts, userAgents: options.probeUserAgents)
     var waitingReport: Int32?
@@ -54,13 +80,8 @@ struct Supervisor {
     }
 
     while true {
-      for signal in signals.takePending() where signal.isStopRequest { exit(128 + signal.number) }
-      if let grant = options.validGrant {
-        guard options.restartsAfterWait, waitingReport != nil else { return grant.term }
-        throw Failure(
-          "restarting: the Pod now holds its lock or permit; postStart and probes start again",
-          exitCode: Self.restartExitCode)
-      }
+      for signal in signals.takePending() where signal.isStopRequest { try stop(signal.number) }
+      if let grant = options.validGrant { return (grant.term, waitingReport != nil) }
 
       let now = LocalGrant.now
       if !hasLogged, now - start >= Self.logDelay {
@@ -68,22 +89,26 @@ struct Supervisor {
         hasLogged = true
         supervisor_release_code_pages()
       }
-      // From here on, hooks are skipped and probes succeed without the application.
-      if !options.restartsAfterWait || now - start >= Self.restartDelay {
+      if now - start >= delay {
         if waitingReport == nil { waitingReport = try options.report(.waiting) }
         responder.serve(now: now)
       }
-      let steps = [start + Self.logDelay, start + Self.restartDelay].filter { $0 > now }
+      let steps = [start + Self.logDelay, start + delay].filter { $0 > now }
       watch.wait(orFor: responder.descriptors, until: (steps + responder.deadlines).min())
     }
   }
 
   /// Returns when the application has exited or must be killed.
-  private func supervise(term: UInt64, _ watch: GrantWatch) -> Result<Int32, Failure> {
+  ///
+  /// - Parameter isTerminating: Set if the container gets a stop signal.
+  private func supervise(term: UInt64, _ watch: GrantWatch, isTerminating: inout Bool) -> Result<
+    Int32, Failure
+  > {
     var fence = FenceState(term: term)
     supervisor_release_code_pages()
     while true {
       for signal in signals.takePending() {
+        if [SIGTERM, options.stopSignal].contains(signal.number) { isTerminating = true }
         if signal.isAboutChild { watchdog.resume() } else { watchdog.forward(signal.number) }
       }
       // The grant is read after the exit is seen, so that an exit past the deadline is fenced.

@@ -48,7 +48,8 @@ struct Watchdog {
     if nested == nil { ProcessTree.skipReservedPIDs() }
     let launch = WaitingChild.waitForLaunch(on: channel)
     // The supervisor sees for itself why the grant is gone.
-    if (try? options.reportRunning(in: launch.term)) == nil { raise(SIGKILL) }
+    let isReported = (try? options.report(.running)) != nil
+    if !isReported || (try? options.confirmGrant(in: launch.term)) == nil { raise(SIGKILL) }
     nested?.start(launch)
     let application =
       if let nested { nested.pid } else { try startApplication(options, launch, signals) }

@@ -202,4 +202,4 @@ class Marks(ChartCase):
 
     def test_a_tenant_cannot_use_the_priority_class_of_a_webhook(self):
         for hook in (LOCK, SEMAPHORE):
-            self.assertIn("may use the PriorityClass", self.refusal(pod("urgent", {}, priorityClassName=hook)))
+            self.assertIn("may use the PriorityClass", self.refusal(pod("urgent", {}, priorityClassName=f"{hook}-high")))

@@ -67,14 +67,11 @@ class InjectorCase(Case):
     def sidecars(self, found):
         return [named(found, hook.sidecar) for hook in self.hooks.values()]
 
-    def store_ports(self):
-        return {"9444"}
-
-    def assert_bypass(self, found, inbound, outbound):
-        """The mesh leaves the probes and the stores alone, and the supervisors know the application's own port."""
+    def assert_bypass(self, found, inbound, **exempt):
+        """The mesh leaves the sidecars alone, and the supervisors know the application's own port."""
         for sidecar in self.sidecars(found):
             self.assertIn(option(sidecar, "--probe-address").pop().lstrip(":"), inbound)
-        self.assertLessEqual(self.store_ports(), set(outbound))
+            self.assertLessEqual(exempt.items(), sidecar["securityContext"].items())
         self.assertEqual(option({"args": named(found, "app")["command"]}, "--probe"), {"http:8080"})
         self.assertEqual([each["name"] for each in containers(found) if "command" in each], ["app"])
 
@@ -95,18 +92,15 @@ class InjectorCase(Case):
             else:
                 inbound, outbound = (found["metadata"]["annotations"][name].split(",")
                                      for name in (ISTIO_INBOUND, ISTIO_OUTBOUND))
-            self.assert_bypass(found, inbound, outbound)
+            self.assert_bypass(found, inbound, runAsGroup=1337)
             self.assertIn("15020", inbound)
-            self.assertIn("5432", outbound)
+            self.assertCountEqual(outbound, ["5432"])
             for sidecar in self.sidecars(found):
                 self.assertEqual(sidecar["readinessProbe"]["httpGet"]["port"] == 15020, order == "after")
         self.assert_startup_probes_can_pass(waiter, "istio-proxy")
 
 
 class IstioWithRedis(InjectorCase, OverlayCase):
-    def store_ports(self):
-        return {str(redis.port) for hook in self.hooks.values() for redis in hook.redis}
-
     def test_istio_leaves_the_redis_servers_alone(self):
         for injector, order in itertools.product(("istio", "istio-cni"), ORDERS):
             with self.subTest(injector=injector, order=order):
@@ -121,13 +115,13 @@ class OtherWebhooks(InjectorCase, ChartCase):
                 self.check_istio(injector, order, labels)
 
     def test_linkerd_and_kuma(self):
-        meshes = (("linkerd", "linkerd-proxy", "--{}-ports-to-ignore"), ("kuma", "kuma-sidecar", "--exclude-{}-ports"))
-        for (mesh, proxy, flag), order in itertools.product(meshes, ORDERS):
+        meshes = (("linkerd", "linkerd-proxy", "--inbound-ports-to-ignore", 2102),
+                  ("kuma", "kuma-sidecar", "--exclude-inbound-ports", 5678))
+        for (mesh, proxy, flag, user), order in itertools.product(meshes, ORDERS):
             with self.subTest(mesh=mesh, order=order):
                 holder, waiter = self.pair(mesh, order)
                 for found in (holder, waiter):
-                    self.assert_bypass(found, *(option(named(found, f"{mesh}-init"), flag.format(direction))
-                                                for direction in ("inbound", "outbound")))
+                    self.assert_bypass(found, option(named(found, f"{mesh}-init"), flag), runAsUser=user)
                 self.assert_startup_probes_can_pass(waiter, proxy)
 
     def test_kuma_with_settings_in_yaml(self):
@@ -137,9 +131,8 @@ class OtherWebhooks(InjectorCase, ChartCase):
                 arguments = named(found, "kuma-init")["args"]
                 self.assertNotIn("--exclude", str(arguments))
                 settings = yaml.safe_load(found["metadata"]["annotations"].get(KUMA_SETTINGS, arguments[-1]))
-                inbound, outbound = (sorted(map(str, settings["redirect"][direction]["excludePorts"]))
-                                     for direction in ("inbound", "outbound"))
-                self.assertEqual((inbound, outbound), (["65530", "65531", "9001"], ["9444"]))
+                self.assertEqual(sorted(settings["redirect"]["inbound"]["excludePorts"]), [9001, 65530, 65531])
+                self.assertNotIn("outbound", settings["redirect"])
                 self.assertEqual((settings["redirect"]["dns"], settings["verbose"]), ({"enabled": True}, True))
 
     def test_kuma_settings_in_another_style_stay_valid(self):
@@ -158,8 +151,8 @@ class OtherWebhooks(InjectorCase, ChartCase):
                 for text in (found["metadata"]["annotations"][CONSUL_SETTINGS],
                              named(found, "consul-connect-inject-init")["env"][0]["value"]):
                     settings = json.loads(text)
-                    self.assert_bypass(found, settings["ExcludeInboundPorts"], settings["ExcludeOutboundPorts"])
-                    self.assertEqual(settings["ProxyUserID"], "5995")
+                    self.assert_bypass(found, settings["ExcludeInboundPorts"], runAsUser=5995)
+                    self.assertEqual((settings["ProxyUserID"], settings["ExcludeOutboundPorts"]), ("5995", None))
 
     def test_hot_standbys_can_have_the_containers_of_vault_and_opentelemetry(self):
         for order in ORDERS:

@@ -275,15 +275,16 @@ class Evictions(RightsCase):
         poll(lambda: "only Pods on unreachable nodes" in self.mark(self.stranded_pod(node="healthy")).text,
              "the policies are loaded")
 
-    def stranded_pod(self, node="dead", labels=None, annotations=None, owner="ReplicaSet", volumes=()):
+    def stranded_pod(self, node="dead", labels=None, annotations=None, owner="ReplicaSet", volumes=(), group="example.test"):
         """Creates a Pod, and returns its path."""
         content = pod("", annotations or {}, nodeName=node, schedulerName="none", volumes=list(volumes))
         labels = {f"{DOMAIN}/managed": "true", f"{DOMAIN}/condition": "unreachable"} | (labels or {})
         content["metadata"] |= {"generateName": "pod-", "labels": {name: value for name, value in labels.items() if value}}
         if owner:
-            # The garbage collector would delete a Pod whose missing owner is of a kind that it knows.
+            # The garbage collector deletes a Pod whose missing owner is of a kind that it knows, unless it has another.
+            reference = {"apiVersion": f"{group}/v1", "kind": owner, "name": "app", "uid": "1", "controller": True}
             content["metadata"]["ownerReferences"] = [
-                {"apiVersion": "example.test/v1", "kind": owner, "name": "app", "uid": "1", "controller": True}]
+                reference, {"apiVersion": "example.test/v1", "kind": "Keeper", "name": "app", "uid": "2"}]
         return path("pods", self.namespace_a, self.create(content)["metadata"]["name"])
 
     def mark(self, target):
@@ -330,6 +331,35 @@ class Evictions(RightsCase):
                         {"labels": {f"{DOMAIN}/managed": None}}, {"labels": {f"{DOMAIN}/condition": "failing"}}):
             status, message = self.delete(**variant)
             self.assertEqual((status, f"{LOCK} may" in message), (403, True), f"{variant}: {message}")
+
+    def test_on_a_healthy_node_a_webhook_can_delete_only_guarded_pods_that_are_replaced(self):
+        def delete(hook, owner, options=None, is_guarded=True):
+            labels = {f"{DOMAIN}/managed": None, f"{DOMAIN}/condition": None}
+            labels[f"{hook}.kaidotio.github.io/managed"] = "true" if is_guarded else None
+            group, _, kind = owner.partition("/")
+            target = self.stranded_pod("healthy", labels, owner=kind, group=group)
+            return self.status(self.cluster.token(hook, hook), "DELETE", target, options or {})
+
+        allowed = ("apps/ReplicaSet", "apps/StatefulSet", "apps/DaemonSet")
+        for hook in (LOCK, SEMAPHORE):
+            for owner in (*allowed, "batch/Job", "example.test/ReplicaSet", ""):
+                self.assertEqual(delete(hook, owner), 200 if owner in allowed else 403, (hook, owner))
+            self.assertEqual(delete(hook, allowed[0], is_guarded=False), 403, hook)
+            for options in ({"gracePeriodSeconds": 0}, {"gracePeriodSeconds": 1}, {"gracePeriodSeconds": 99_999},
+                            {"propagationPolicy": "Foreground"}, {"propagationPolicy": "Orphan"}, {"orphanDependents": True}):
+                self.assertEqual(delete(hook, allowed[0], options), 403, (hook, options))
+
+    def test_the_webhook_can_fail_only_a_pod_of_a_job_whose_sidecar_has_found_it_outdated(self):
+        def fail(owner, code, **more):
+            target = self.stranded_pod("healthy", owner=owner)
+            status = {"name": self.hook.sidecar, "image": "", "imageID": "", "ready": False, "restartCount": 1,
+                      "lastState": {"terminated": {"exitCode": code}}}
+            self.assertEqual(self.api.request("PATCH", f"{target}/status", {"status": {"initContainerStatuses": [status]}})[0], 200)
+            return self.status(self.cluster.token(LOCK, LOCK), "PATCH", target, {"spec": {"activeDeadlineSeconds": 1, **more}})
+
+        self.assertEqual([fail("Job", 43), fail("Job", 1), fail("ReplicaSet", 43)], [200, 403, 403])
+        tolerations = self.api.request("GET", self.stranded_pod("healthy"))[1]["spec"].get("tolerations", [])
+        self.assertEqual(fail("Job", 43, tolerations=[*tolerations, {"operator": "Exists"}]), 403)
 
     def test_no_request_of_a_tenant_is_checked_against_each_node(self):
         """The API server evaluates even the matchConditions once for each parameter."""
@@ -450,6 +480,49 @@ class StolenToken(RightsCase):
         images = {"name": f"{SEMAPHORE}-images.team"}
         for metadata, status in ((images, 201), (images | {"finalizers": ["example.test/keep"]}, 403)):
             self.assertEqual(self.status(token, "POST", f"{maps}?dryRun=All", {"metadata": metadata}), status)
+
+    def test_it_can_write_only_its_own_events(self):
+        events = "/apis/events.k8s.io/v1/namespaces/kube-system/events"
+
+        def event(controller, **fields):
+            return {"metadata": {"name": self.unique("event")}, "eventTime": "2026-11-21T09:00:00.000000Z",
+                    "reportingController": controller, "reportingInstance": "a", "action": "Start", "reason": "Started",
+                    "type": "Normal", "regarding": {"kind": "Pod", "namespace": "kube-system", "name": "a"}} | fields
+
+        series = {"series": {"count": 2, "lastObservedTime": "2026-11-21T09:00:01.000000Z"}}
+        finalizer = {"finalizers": ["example.test/keep"]}
+        for hook in (LOCK, SEMAPHORE):
+            token, name = self.cluster.token(hook, hook), f"{hook}.kaidotio.github.io/webhook"
+            own, other = event(name), event("kubelet")
+            self.assertEqual([self.status(token, "POST", events, each) for each in (own, other)], [201, 403])
+            self.assertEqual(self.status(token, "POST", events, event(name, metadata={"name": "a"} | finalizer)), 403)
+            self.assertEqual(self.status(token, "POST", path("events", "kube-system"), {"metadata": {"name": "a"}}), 403)
+            self.assertEqual(self.api.request("POST", events, other)[0], 201)
+            self.assertEqual([self.status(token, "PATCH", f"{events}/{each['metadata']['name']}", patch)
+                              for each in (own, other) for patch in (series, {"metadata": finalizer})], [200, 403, 403, 403])
+
+    def test_it_can_put_only_its_own_finalizer_on_a_lease(self):
+        def lease(*finalizers):
+            return {"metadata": {"name": "finalized", "finalizers": finalizers}}
+
+        own, other, target = "hippocampus.kaidotio.github.io/held", "example.test/keep", f"{LEASES}/canary?dryRun=All"
+        self.assertEqual([self.status(self.token, "POST", f"{LEASES}?dryRun=All", lease(name)) for name in (own, other)], [201, 403])
+        self.assertEqual(self.status(self.token, "PATCH", target, {"metadata": {"finalizers": [other]}}), 403)
+        for deleted in (target, f"{path('secrets', LOCK, f'{LOCK}-tokens')}?dryRun=All"):
+            self.assertEqual([self.status(self.token, "DELETE", deleted, {"dryRun": ["All"], "propagationPolicy": policy})
+                              for policy in ("Background", "Orphan", "Foreground")], [200, 403, 403], deleted)
+
+    def test_it_can_only_restart_its_own_deployment(self):
+        def patch(template=None, **changes):
+            content = {"spec": {"template": template or {}} | changes.pop("spec", {})} | changes
+            return self.status(self.token, "PATCH", f"{path('deployments', LOCK, LOCK)}?dryRun=All", content)
+
+        moved = {"metadata": {"annotations": {"hippocampus.kaidotio.github.io/moved-at": "1"}}}
+        self.assertEqual(patch(moved), 200)
+        for refused in (patch({"metadata": {"annotations": {"a": "b"}}}), patch({"metadata": {"labels": {"a": "b"}}}),
+                        patch(moved | {"spec": {"hostPID": True}}), patch(moved, spec={"replicas": 9}),
+                        patch(moved, metadata={"finalizers": ["example.test/keep"]})):
+            self.assertEqual(refused, 403)
 
     def test_it_gets_only_tokens_that_are_bound_to_the_secret(self):
         other = {"apiVersion": "v1", "kind": "Secret", "name": f"{LOCK}-certificates"}

@@ -199,28 +199,31 @@ class Cluster(abc.ABC):
     # Network faults
 
     @contextlib.contextmanager
-    def partitioned(self, pod, ports=None, but=None):
+    def partitioned(self, pod, ports=None, but=None, but_group=None):
         """Drops the packets that a Pod sends to `ports` for a `with` block. Container restarts do not end it.
 
         The default is all routes to the store. It waits for the Pod's sandbox. A hostNetwork Pod is cut off with all
-        other hostNetwork Pods of its node. `but` is an address that the Pod still reaches.
+        other hostNetwork Pods of its node. `but` is an address that the Pod still reaches, and `but_group` the ID
+        of a group whose processes are not cut off.
         """
+        exception = [*(["!", "--destination", but] if but else []),
+                     *(["--match", "owner", "!", "--gid-owner", but_group] if but_group else [])]
         ports = ports or (self.hooks.store_port, *self.hooks.fallback_ports, *self.hooks.queue_ports)
         sandbox = wait_until(f"the sandbox of {pod['metadata']['name']}", lambda: self._sandbox(pod))
         try:
             for port in ports:
-                self._drop_rule("--insert", pod, sandbox, port, but)
+                self._drop_rule("--insert", pod, sandbox, port, exception)
             yield
         finally:
             # The Pod may be gone.
             sandbox = self._sandbox(pod)
             for port in ports:
-                self._drop_rule("--delete", pod, sandbox, port, but, check=False)
+                self._drop_rule("--delete", pod, sandbox, port, exception, check=False)
 
     def _sandbox(self, pod):
         return next(iter(self._processes(pod, 'labels."io.cri-containerd.kind"==sandbox')), None)
 
-    def _drop_rule(self, action, pod, sandbox, port, but, check=True):
+    def _drop_rule(self, action, pod, sandbox, port, exception, check=True):
         # The rule of a hostNetwork Pod is in the node's namespace, after kube-proxy's, and outlives the sandbox.
         if pod["spec"].get("hostNetwork"):
             enter, match = [], ["--match", "conntrack", "--ctdir", "ORIGINAL", "--ctorigdstport"]
@@ -229,7 +232,7 @@ class Cluster(abc.ABC):
         else:
             return
         self.on_node(pod["spec"]["nodeName"], *enter, "iptables", "--wait", action, "OUTPUT", "--protocol", "tcp",
-                     *(["!", "--destination", but] if but else []), *match, port, "--jump", "DROP", check=check)
+                     *exception, *match, port, "--jump", "DROP", check=check)
 
 
 def _scope(namespace):

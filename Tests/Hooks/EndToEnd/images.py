@@ -21,6 +21,8 @@ PAUSE = "images.test/pause:1"
 #: Redis of the version that the manifests pin, with a shell.
 REDIS = "images.test/redis:1"
 ETCD = "images.test/etcd:1"
+#: `BUSYBOX` and /bin/sqlite3.
+SQLITE = "images.test/sqlite:1"
 
 ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
 
@@ -58,8 +60,9 @@ class Images:
         return self._push(name, layers, Entrypoint=entrypoint, Cmd=cmd, StopSignal=stop_signal)
 
     def publish_basics(self):
-        """Publishes `BUSYBOX`, `BEAT`, `PAUSE`, `REDIS`, `ETCD` and a substitute for the image of the examples."""
+        """Publishes `BUSYBOX`, `BEAT`, `PAUSE`, `REDIS`, `ETCD`, `SQLITE` and a substitute for the examples' image."""
         self.publish("busybox", cmd=["sh"])
+        self.publish("sqlite", files=_installed("sqlite3"))
         self._push("library/busybox", _busybox_layers()[:1], tag="1.37", Cmd=["sh"])
         self._push("beat", _busybox_layers()[1:], Entrypoint=["/beat"], User="65532:65532")
         self._push("pause", [_layer({"/pause": _compiled("pause.c")})], Entrypoint=["/pause"], User="65535")

@@ -102,11 +102,13 @@ class Installation(abc.ABC):
 
     def _pin_replicas(self):
         common = {"apiVersion": "admissionregistration.k8s.io/v1", "metadata": {"name": PINNING}}
-        rule = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["pods/eviction"]}
+        # An earlier version evicts a replica, and this one restarts their Deployment.
+        rules = [{"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["pods/eviction"]},
+                 {"apiGroups": ["apps"], "apiVersions": ["v1"], "operations": ["UPDATE"], "resources": ["deployments"]}]
         self.cluster.apply(
             common | {"kind": "ValidatingAdmissionPolicy", "spec": {
-                "matchConstraints": {"resourceRules": [rule]},
-                "validations": [{"expression": "!request.userInfo.username.startsWith('system:serviceaccount:')"}]}},
+                "matchConstraints": {"resourceRules": rules},
+                "validations": [{"expression": f"!request.userInfo.username.startsWith('system:serviceaccount:{LOCK}:')"}]}},
             common | {"kind": "ValidatingAdmissionPolicyBinding", "spec": {"policyName": PINNING, "validationActions": ["Deny"]}})
 
     def _variables(self, lock_variables=None):

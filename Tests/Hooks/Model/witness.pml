@@ -39,7 +39,11 @@ byte lateBinds;             /* a bit for each witness that an abandoned or repea
 bit seen[N];
 byte age[N];
 
-/* Whether a replica has read that both Nodes are deleted since the stored renewal, and the ticks since. */
+/* Whether the boots that the Lease records for A and for its witness are over. */
+bit holderRebooted, witnessRebooted;
+bit hasRebooted;            /* used only by NO_FRESH_READ and NO_OWN_BOOT_ID */
+
+/* Whether a replica's read of the Nodes has shown an end since the stored renewal, and the ticks since. */
 bit absent;
 byte absentAge;
 
@@ -96,17 +100,24 @@ inline tick() {
 #define NODES_GONE (absent && absentAge >= E)
 #endif
 #define EXPIRED(r) (owner == A && seen[r] && (age[r] >= LIMIT(r) || NODES_GONE && age[r] >= E))
-/* Anyone may delete the Node of one machine that runs. So if both are deleted, only one machine is
- * known to be off: the witness's, or A's. One missing Node or a stale cache shows nothing. */
-#ifdef NO_NODE_PROOF
-#define WITNESS_IS_OFF (witness != NONE)
+/* Anyone may delete the Node of one machine that runs, or register another machine under its name. So if
+ * each Node is gone or has another boot, only one boot is known to be over: the witness's, or A's. */
+#if defined(NO_BOTH_NODES)  /* A's Node is missing */
+#define NODES_SHOW_END (witness != NONE)
+#elif defined(NO_FRESH_READ) /* a cache has A's Node from before its last reboot */
+#define NODES_SHOW_END (witness != NONE && (holderRebooted || hasRebooted))
 #else
-#define WITNESS_IS_OFF (witness == GONE)
+#define NODES_SHOW_END (witness != NONE && (holderRebooted || witnessRebooted || witness == GONE))
+#endif
+#ifdef NO_TICKET_BOOT
+#define HAS_TICKET(r) 1
+#else
+#define HAS_TICKET(r) (witness != r || !witnessRebooted)
 #endif
 #ifdef NO_ID_CHECK
 #define ANSWERS(r) (p == SENT)
 #else
-#define ANSWERS(r) (p == SENT && pTo == r)
+#define ANSWERS(r) (p == SENT && pTo == r && HAS_TICKET(r))
 #endif
 #ifdef NO_RETIRED_ID        /* also: a missing Pod is taken for a dead witness */
 #define MAY_HAND_BACK (witness != NONE)
@@ -117,10 +128,12 @@ inline tick() {
 inline observe(r) { printf("replica %d sees the stored renewal\n", r); seen[r] = 1; age[r] = stampAge }
 inline restart(r) { printf("replica %d loses its memory\n", r); seen[r] = 0; age[r] = 0 }
 inline promise(r) { printf("replica %d promises\n", r); age[r] = 0; p = ANSWERED; pTo = 0 }
-inline readNodes() { printf("both Nodes are found deleted\n"); absent = 1 }
+inline readNodes() { printf("the Nodes show the end of a boot\n"); absent = 1 }
+inline rebootWitness(r) { printf("the machine of replica %d reboots\n", r); restart(r); witnessRebooted = 1 }
 inline replace(r) {         /* It dies, or erases its ID. The slot goes to a replica with a new ID. */
   printf("replica %d gets a new ID\n", r);
   restart(r);
+  witnessRebooted = (witness == r -> 0 : witnessRebooted);
   witness = (witness == r -> GONE : witness);
   trusted = (trusted == r -> GONE : trusted);
   saved = (saved == r -> GONE : saved);
@@ -140,9 +153,16 @@ inline storeRenewal() {     /* through any replica, or directly */
 }
 inline storeBind(to) {
   printf("Lease: witness = %d\n", to);
-  witness = to; written();
+  witness = to; witnessRebooted = 0; written();
 #ifndef NO_BIND_STAMP
   stamp()
+#endif
+}
+inline recordHolderBoot() { /* A late bind can be from an earlier boot, so it does not do this. */
+#ifdef NO_OWN_BOOT_ID       /* the Node still has the earlier boot */
+  holderRebooted = hasRebooted
+#else
+  holderRebooted = 0
 #endif
 }
 inline storeHandBack() {
@@ -152,7 +172,8 @@ inline storeHandBack() {
   stamp()
 #endif
 }
-inline storeExpiry() { printf("Lease: freed\n"); owner = FREE; witness = NONE; written(); expiring = 0; stamp() }
+inline storeExpiry() { printf("Lease: freed\n"); owner = FREE; witness = NONE; written(); expiring = 0; stamp();
+  holderRebooted = 0; witnessRebooted = 0 }
 #ifdef NO_CONDITIONAL_BIND
 #define BINDS 1
 #else
@@ -216,6 +237,16 @@ inline restartSidecar() {
   printf("A's sidecar restarts\n");
   leaveCopy(); endWrite(); endPromise(); renewed = 0; versionIsCurrent = 0; trusted = saved
 }
+inline rebootHolder() {     /* It can also stay off. */
+  printf("A's machine reboots\n");
+#ifndef NO_DISCARD_AT_BOOT
+  grant = 0; saved = NONE;
+#endif
+#if defined(NO_FRESH_READ) || defined(NO_OWN_BOOT_ID)
+  hasRebooted = 1;
+#endif
+  holderRebooted = 1; restartSidecar()
+}
 #ifdef NO_RENEW_BEFORE_BIND
 #define MAY_BIND (w == IDLE)
 #else
@@ -258,6 +289,7 @@ inline failover(limit) {
   :: d_step { owner == A && !seen[r] -> observe(r) } \
   :: d_step { seen[r] -> restart(r) } \
   :: d_step { replace(r) } \
+  :: d_step { witness == r && !witnessRebooted -> rebootWitness(r) } \
   :: d_step { ANSWERS(r) -> promise(r) } \
   :: d_step { EXPIRED(r) -> printf("replica %d sends the expiry\n", r); expiring = 1 }
 #define BIND(to) \
@@ -276,13 +308,12 @@ active proctype system() {
   :: d_step { owner == A && (lateBinds & (1 << GONE)) -> storeBind(GONE) }
   :: d_step { owner == A && MAY_HAND_BACK -> handingBack = 1 }
   :: d_step { handingBack -> storeHandBack() }
-  :: d_step { owner == A && !absent && WITNESS_IS_OFF -> readNodes() }
-  :: d_step { owner == A && !absent && witness != NONE ->
-       printf("A's machine is off\n"); grant = 0; restartSidecar(); readNodes() }
+  :: d_step { owner == A && !absent && NODES_SHOW_END -> readNodes() }
+  :: d_step { owner == A -> rebootHolder() }
   :: d_step { owner == A && expiring -> storeExpiry() }
   :: d_step { owner == A && lateRenewal -> storeRenewal() }
   :: d_step { owner == A && w == SENT && !wIsBind -> leaveCopy(); storeRenewal(); w = ANSWERED; wIsCurrent = 1 }
-  :: d_step { owner == A && w == SENT && wIsBind && BINDS -> leaveCopy(); storeBind(wTo); w = ANSWERED }
+  :: d_step { owner == A && w == SENT && wIsBind && BINDS -> leaveCopy(); storeBind(wTo); recordHolderBoot(); w = ANSWERED }
   :: d_step { owner == A && w == SENT && wIsBind && wIsCurrent && witness == NONE ->
        printf("the replica is not eligible, and A may ask another\n");
        leaveCopy(); endWrite(); renewed = 1; versionIsCurrent = 1 }
@@ -313,7 +344,7 @@ active proctype system() {
   :: d_step { owner == B && grant > 0 -> printf("A and B both run\n"); overlap = 1; assert(!overlap) }
 
 #ifdef OUTAGE
-  :: d_step { trusted < N && grant > 0 && !renewed -> outage() }; break
+  :: d_step { trusted < N && HAS_TICKET(trusted) && grant > 0 && !renewed -> outage() }; break
 #endif
 #ifdef HOLDER_DIES
   :: d_step { owner == A && witness != GONE -> failover(E) }; break
@@ -321,7 +352,7 @@ active proctype system() {
 #ifdef BOTH_DIE
   :: d_step { owner == A && witness == GONE -> failover(BOTH_DIE) }; break
 #endif
-#ifdef NODES_DELETED
+#ifdef BOOT_ENDS
   :: d_step { owner == A && absent -> failover(E) }; break
 #endif
   od

@@ -1,12 +1,13 @@
 """Tests `install`, `exec`, the wait before a start, and usage errors."""
 
 import os
+import shutil
 import signal
 import subprocess
 import termios
 
 from grant_volume import PROGRAM, now
-from supervisor_case import STUBBORN, USER_NAMESPACE, SupervisorTest, shell
+from supervisor_case import STUBBORN, USER_NAMESPACE, SupervisorTest, children, shell
 from testbed import TIMEOUT
 
 WAITING = "pod-supervisor: waiting until the Pod holds its lock or permit"
@@ -21,7 +22,7 @@ class Install(SupervisorTest):
         directory = self.volume.path / "new"
         directory.mkdir()
         self.assertEqual(run(PROGRAM, "install", directory, umask=0o077).returncode, 0)
-        modes = {path.name: path.stat().st_mode & 0o777 for path in directory.iterdir()}
+        modes = {path.name: path.stat().st_mode & 0o777 for path in directory.iterdir() if not path.is_symlink()}
         self.assertEqual(modes, {"pod-supervisor": 0o755, "state": 0o644})
         self.assertEqual((directory / "pod-supervisor").read_bytes(), PROGRAM.read_bytes())
 
@@ -35,7 +36,7 @@ class Install(SupervisorTest):
     def test_a_full_volume_gets_no_partial_copy(self):
         script = 'mount -t tmpfs -o size=1m none "$1"; "$0" install "$1"; echo $?; ls "$1"'
         result = run("unshare", *USER_NAMESPACE, "--mount", *shell(script), PROGRAM, self.volume.path)
-        self.assertEqual(result.stdout, "1\nstate\n")
+        self.assertEqual(result.stdout, "1\nboot\nstate\n")
         self.assertIn("No space left on device", result.stderr)
 
 
@@ -82,6 +83,45 @@ class Waiting(SupervisorTest):
         self.assertEqual(container.finish(), (75, ""))
         self.assertRegex(self.termination_log.read_text(), "^restarting: ")
         self.assertEqual(self.start(["echo", "started"], "--after-wait", "restart").finish(), (0, "started\n"))
+
+    def test_a_container_that_must_restart_after_a_wait_reports_its_fence_only_then(self):
+        for end in ("grant", "stop"):
+            with self.subTest(end):
+                container = self.start_holding(shell(STUBBORN), "--after-wait", "restart", "--after-fence", "wait")
+                self.volume.revoke()
+                self.assertRegex(container.line("stderr"), "fenced: .*revoked")
+                self.volume.await_waiting()
+                self.assertFalse(self.volume.reports("running"))
+                self.assertEqual(children(container.supervisor), [])
+                if end == "grant":
+                    self.volume.grant(term=2)
+                else:
+                    container.signal(signal.SIGTERM)
+                self.assert_fenced(container, "revoked")
+
+    def test_a_container_that_is_being_stopped_reports_its_fence_at_once(self):
+        container = self.start_holding(shell(STUBBORN), "--after-wait", "restart", "--after-fence", "wait")
+        container.signal(signal.SIGTERM)
+        self.assertEqual(container.line(), "stop")
+        self.volume.revoke()
+        self.assert_fenced(container, "revoked")
+
+    def test_the_first_term_is_recorded_before_the_application_starts(self):
+        record = self.volume.path.with_suffix(".runs")
+        record.mkdir()
+        self.addCleanup(shutil.rmtree, record)
+        for term in (7, 8):
+            self.volume.grant(term=term)
+            self.assertEqual(self.start(["readlink", record / "first-term"]).finish(), (0, "7\n"))
+
+    def test_a_grant_of_an_earlier_boot_is_removed(self):
+        self.volume.grant()
+        for boot, is_kept in ((None, True), ("earlier", False)):
+            if boot:
+                (self.volume.path / "boot").unlink()
+                (self.volume.path / "boot").symlink_to(boot)
+            subprocess.run([self.volume.program, "install", self.volume.path], check=True)
+            self.assertEqual((self.volume.path / "grant").exists(), is_kept)
 
     def test_a_readiness_probe_fails_while_waiting(self):
         container = self.start(shell("echo started; exec sleep 1000"))

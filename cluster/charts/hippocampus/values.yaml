@@ -170,7 +170,7 @@ resources:
     # Covers the webhook's limits on connections and request bodies.
     memory: 512Mi
 # By default, the chart creates a PriorityClass with the highest priority that users can set, and reserves it for
-# the hook's namespace.
+# the hook's namespace. It preempts no Pod. With a class that does, the replicas do not spread again by themselves.
 priorityClassName: ""
 nodeSelector: {}
 # A witness on a control plane node would be down together with the API server.

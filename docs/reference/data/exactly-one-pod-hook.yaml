@@ -34,6 +34,7 @@ tables:
       LockLost: "The application was fenced."
       LockReleased: "The webhook released the lock of a stopped Pod."
       LockGivenUp: "The application could not run, so the lock went to a waiting Pod."
+      PodOutdated: "Another Pod may have had the lock since this one ran, so its application stays stopped."
       NodeUnreachable: "The webhook deleted the Pod, because its node is unreachable and its lock has expired."
 metrics:
   lock_held: "Sidecar: 1 while this Pod holds its lock."

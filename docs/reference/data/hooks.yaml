@@ -13,7 +13,7 @@ tables:
       lock-id: "The `ID` in the sidecar's probe paths."
       queue: "`waiting` on a Job that the webhook has suspended or a Pod that it has gated, and `admitted` afterwards. A Job that has begun has `started`, and the webhook never suspends it again. The scheduling gate has the same name."
       holder: "`\"true\"` on a holder with `standby: ready`. Use it only in Service selectors."
-      condition: "`deferred` while the Pod waits for its workload's unguarded Pods or is being prepared for a rolling update, `failing` while the application cannot run, `withdrawn` while the Pod or its Job has given way in the queue, or `unreachable` just before the Pod is evicted from a dead node."
+      condition: "`deferred` while the Pod waits for its workload's unguarded Pods or is being prepared for a rolling update, `failing` while the application cannot run, `withdrawn` while the Pod or its Job has given way in the queue or its guarded containers have ended for good, or `unreachable` just before the Pod is evicted from a dead node."
   Endpoints:
     columns: [Path, Served by, Response]
     rows:
@@ -22,13 +22,14 @@ tables:
       /startupz/ID: [sidecar, "200 once the application may start, otherwise 503."]
       /metrics: ["sidecar, and webhook on port 8080", "Prometheus metrics."]
       /healthz: ["webhook on port 8081", "200 while the process runs."]
-      /readyz: ["webhook on port 8081", "200 if the certificate, the secret path, the store, the queue of Jobs and the semaphore's limits are usable, otherwise 503 with the reason. The path counts only at startup, and so does the store with Leases."]
+      /readyz: ["webhook on port 8081", "200 if the certificate, the secret path, the store, the queue of Jobs and the semaphore's limits are usable, otherwise 503 with the reason. The last replica also gets 503 while the only node for it is drained. The path counts only at startup, and so does the store with Leases."]
       /: ["webhook on port 8081", "The operator's page. The parameter `window` is `5m`, `1h` or `24h`."]
   Exit codes:
     note: "The supervisor uses these codes in a guarded container. Otherwise it passes on the application's exit code."
     columns: [Code, Meaning]
     rows:
       42: "The application was fenced."
+      43: "Only in the sidecar of a lock: the Pod is outdated."
       75: "The wait has ended. The container restarts so that its probes and `postStart` hook run from the beginning."
       126: "The command is not executable."
       127: "The command was not found."

@@ -26,7 +26,9 @@ struct EtcdLockAttempt: Sendable {
 
   /// Acquires the lock if it has no contender and no earlier waiter. Otherwise reads the first
   /// contender and the first waiter.
-  var transaction: EtcdTransaction {
+  ///
+  /// - Parameter lastHolder: The operations that record the grant.
+  func transaction(recording lastHolder: [EtcdTransaction.Operation]) -> EtcdTransaction {
     let contenders = EtcdKeyRange.prefix(keys.contenders)
     let waitQueue = EtcdKeyRange.prefix(keys.waitQueue)
     // For a waiter this is false on an empty queue, which means that its entry has expired.
@@ -34,9 +36,12 @@ struct EtcdLockAttempt: Sendable {
       queueEntry.map {
         EtcdCompare(waitQueue, .greater, .createRevision(Int64(clamping: $0.position.arrival) - 1))
       } ?? .isEmpty(waitQueue)
+    let isLastHolder = holder.firstGrantID.map {
+      [EtcdCompare.value(of: keys.lastHolder, is: Array($0.utf8))]
+    }
     return EtcdTransaction(
-      if: [.isEmpty(contenders), .isEmpty(.key(voidMarker)), isFirst],
-      then: [.put(etcdKey, value, lease: lease.id)]
+      if: [.isEmpty(contenders), .isEmpty(.key(voidMarker)), isFirst] + (isLastHolder ?? []),
+      then: [.put(etcdKey, value, lease: lease.id)] + lastHolder
         + (queueEntry.map { [.delete(.key($0.etcdKey))] } ?? []),
       else: [contenders, waitQueue].map { .range(EtcdRange($0, limit: 1, order: .createRevision)) })
   }

@@ -29,6 +29,9 @@ struct EtcdLockKeys: Sendable {
   /// The prefix of all waiters' keys. No namespace starts with `_`.
   var waitQueue: String { "\(prefix)_line/\(EtcdPath.of(key))/" }
 
+  /// The key with the last holder. It is outside ``waitQueue``, and inside the range that a tenant may write.
+  var lastHolder: String { "\(prefix)_line/\(EtcdPath.of(key))" }
+
   /// The read that returns the first `limit` waiters, in order.
   func waitersRange(limit: Int) -> EtcdRange {
     EtcdRange(.prefix(waitQueue), limit: limit, order: .createRevision)

@@ -24,6 +24,7 @@ package final class EtcdLockStore: LockStore {
   private let time: any TimeSource
   private let leasePool: EtcdLeasePool
   private let waitQueue: EtcdWaitQueue
+  private let lastHolders: EtcdLastHolders
 
   /// Creates a store.
   ///
@@ -39,6 +40,7 @@ package final class EtcdLockStore: LockStore {
     etcd = EtcdBackend(client: client, keyPrefix: keyPrefix, time: time, logger: logger)
     leasePool = EtcdLeasePool(etcd)
     waitQueue = EtcdWaitQueue(etcd)
+    lastHolders = EtcdLastHolders(etcd)
   }
 
   package func run() async throws { await etcd.run() }
@@ -54,6 +56,12 @@ package final class EtcdLockStore: LockStore {
   ) async throws(StoreError) -> LockAcquisition {
     let keys = keys(of: key)
     return try await etcd.withStoreError(for: key) { () throws(EtcdError) -> LockAcquisition in
+      // The attempt compares it again, atomically.
+      if let id = holder.firstGrantID,
+        try await etcd.get(keys.lastHolder, deadline: deadline)?.valueText != id
+      {
+        return .outdated
+      }
       var entry: EtcdLockAttempt.QueueEntry?
       if let waiter {
         let (position, owner, first) = try await waitQueue.join(
@@ -88,9 +96,14 @@ package final class EtcdLockStore: LockStore {
       queueEntry: queueEntry)
     let result: EtcdTransactionResult
     do throws(EtcdError) {
-      result = try await etcd.transact(attempt.transaction, deadline)
+      let id = holder.lastHolderID(of: keys.key, token: Token(attempt.etcdKey))
+      let record = try await lastHolders.write(id, of: keys, deadline: deadline)
+      result = try await etcd.transact(attempt.transaction(recording: record), deadline)
     } catch {
-      if error.kind == .leaseNotFound { leasePool.drop(lease.id, ttl: ttl) }
+      if error.kind == .leaseNotFound {
+        leasePool.drop(lease.id, ttl: ttl)
+        lastHolders.forgetLease()
+      }
       discard(attempt, mayHaveRun: error.mayHaveRun, ttl: ttl)
       throw error
     }
@@ -201,6 +214,7 @@ package final class EtcdLockStore: LockStore {
         try await beginRenewal(of: grant.token, deadline: deadline)
         defer { renewing.update { _ = $0.remove(grant.token) } }
         if let renewed = try await renew(grant.token, as: holder, ttl: ttl, deadline: deadline) {
+          keepLastHolder(holder.lastHolderID(of: key, token: grant.token), of: keys, renewed)
           return .renewed(renewed)
         }
         held[grant.token.text] = nil
@@ -208,6 +222,21 @@ package final class EtcdLockStore: LockStore {
       guard let owner = try await etcd.range(keys.ownerRange, deadline: deadline).keyValues.first
       else { return .notHeld(nil) }
       return .notHeld(await ownership(owner, deadline: deadline))
+    }
+  }
+
+  /// Writes the last holder again in the background if that is due, and if the grant still holds then.
+  private func keepLastHolder(_ id: String?, of keys: EtcdLockKeys, _ grant: LockGrant) {
+    let etcdKey = grant.token.text
+    guard let lock = held[etcdKey],
+      time.now >= (lock.recordedAt ?? lock.lease.start) + EtcdLastHolders.interval
+    else { return }
+    held.update(etcdKey) { $0?.recordedAt = time.now }
+    let revision = Int64(clamping: grant.fencingToken)
+    etcd.inBackground { [etcd, lastHolders] deadline in
+      try await etcd.transact(
+        if: [EtcdCompare(.key(etcdKey), .equal, .createRevision(revision))],
+        then: lastHolders.write(id, of: keys, deadline: deadline), deadline: deadline)
     }
   }
 

@@ -8,6 +8,8 @@ struct HeldEtcdLock: Sendable {
   /// A new lease that the key may have been moved to, by a write whose outcome is unknown. It is
   /// never revoked.
   var pending: TimedEtcdLease?
+  /// When this process last wrote the lock's last holder after its acquisition.
+  var recordedAt: Duration?
 
   /// Returns the updated state if `entry` shows that the pending move succeeded, and nil otherwise.
   /// This spares a slow or full cluster a second move.

@@ -26,6 +26,9 @@ package struct Holder: Sendable, Hashable {
   /// The IDs of the tokens with which the sidecar may change a Lease directly. Only the webhook sets
   /// them, and they are not part of the stored or transmitted description.
   package var credentialIDs: [String] = []
+  /// The public ID of the first lock under which the Pod ran, if it may have kept data since. The store then
+  /// grants the lock only while that is its last holder. It is not part of the description either.
+  package var firstGrantID: String?
 
   /// Describes a Pod that holds or waits since `since`, in Unix seconds. Without `podUID`, it
   /// describes a claim.
@@ -53,6 +56,14 @@ package struct Holder: Sendable, Hashable {
 
   /// Whether the lock or permit is a claim or is bound to this Pod.
   func isAvailable(to podUID: String?) -> Bool { self.podUID == nil || self.podUID == podUID }
+
+  /// What a store records as the last holder of `key` when it grants `token`. Nil for the hooks' own locks.
+  ///
+  /// The Pod's UID would not do. A request that it sent before its first run can arrive after another Pod's turn.
+  func lastHolderID(of key: NamespacedKey, token: Token) -> String? {
+    let isPod = podUID != nil || !pod.isEmpty
+    return key.isTenantKey && isPod ? firstGrantID ?? token.publicID : nil
+  }
 
   /// Removes ``credentialIDs``, and returns the newest `limit` of them and of `earlier` ones, or nil
   /// if there are none.

@@ -53,7 +53,8 @@ package struct LockSidecarOptions: ParsableArguments, Sendable {
         toleranceSeconds == 0
         ? nil
         : WitnessClient(
-          client: client, toleranceSeconds: toleranceSeconds, uptime: { LocalGrant.now },
+          client: client, toleranceSeconds: toleranceSeconds, bootID: Boot.currentID,
+          uptime: { LocalGrant.now },
           logger: process.logger)
       locks = RemoteLockStore(
         client: client, apiServer: sidecar.remote.makeAPIServerClient(on: process.eventLoopGroup),

@@ -52,6 +52,11 @@ struct SidecarOptions: ParsableArguments, Sendable {
     help: "Whether to start no application while the webhook suspends the Pod's Job again.")
   private var isWithdrawable = false
 
+  @Option(
+    "unguarded-containers", .boolean,
+    help: "Whether other containers can run on after the guarded ones, as a mesh's proxy does.")
+  private var hasUnguardedContainers = false
+
   @OptionGroup(title: "Store API") var remote: RemoteStoreOptions
   @OptionGroup var logging: LoggingOptions
 
@@ -88,7 +93,7 @@ struct SidecarOptions: ParsableArguments, Sendable {
     return SidecarConfiguration(
       key: key, token: Token(token), gracePeriod: gracePeriod, sharedDirectory: sharedDirectory,
       prerequisiteDirectories: prerequisiteDirectories, isWithdrawable: isWithdrawable,
-      helperContainers: helperContainers,
+      helperContainers: helperContainers, hasUnguardedContainers: hasUnguardedContainers,
       holder: holder)
   }
 }

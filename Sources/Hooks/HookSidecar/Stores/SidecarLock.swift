@@ -26,6 +26,7 @@ struct SidecarLock: SidecarStore {
     return switch result {
     case .granted(let grant): .granted(HeldGrant(grant))
     case .taken(let owner): .refused(refusal(by: owner, hasPlace: waiter?.arrival != nil))
+    case .outdated: .outdated
     }
   }
 

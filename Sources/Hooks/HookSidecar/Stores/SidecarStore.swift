@@ -69,6 +69,8 @@ enum SidecarAcquisition: Sendable {
 
   case granted(HeldGrant)
   case refused(Refusal)
+  /// Another Pod has had the lock since this one first ran, or the store cannot rule that out.
+  case outdated
   /// The attempt has not shown whether anything is free.
   case undecided(retryAfter: Duration, QueuePosition? = nil)
 }

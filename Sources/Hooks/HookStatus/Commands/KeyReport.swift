@@ -58,10 +58,11 @@ package struct KeyReport: Sendable {
     }
     return TextTable.printable(
       "\(key): Pod \(holder.pod) and its witness \(witness) are both silent, so the "
-        + "lock stays held until its outage tolerance is over, or one expiration after the Nodes of "
-        + "both are deleted. If the node \(holder.node ?? "of that Pod") is NotReady and off, give it "
-        + "the taint node.kubernetes.io/out-of-service:NoExecute. If a new machine has its name, or "
-        + "only its Node is deleted and it is off, run `release --force` for this key.")
+        + "lock stays held until its outage tolerance is over. That ends one expiration after the "
+        + "holder's machine has rebooted, or after the Nodes of both were deleted or have rebooted. "
+        + "If the node \(holder.node ?? "of that Pod") is NotReady and off, give it the taint "
+        + "node.kubernetes.io/out-of-service:NoExecute. If a new machine has its name, or only its "
+        + "Node is deleted and it is off, run `release --force` for this key.")
   }
 
   /// The order of the operator's page: keys with waiters first, then by oldest holder, then by name.

@@ -19,6 +19,8 @@ package struct QueuedJob: Sendable, Equatable {
   /// Whether its label is ``QueueState/started``.
   package let isStarted: Bool
   package let hasFailedPods: Bool
+  /// How many more of its Pods may fail. `Int.max` if policies decide that.
+  package let retriesLeft: Int
   /// Kueue can add its label after this hook has queued a Job, and then decides when that runs.
   package let isManagedByKueue: Bool
   /// False if its Pods name their node or are standbys.
@@ -42,7 +44,10 @@ package struct QueuedJob: Sendable, Equatable {
     finishedCount = (try count("status", "succeeded") ?? 0) + Self.count(ofIndexes: failedIndexes)
     activeCount = try count("status", "active") ?? 0
     isIndexed = try job.field("spec", "completionMode")?.string == "Indexed"
-    hasFailedPods = try count("status", "failed") ?? 0 > 0
+    let failedCount = try count("status", "failed") ?? 0
+    hasFailedPods = failedCount > 0
+    let hasPolicy = try job.field("spec", "podFailurePolicy") != nil
+    retriesLeft = hasPolicy ? .max : max((try count("spec", "backoffLimit") ?? 6) - failedCount, 0)
     let state = try job.field("metadata", "labels", identity.queueLabel)?.string
     isStarted = state == QueueState.started.rawValue
     hasStartTime = try job.field("status", "startTime")?.string != nil

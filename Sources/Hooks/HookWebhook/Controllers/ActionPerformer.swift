@@ -69,6 +69,10 @@ struct ActionPerformer: Sendable {
     case .setCondition(let pod, let condition):
       try await client.setLabel(identity.conditionLabel, to: condition?.rawValue, of: pod)
     case .evict(let pod, let isForced): try await evict(pod, isForced: isForced, key)
+    case .delete(let pod):
+      try await client.delete(pod, isForced: false)
+      logger.notice("deleted an outdated Pod", metadata: Self.metadata(key, pod))
+    case .fail(let pod): try await client.fail(pod)
     case .orphan(let pod): try await client.orphan(pod)
     case .scaleDown(let replicaSet):
       let patch: JSONValue = [
@@ -159,6 +163,7 @@ struct ActionPerformer: Sendable {
       case .setCondition(let pod, _): ("could not update the condition label", pod.name)
       case .evict(let pod, _), .orphan(let pod):
         ("could not evict a Pod from an unreachable node", pod.name)
+      case .delete(let pod), .fail(let pod): ("could not end an outdated Pod", pod.name)
       case .scaleDown(let old): ("could not scale a ReplicaSet down", old.reference.name)
       case .setState(let entry, _, _), .clearStartTime(let entry), .dequeue(let entry):
         ("could not change an entry of the queue", entry.holder.displayName)

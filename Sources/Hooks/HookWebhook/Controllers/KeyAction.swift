@@ -16,6 +16,10 @@ enum KeyAction: Sendable, Equatable {
   case setCondition(ObjectReference, PodCondition?)
   /// Deletes a Pod of an unreachable node.
   case evict(ObjectReference, isForced: Bool)
+  /// Deletes a Pod with its full grace period.
+  case delete(ObjectReference)
+  /// Makes an outdated Pod of a Job fail.
+  case fail(ObjectReference)
   /// Removes a terminating Pod from its ReplicaSet.
   case orphan(ObjectReference)
   /// Lowers the replicas of an older ReplicaSet by one, unless that has changed.
@@ -75,7 +79,7 @@ enum KeyAction: Sendable, Equatable {
   var server: Server? {
     switch self {
     case .release, .post, .revokeCredentials, .join, .leave, .setLength: .store
-    case .setHolderLabel, .setCondition, .evict, .orphan, .scaleDown, .setState,
+    case .setHolderLabel, .setCondition, .evict, .delete, .fail, .orphan, .scaleDown, .setState,
       .clearStartTime, .dequeue:
       .apiServer
     case .collectClaims, .wake, .lookUp, .report, .publish, .export: nil

@@ -2,6 +2,7 @@ import GrantFile
 import JSON
 import Kubernetes
 import PodContract
+import PodInjection
 import StoreAPI
 
 /// What the controller keeps about one Pod with the sidecar. Its size is bounded, whatever the Pod's.
@@ -78,6 +79,12 @@ struct ManagedPod: Sendable, Hashable {
   /// Whether its status shows that the application cannot run.
   let isFailing: Bool
   let application: KubernetesPod.Application
+  /// Whether its guarded containers have ended for good, while others run on.
+  let hasFinished: Bool
+  /// Whether the log of a guarded container shows a crash.
+  let hasCrashed: Bool
+  /// Whether its sidecar has found that another Pod has had the lock since this one ran.
+  let isOutdated: Bool
   /// Whether its application runs, provided that it holds its key.
   let mayRunApplication: Bool
   let runs: KubernetesPod.Runs
@@ -147,6 +154,12 @@ struct ManagedPod: Sendable, Hashable {
       under: identity.supervisorPath, isSidecar: HookIdentity.isSidecarName)
     isReady = pod.isReady
     application = try pod.application(under: identity.supervisorPath)
+    hasFinished = try pod.hasFinished(
+      under: identity.supervisorPath, isInjected: InjectedContainers.contains)
+    hasCrashed = try pod.hasCrashed(under: identity.supervisorPath) {
+      $0.exitCode == SupervisorDirectory.fencedExitCode
+    }
+    isOutdated = sidecar?.latestTermination?.exitCode == Int(RunRecord.outdatedExitCode)
     isWithdrawable = isSidecarRunning || !pod.containers.contains { $0.state == .running }
     canComplete = !pod.restartsAlways
     isPermanent = pod.restartsAlways && !pod.isBeingDeleted && !pod.hasStopped && !isFailing

@@ -18,6 +18,8 @@ struct PodEventReporter: Sendable {
     case gaveWay
     case released
     case evicted
+    /// The Pod may have kept data from before another Pod had the lock.
+    case outdated(Remedy)
     /// - Parameter isExempt: Whether a restart would not guard the Pod either.
     case noSidecar(isExempt: Bool)
 
@@ -28,6 +30,9 @@ struct PodEventReporter: Sendable {
       }
     }
   }
+
+  /// What the webhook does about an outdated Pod.
+  enum Remedy: Sendable { case delete, fail, none }
 
   /// How often the reason for a wait is repeated. The API server keeps an Event for an hour.
   static let repeatInterval = Duration.seconds(1800)
@@ -52,6 +57,15 @@ struct PodEventReporter: Sendable {
     let own = holders.filter { $0.namespace ?? key.namespace == reader.namespace }
     if own.isEmpty { return " The key is held in other namespaces." }
     return " The key is held by \(list(own.map(\.displayName), of: holders.count))."
+  }
+
+  private static func describe(_ remedy: Remedy) -> String {
+    switch remedy {
+    case .delete:
+      "The Pod is deleted, after a crash within five minutes, so that a new one takes its place."
+    case .fail: "The Pod fails, so that its Job can start a new one."
+    case .none: "Delete the Pod, and create it again."
+    }
   }
 
   private static func list(_ pods: [String], of total: Int) -> String {
@@ -109,6 +123,12 @@ struct PodEventReporter: Sendable {
         (
           "\(name)GivenUp", "Release",
           "Passed the \(subject) to a waiting Pod, because the application could not run."
+        )
+      case .outdated(let remedy):
+        (
+          "PodOutdated", "Stop",
+          "Another Pod may have had the \(subject) since this one ran, so what its init containers "
+            + "and volumes hold can be old. The application stays stopped. \(Self.describe(remedy))"
         )
       case .evicted:
         (

@@ -101,12 +101,6 @@ struct InjectionOptions: ParsableArguments, Sendable {
     template.needsSecret = access.needsSecret
     template.storeArguments = access.arguments
     template.secretArguments = access.secretArguments
-    template.storePorts = access.ports.sorted()
-    if access.usesStoreAPI,
-      let address = IPAddress(ProcessEnvironment.current["KUBERNETES_SERVICE_HOST"] ?? "")
-    {
-      template.apiServerRange = "\(address)/\(address.bytes.count * 8)"
-    }
     template.storeHasHostNames = access.hosts.contains { IPAddress($0) == nil }
     template.resolverConfiguration = Self.resolverConfiguration(
       environment: ProcessEnvironment.current, path: SidecarTemplate.resolverPath)

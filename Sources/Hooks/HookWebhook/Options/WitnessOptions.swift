@@ -1,5 +1,6 @@
 import ArgumentParser
 import Coordination
+import GrantFile
 import PodContract
 import ServiceKit
 
@@ -46,7 +47,8 @@ package struct WitnessOptions: ParsableArguments, Sendable {
   func settings(replica: String, port: Int) -> Witness.Settings? {
     guard let address, let node, let directory else { return nil }
     return Witness.Settings(
-      replica: replica, node: node, host: address, port: UInt16(clamping: port),
+      replica: replica, node: node, bootID: Boot.currentID, host: address,
+      port: UInt16(clamping: port),
       directory: directory, maximumToleranceSeconds: toleranceSeconds)
   }
 }

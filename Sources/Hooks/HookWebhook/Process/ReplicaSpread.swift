@@ -1,48 +1,55 @@
 import Kubernetes
 
-/// Decides when a replica of the webhook must move, because all replicas share a node or a zone
-/// although they need not, as after a drain. Kubernetes never moves a running Pod.
+/// Decides when the replicas of the webhook must move, because they share a node or a zone although they need
+/// not, as after a drain. Kubernetes never moves a running Pod.
 ///
-/// The oldest replica moves the newest, once for each node that becomes usable. So nothing repeats if
-/// the scheduler puts the replacement in the same place.
+/// The oldest replica restarts their Deployment, once for each node that becomes usable. So nothing repeats if
+/// the scheduler puts the new ones in the same place.
 struct ReplicaSpread {
   /// The name of the replica that decides.
   private let name: String
-  /// The usable nodes for which a replica has already been moved.
-  private var triedNodes: Set<String> = []
+  /// The usable nodes for which the replicas have already been moved. Nil before the first decision.
+  private var triedNodes: Set<String>?
   /// The usable nodes on which a replica would be further from the others.
   private var betterNodes: Set<String> = []
   /// Whether all replicas are on one node, and another could run one.
   private(set) var sharesNode = false
+  /// Whether this replica's node is being drained, and no node is left for the one that was evicted first.
+  /// The PodDisruptionBudget would then keep the drain waiting for ever.
+  private(set) var blocksDrain = false
 
   init(replica name: String) { self.name = name }
 
-  /// Returns the replica to evict, if any.
+  /// Returns the replica whose Deployment must be restarted, if any.
   ///
   /// - Parameter nodes: All Nodes, by name.
   mutating func decide(_ replicas: [PodReplica], nodes: [String: KubernetesNode]) -> PodReplica? {
-    let byAge = replicas.sorted {
-      ($0.createdAt, $0.reference.name) < ($1.createdAt, $1.reference.name)
-    }
-    let usable = nodes.values.filter { byAge.first?.fits($0) == true }
+    let own = replicas.first { $0.reference.name == name }
+    let usable = nodes.values.filter { own?.fits($0) == true }
     let occupied = replicas.compactMap(\.node)
-    let isOneNode = Set(occupied).count == 1
     let better =
       occupied.count > 1 ? usable.filter { Self.isBetter($0, than: occupied, nodes) } : []
     betterNodes = Set(better.map(\.name))
-    sharesNode = isOneNode && !betterNodes.isEmpty
-    triedNodes.formIntersection(usable.map(\.name))
+    sharesNode = Set(occupied).count == 1 && !betterNodes.isEmpty
+    let isCordoned = own?.node.flatMap { nodes[$0] }?.isCordoned == true
+    blocksDrain = isCordoned && usable.isEmpty && occupied.count < replicas.count
+    guard let own else { return nil }
+    let tried = (triedNodes ?? (own.wasMoved ? Set(nodes.keys) : [])).intersection(
+      usable.map(\.name))
+    triedNodes = tried
     // While a replica starts or is missing, the last move has no result yet.
-    guard replicas.count > 1, replicas.allSatisfy(\.isReady) else { return nil }
-    if betterNodes.isEmpty { triedNodes = [] }
-    guard byAge.first?.reference.name == name, !betterNodes.isSubset(of: triedNodes) else {
+    guard own.movesWithoutHarm, replicas.count > 1, replicas.allSatisfy(\.isReady) else {
       return nil
     }
-    return byAge.last
+    if betterNodes.isEmpty { triedNodes = [] }
+    let oldest = replicas.min {
+      ($0.createdAt, $0.reference.name) < ($1.createdAt, $1.reference.name)
+    }
+    return oldest?.reference.name == name && !betterNodes.isSubset(of: tried) ? own : nil
   }
 
-  /// Notes that the replica of the last decision was evicted.
-  mutating func didEvict() { triedNodes.formUnion(betterNodes) }
+  /// Notes that the restart of the last decision has begun.
+  mutating func didRestart() { triedNodes?.formUnion(betterNodes) }
 
   private static func isBetter(
     _ node: KubernetesNode, than occupied: [String], _ nodes: [String: KubernetesNode]

@@ -90,7 +90,7 @@ package struct WebhookProcess {
             cluster.makeClient(maximumConnections: $0, eventLoopGroup: $1 ? nil : controllerLoop)
           }, clientID: cluster.clientID,
           server: cluster.server, nodes: nodes, identity: identity, claims: claims,
-          storePorts: storeAccess.usesStoreAPI ? [options.storePort] : template.storePorts,
+          storePorts: storeAccess.usesStoreAPI ? [options.storePort] : storeAccess.ports.sorted(),
           replica: replica,
           isTrusted: { bundle in
             certificates.chain.map { CertificateSet.trustBundle(bundle, hasSigned: $0) } ?? true
@@ -110,7 +110,6 @@ package struct WebhookProcess {
         witness: witness?.settings(replica: replica, port: options.storePort), nodes: nodes,
         cache: control?.cache, share: share, certificates: certificates, time: time, logger: logger)
       : nil
-    if api?.witness != nil { template.storePorts = [options.storePort] }
     if api == nil { template.issuer = control?.issuer }
     let admission = PodAdmission(
       identity: identity, template: template, claims: claims,
@@ -127,9 +126,17 @@ package struct WebhookProcess {
       api.map { [$0.monitor.healthCheck] } ?? stores.map { storeCheck($0, time).healthCheck }
     let secretPath = try makeSecretPath(configuration: serviceName, time: time)
     let pathChecks = secretPath.map { [$0.healthCheck] } ?? []
-    let cacheChecks = [control?.cache.healthCheck, hook.limits?.healthCheck].compactMap(\.self)
+    var spreader: ReplicaSpreader?
+    if control != nil, let nodes, let client = cluster.makeClient(maximumConnections: 1) {
+      spreader = ReplicaSpreader(
+        client: client, nodes: nodes, replica: replica, namespace: cluster.namespace,
+        isWitness: api?.witness != nil, time: time, logger: logger)
+    }
+    let clusterChecks = [
+      control?.cache.healthCheck, hook.limits?.healthCheck, spreader?.healthCheck,
+    ].compactMap(\.self)
     let readiness = Readiness(
-      checks: [certificates.healthCheck] + storeChecks + pathChecks + cacheChecks)
+      checks: [certificates.healthCheck] + storeChecks + pathChecks + clusterChecks)
     let view =
       options.viewAccess == .off
       ? nil
@@ -161,13 +168,7 @@ package struct WebhookProcess {
     for service in control?.services ?? [] {
       entries.append(.init(EventLoopService(service, on: controllerLoop)))
     }
-    if control != nil, let nodes, let client = cluster.makeClient(maximumConnections: 1) {
-      let spreader = ReplicaSpreader(
-        client: client, nodes: nodes, replica: replica, namespace: cluster.namespace,
-        isWitness: api?.witness != nil, time: time,
-        logger: logger)
-      entries.append(.init(spreader, name: "replica spreader"))
-    }
+    if let spreader { entries.append(.init(spreader, name: "replica spreader")) }
     if let limits = hook.limits { entries.append(.init(limits, name: "limits")) }
     if let view { entries.append(.init(EventLoopService(view, on: controllerLoop), name: "view")) }
     if let api {

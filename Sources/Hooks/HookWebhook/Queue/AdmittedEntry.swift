@@ -72,7 +72,7 @@ struct AdmittedEntry: Sendable {
     self.entry = entry
     // A Pod that is deleted stops its containers, whether or not its application has run.
     let kept = all.filter { !$0.isBeingDeleted }
-    let live = kept.filter { $0.application < .failed }
+    let live = kept.filter { $0.application < .failed && !$0.hasFinished }
     holders = live.filter(holds)
     waitingPods = live.filter { !holds($0) }
       .compactMap { pod in view.queue?.entries[pod.reference.uid].map { ($0, pod) } }
@@ -89,6 +89,10 @@ struct AdmittedEntry: Sendable {
       // The Job's status counts a Pod about a second later.
       let finished = max(job.finishedCount, kept.count { $0.application == .succeeded })
       left = job.completions.map { $0 - finished } ?? (finished > 0 ? 0 : job.parallelism)
+      // The Job controller counts no failure while an unguarded container runs on.
+      if kept.count(where: { $0.hasFinished && $0.application == .failed }) > job.retriesLeft {
+        left = 0
+      }
       wanted = min(max(left, live.count), job.parallelism, entry.length)
     }
     demand = entry.obstacle == .earlierQueue ? 0 : wanted

@@ -27,7 +27,7 @@ struct JobSuspender {
     bars = bars.filter { view.queue?.entries[$0.key] != nil }
     var actions: [KeyAction] = []
     let losers = Set(admitted.filter { !$0.hasTurn }.map(\.uid))
-    for pod in view.pods where !pod.isBeingDeleted && !pod.hasEnded {
+    for pod in view.pods where !pod.isBeingDeleted && !pod.hasEnded && !pod.hasFinished {
       let uid = pod.reference.uid
       let entry = view.queue?.entries[uid].map { view.queue?.job(of: $0) ?? $0 }
       let isBeingSuspended = entry?.kind == .job && entry?.isWaiting == true

@@ -33,7 +33,9 @@ struct QueueRule: KeyRule {
   mutating func decide(_ view: KeyView) throws(KeyView.Query) -> Decision {
     var decision = Decision()
     guard let queue = view.queue else { return decision }
-    let hasBarredPods = view.pods.contains { $0.condition == .withdrawn && !$0.hasEnded }
+    let hasBarredPods = view.pods.contains {
+      $0.condition == .withdrawn && !$0.hasEnded && !$0.hasFinished
+    }
     if queue.entries.isEmpty, places.isEmpty, !hasBarredPods {
       self = QueueRule()
       return decision

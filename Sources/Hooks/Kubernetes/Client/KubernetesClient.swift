@@ -100,21 +100,28 @@ package final class KubernetesClient: Sendable {
     _ name: String, to value: String?, of pod: ObjectReference
   ) async throws(KubernetesError) {
     let labels: JSONValue = [name: value.map(JSONValue.string) ?? .null]
-    try await patchMetadata("labels", to: labels, of: pod)
+    try await patch(pod, with: ["metadata": ["labels": labels]])
   }
 
   /// Removes the owners of the Pod with this UID. No controller adopts a Pod that is being deleted.
   ///
   /// - Throws: `KubernetesError` if the patch is refused or takes more than 5 seconds.
   package func orphan(_ pod: ObjectReference) async throws(KubernetesError) {
-    try await patchMetadata("ownerReferences", to: .null, of: pod)
+    try await patch(pod, with: ["metadata": ["ownerReferences": .null]])
   }
 
-  private func patchMetadata(
-    _ field: String, to value: JSONValue, of pod: ObjectReference
-  ) async throws(KubernetesError) {
+  /// Makes the kubelet stop the Pod with this UID and report it as failed, whatever its restart policy.
+  ///
+  /// - Throws: `KubernetesError` if the patch is refused or takes more than 5 seconds.
+  package func fail(_ pod: ObjectReference) async throws(KubernetesError) {
+    try await patch(pod, with: ["metadata": [:], "spec": ["activeDeadlineSeconds": 1]])
+  }
+
+  private func patch(_ pod: ObjectReference, with changes: JSONValue) async throws(KubernetesError)
+  {
     // The UID is immutable, so it acts as a precondition.
-    let patch: JSONValue = ["metadata": ["uid": .string(pod.uid), field: value]]
+    var patch = changes
+    patch["metadata"]?["uid"] = .string(pod.uid)
     try await change(
       Request(
         method: .PATCH, target: Self.path("pods", pod.name, in: pod.namespace), body: patch.encoded,

@@ -1,4 +1,5 @@
 package import Core
+import FoundationEssentials
 import JSON
 package import Logging
 
@@ -7,7 +8,27 @@ package struct KubernetesNode: Sendable {
   /// The taint of a node whose kubelet has stopped reporting.
   package static let unreachableTaint = "node.kubernetes.io/unreachable"
 
+  /// One run of one machine's kernel, from `status.nodeInfo`. Just after a reboot, a Node still has the earlier one.
+  package struct Boot: Sendable, Equatable, Codable {
+    /// The content of `/proc/sys/kernel/random/boot_id`.
+    package let id: String
+    /// The machine's `systemUUID`. Nil if it has none.
+    package let machine: String?
+
+    package init(id: String, machine: String?) {
+      self.id = id
+      self.machine = machine
+    }
+  }
+
+  /// A node that is not ready within this time after its registration, and has not changed since, never was.
+  private static let registrationTime: TimeInterval = 120
+
   package let name: String
+  /// Nil until its kubelet has reported one.
+  package var boot: Boot?
+  /// False if its kubelet has not come up since its registration.
+  package private(set) var hasBeenReady = true
   /// Whether it has ``unreachableTaint`` with the effect `NoExecute`. Kubernetes adds that slowly, and
   /// not at all if most nodes fail together
   /// (https://kubernetes.io/docs/concepts/architecture/nodes/#rate-limits-on-eviction).
@@ -24,6 +45,11 @@ package struct KubernetesNode: Sendable {
   /// For ``NodeFit``.
   private(set) var labels: JSONValue = [:]
   private(set) var taints: [JSONValue] = []
+
+  /// Whether it takes no new Pods, as during a drain.
+  package var isCordoned: Bool {
+    taints.contains { $0["key"] == "node.kubernetes.io/unschedulable" }
+  }
 
   /// Its operating system and architecture, such as `linux/amd64`.
   package var platform: String {
@@ -65,15 +91,35 @@ package struct KubernetesNode: Sendable {
     }
     isOutOfService =
       !isReady && taints.contains { $0["key"]?.string == "node.kubernetes.io/out-of-service" }
+    func info(_ name: String) -> String? {
+      let text = try? node.field("status", "nodeInfo", name)?.string
+      return text.flatMap { $0.isEmpty ? nil : $0.truncated(toBytes: 64) }
+    }
+    boot = info("bootID").map { Boot(id: $0, machine: info("systemUUID")) }
+    hasBeenReady = isReady || (try? Self.hasFailedAfterStart(node)) == true
+  }
+
+  /// Whether the condition `Ready` of a Node that is not ready has changed well after its registration.
+  private static func hasFailedAfterStart(_ node: JSONNode) throws -> Bool {
+    let conditions = try node.field("status", "conditions")?.elements ?? []
+    guard let ready = try conditions.first(where: { try $0.field("type")?.string == "Ready" }),
+      try ready.field("reason")?.string != "NodeStatusNeverUpdated",
+      let changed = try ready.field("lastTransitionTime")?.string,
+      let created = try node.field("metadata", "creationTimestamp")?.string
+    else { return false }
+    let age = try Date(changed, strategy: .iso8601).timeIntervalSince(
+      Date(created, strategy: .iso8601))
+    return age > registrationTime
   }
 }
 
 extension KubernetesClient {
-  /// Whether a Node of this name exists, by a consistent read.
+  /// Returns the Node of this name by a consistent read, or nil if there is none.
   ///
   /// - Throws: `KubernetesError` if the request is refused or takes more than 5 seconds.
-  package func hasNode(named name: String) async throws(KubernetesError) -> Bool {
-    try await object(at: "/api/v1/nodes/\(PercentEncoding.encode(name))") != nil
+  package func node(named name: String) async throws(KubernetesError) -> KubernetesNode? {
+    try await object(at: "/api/v1/nodes/\(PercentEncoding.encode(name))")
+      .map(KubernetesNode.init(decoding:))
   }
 }
 

@@ -7,11 +7,13 @@ struct ContainerPatch {
   let identity: HookIdentity
   let plan: ContainerPlan
   let standby: PodAnnotations.Standby
+  /// Whether the Pod has the volume in which supervisors record its first run.
+  let recordsRuns: Bool
   /// The supervisors of other hooks that run outside this hook's.
   let outerPrograms: Set<String>
 
   /// The fields that can have an `exec` action.
-  private static let handlers = [
+  static let handlers = [
     ["startupProbe"], ["livenessProbe"], ["readinessProbe"], ["lifecycle", "postStart"],
     ["lifecycle", "preStop"],
   ]
@@ -82,34 +84,36 @@ struct ContainerPatch {
     options += probes.listeners.flatMap { ["--probe", $0] }
     options += probes.userAgents.flatMap { ["--probe-user-agent", $0.escapingDollars] }
     if probes.isWaitSensitive { options += ["--after-wait", "restart"] }
+    if probes.isWaitSensitive, plan.restarts { options += ["--after-fence", "wait"] }
     return options
   }
 
-  /// Leaves exactly one read-only mount of the grant volume in a supervised container or a dependent
-  /// sidecar, and none in any other. Mounts that would hide the volume's files are removed.
+  /// Leaves exactly the mounts of this hook's volumes that the container needs. Mounts that would hide their
+  /// files are removed.
   private func writeMounts(to patch: inout JSONPatch) throws(JSONError) {
     let mounts = try node.field("volumeMounts")
-    let elements = mounts?.elements ?? []
-    let directory = identity.grantDirectory
-    let grantMount = SidecarVolumes.grantMount(ofSidecar: identity.containerName)
-    let grantName = SidecarVolumes(identity: identity).grantName
-    var isMissing = plan.isSupervised || plan.isDependentSidecar
+    let volumes = SidecarVolumes(identity: identity)
+    var missing: [JSONValue] = []
+    if plan.isSupervised || plan.isDependentSidecar {
+      missing.append(SidecarVolumes.grantMount(ofSidecar: identity.containerName))
+    }
+    if plan.isSupervised, recordsRuns { missing.append(volumes.runsMount) }
     var stale: [Int] = []
-    for (index, mount) in elements.enumerated() {
-      let path = try mount.field("mountPath")?.string ?? ""
-      guard
-        try mount.field("name")?.string == grantName || path == directory
-          || path.hasPrefix(directory + "/")
-      else { continue }
-      if isMissing, try JSONValue(mount) == grantMount {
-        isMissing = false
+    for (index, mount) in (mounts?.elements ?? []).enumerated() {
+      let path = (try mount.field("mountPath")?.string ?? "") + "/"
+      let isOwn = [volumes.grantName, volumes.runsName].contains(try mount.field("name")?.string)
+      let hidesOwn = [identity.grantDirectory, volumes.runsPath].contains {
+        path.hasPrefix($0 + "/")
+      }
+      guard isOwn || hidesOwn else { continue }
+      if let position = missing.firstIndex(of: try JSONValue(mount)) {
+        missing.remove(at: position)
       } else {
         stale.append(index)
       }
     }
     patch.edit(
-      mounts, at: plan.container.pointer(["volumeMounts"]), removing: stale,
-      appending: isMissing ? [grantMount] : [])
+      mounts, at: plan.container.pointer(["volumeMounts"]), removing: stale, appending: missing)
   }
 
   private func set(

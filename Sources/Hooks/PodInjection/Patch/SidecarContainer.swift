@@ -141,6 +141,7 @@ struct SidecarContainer {
     if template.secret != nil { mounts.append(volumes.secretMount) }
     if template.storeRoute != nil { mounts += [volumes.tokenMount, volumes.stateMount] }
     mounts += [volumes.writableGrantMount, volumes.podInfoMount]
+    if plan.keptData != .none { mounts.append(volumes.runsMount) }
     mounts += plan.prerequisites.map(SidecarVolumes.grantMount(ofSidecar:))
     if plan.resolverConfiguration != nil { mounts.append(volumes.resolverMount) }
     return mounts
@@ -155,6 +156,7 @@ struct SidecarContainer {
     settings.issuer = template.issuer
     settings.isWithdrawable = isOfJob
     settings.helperContainers = helperContainers
+    settings.hasUnguardedContainers = plan.hasUnguardedContainers
     settings.storeArguments = template.storeArguments + (template.storeRoute?.arguments ?? [])
     if template.secret != nil { settings.storeArguments += template.secretArguments }
     return settings

@@ -131,6 +131,7 @@ package struct SidecarInjection {
       try refit(container, in: &patch)
     }
     for prePull in prePullContainers { try refitResources(of: prePull, in: &patch) }
+    try refitContainers(existing, in: &patch)
     let preStop = try existing.node.field("lifecycle", "preStop", "exec")?.strings("command") ?? []
     var stale = preStop.contains("terminating") == plan.announcesTermination ? [] : ["lifecycle"]
     if try !hasPlannedGate(existing, hasClaim: grant.hasClaim) { stale.append("startupProbe") }
@@ -148,14 +149,30 @@ package struct SidecarInjection {
     return patch
   }
 
-  /// Follows the resources and the user that other webhooks have given to the application.
+  /// Follows the containers and the volumes that other webhooks have added.
+  private func refitContainers(_ sidecar: PodManifest.Container, in patch: inout JSONPatch)
+    throws(JSONError)
+  {
+    if sidecar.settings?.hasUnguardedContainers == false, plan.hasUnguardedContainers {
+      for word in SidecarSettings.unguardedContainersArguments {
+        patch.add(sidecar.pointer(["args", "-"])) { $0.string(word) }
+      }
+    }
+    let mounts = try sidecar.node.field("volumeMounts")
+    let index = mounts?.elements.firstIndex { (try? $0.field("name"))?.string == volumes.runsName }
+    let isNeeded = plan.keptData != .none
+    patch.edit(
+      mounts, at: sidecar.pointer(["volumeMounts"]),
+      removing: isNeeded ? [] : index.map { [$0] } ?? [],
+      appending: isNeeded && index == nil ? [volumes.runsMount] : [])
+  }
+
+  /// Follows the resources and the user that other webhooks have given to the application, and a mesh's proxy.
   private func refit(_ own: PodManifest.Container, in patch: inout JSONPatch) throws(JSONError) {
     try refitResources(of: own, in: &patch)
-    if let user = plan.security.user, let context = try own.node.field("securityContext"),
-      try context.field("runAsUser") == nil
-    {
-      patch.add(
-        own.pointer(["securityContext", "runAsUser"]), JSONValue.number(String(user)).write)
+    guard let context = try own.node.field("securityContext") else { return }
+    for (name, id) in try plan.security.changes(to: context) {
+      patch.add(own.pointer(["securityContext", name]), JSONValue.number(String(id)).write)
     }
   }
 
@@ -203,7 +220,8 @@ package struct SidecarInjection {
     var resolved: [(name: String, command: ImageCommand)] = []
     for container in plan.containers {
       try ContainerPatch(
-        identity: identity, plan: container, standby: plan.standby, outerPrograms: outerPrograms
+        identity: identity, plan: container, standby: plan.standby,
+        recordsRuns: plan.keptData != .none, outerPrograms: outerPrograms
       ).write(to: &patch)
       if container.isSupervised, let source = container.command.source {
         resolved.append((container.container.name, source))
@@ -213,22 +231,26 @@ package struct SidecarInjection {
       identity.resolvedCommandsAnnotation, resolved.isEmpty ? nil : ImageCommands.encode(resolved),
       to: &patch)
     try writeAnnotation(identity.resolverAnnotation, plan.resolverConfiguration, to: &patch)
-    // A witness is reached at its Pod's port, which may differ from the Service's.
-    let servicePort = template.storeRoute?.address.port
-    try MeshBypass(
-      pod: pod, inboundPorts: probePort.map { [$0] } ?? [],
-      outboundPorts: Set(template.storePorts).union(servicePort.map { [$0] } ?? []).sorted(),
-      outboundRanges: template.apiServerRange.map { [$0] } ?? []
-    ).write(to: &patch)
+    if let probePort { try MeshBypass(pod: pod, port: probePort).write(to: &patch) }
     let proxies = ServiceMesh.all.filter { $0.includes(pod) }.map(\.proxy).joined(separator: ",")
     try writeAnnotation(
       identity.bypassedProxiesAnnotation, proxies.isEmpty ? nil : proxies, to: &patch)
     try writeVolumes(to: &patch)
+    if plan.keptData == .onDisk { try allowScaleDown(in: &patch) }
     plan.resources.writePodLevel(to: &patch)
     // A copy of the holder must not receive its traffic.
     if try pod.labels?.field(identity.holderLabel) != nil {
       patch.remove(JSONPointer("metadata", "labels", identity.holderLabel))
     }
+  }
+
+  /// The cluster autoscaler keeps a node for each `emptyDir` on disk that this annotation does not name.
+  private func allowScaleDown(in patch: inout JSONPatch) throws(JSONError) {
+    let annotation = "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"
+    let names = (try pod.annotations?.field(annotation)?.string ?? "").split(separator: ",").map(
+      String.init)
+    if names.contains(volumes.runsName) { return }
+    try writeAnnotation(annotation, (names + [volumes.runsName]).joined(separator: ","), to: &patch)
   }
 
   /// Sets an annotation, or removes it if `value` is `nil`.
@@ -332,7 +354,8 @@ package struct SidecarInjection {
         var present = try JSONValue(volume)
         // The API server adds this default.
         present["secret"]?["defaultMode"] = nil
-        if present != required, !hasOwnSidecar {
+        // A later webhook can have added data on disk.
+        if present != required, !hasOwnSidecar || name == volumes.runsName {
           patch.replace(JSONPointer("spec", "volumes", String(index)), required.write)
         }
       } else if volumes.removableNames.contains(name) {
@@ -347,6 +370,7 @@ package struct SidecarInjection {
     if let secret = template.secret { required.append(volumes.secret(secret)) }
     if let route = template.storeRoute { required += [volumes.token(for: route), volumes.state] }
     required += [volumes.grant, volumes.podInfo]
+    if plan.keptData != .none { required.append(volumes.runs(isOnDisk: plan.keptData == .onDisk)) }
     if plan.resolverConfiguration != nil { required.append(volumes.resolver) }
     return required
   }

@@ -40,10 +40,6 @@ package struct SidecarTemplate: Sendable {
   package var issuer: String?
   /// The arguments to add when the Secret is mounted.
   package var secretArguments: [String] = []
-  /// The store's ports, which bypass a service mesh.
-  package var storePorts: [Int] = []
-  /// The API server's address in CIDR notation, if sidecars use it. It bypasses a service mesh too.
-  package var apiServerRange: String?
   /// How the sidecar reaches the store API. It is set for each admission if the store is Leases.
   package var storeRoute: StoreRoute?
   /// Whether the sidecar needs DNS to reach the store.

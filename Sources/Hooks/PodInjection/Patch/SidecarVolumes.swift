@@ -1,3 +1,4 @@
+import GrantFile
 import JSON
 import PodContract
 
@@ -8,6 +9,8 @@ struct SidecarVolumes {
   private static let resolverFileName = "resolv.conf"
 
   var grantName: String { Self.grantName(ofSidecar: identity.containerName) }
+  var runsName: String { "\(identity.containerName)-runs" }
+  var runsPath: String { SupervisorDirectory(path: identity.grantDirectory).runRecord.path }
   var secretName: String { "\(identity.containerName)-secret" }
   private var tokenName: String { "\(identity.containerName)-token" }
   private var stateName: String { "\(identity.containerName)-state" }
@@ -15,7 +18,7 @@ struct SidecarVolumes {
   private var resolverName: String { "\(identity.containerName)-dns" }
 
   /// The names of the volumes that are removed from a Pod that no longer needs them.
-  var removableNames: [String] { [resolverName, tokenName, stateName] }
+  var removableNames: [String] { [resolverName, tokenName, stateName, runsName] }
 
   // MARK: - Volumes
 
@@ -23,6 +26,13 @@ struct SidecarVolumes {
   var grant: JSONValue {
     // A volume on disk can be mounted with `noexec`.
     ["name": .string(grantName), "emptyDir": ["medium": "Memory", "sizeLimit": "32Mi"]]
+  }
+
+  /// The volume with the `RunRecord`, which must last as long as the Pod's data.
+  func runs(isOnDisk: Bool) -> JSONValue {
+    var emptyDir: JSONValue = ["sizeLimit": "1Mi"]
+    if !isOnDisk { emptyDir["medium"] = "Memory" }
+    return ["name": .string(runsName), "emptyDir": emptyDir]
   }
 
   /// The volume that provides the sidecar's `/etc/resolv.conf` from an annotation.
@@ -85,6 +95,8 @@ struct SidecarVolumes {
   var stateMount: JSONValue {
     ["name": .string(stateName), "mountPath": .string(StoreRoute.stateDirectory)]
   }
+
+  var runsMount: JSONValue { ["name": .string(runsName), "mountPath": .string(runsPath)] }
 
   var resolverMount: JSONValue {
     [

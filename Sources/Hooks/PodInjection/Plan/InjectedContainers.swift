@@ -1,6 +1,6 @@
 /// The containers of well-known injectors, which are never supervised. They prepare the Pod's
 /// network, secrets, volumes or instrumentation, and do none of the application's work.
-enum InjectedContainers {
+package enum InjectedContainers {
   private static let names = Set(
     ServiceMesh.all.flatMap { [$0.proxy, $0.setup] } + [
       "istio-validation", "enable-core-dump", "linkerd-network-validator", "linkerd-debug",
@@ -16,7 +16,8 @@ enum InjectedContainers {
     "newrelic-instrumentation-",
   ]
 
-  static func contains(_ name: String) -> Bool {
+  /// Whether a container of this name is an injector's.
+  package static func contains(_ name: String) -> Bool {
     names.contains(name) || prefixes.contains(where: name.hasPrefix)
   }
 }

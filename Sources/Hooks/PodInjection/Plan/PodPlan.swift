@@ -9,6 +9,9 @@ package struct PodPlan {
   var startupGate = StartupGate.never
   /// Whether the sidecar needs a preStop hook to learn that the Pod is terminating.
   var announcesTermination = false
+  /// Whether a container can keep the native sidecar from its stop signal after the guarded ones have ended.
+  var hasUnguardedContainers = false
+  var keptData = KeptData.none
   /// The names of other hooks' sidecars before this hook's. It holds its lock or permit only
   /// while they hold theirs, so two Pods cannot each hold what the other waits for.
   var prerequisites: [String] = []
@@ -52,6 +55,8 @@ struct ContainerPlan {
   var probes: ContainerProbes?
   /// Whether this is another hook's sidecar that has this hook's as a prerequisite.
   var isDependentSidecar = false
+  /// Whether the kubelet starts it again after a failure.
+  var restarts = true
 
   var isSupervised: Bool { probes != nil }
 }

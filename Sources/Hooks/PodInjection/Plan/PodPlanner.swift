@@ -64,15 +64,20 @@ package struct PodPlanner {
     if template.usesNativeSidecar {
       plan.startupGate = try startupGate(plan)
       // A native sidecar gets SIGTERM only after the other containers have stopped.
-      plan.announcesTermination = plan.containers.contains {
-        $0.probes?.hasUnwrappedPreStop == true
-      }
+      plan.hasUnguardedContainers = try plan.containers.contains(where: outlastsApplication)
+      plan.announcesTermination =
+        plan.hasUnguardedContainers
+        || plan.containers.contains { $0.probes?.hasUnwrappedPreStop == true }
     } else {
       try checkOrdinarySidecar(plan)
       plan.warnings += try postStartWarnings(plan)
     }
     try await resolveCommands(&plan, lookUp: lookUp)
     orderSidecars(&plan)
+    if identity.guardsLocks {
+      plan.keptData = try KeptData(
+        of: pod, guarded: plan.containers.filter(\.isSupervised).map(\.container))
+    }
     plan.rolloutObstacle = try rolloutObstacle(plan)
     let mayWait = plan.rolloutObstacle == nil || annotations.policy == .wait
     plan.isSuccessor = hasOtherRevision && mayWait && plan.standby == .unready
@@ -83,7 +88,7 @@ package struct PodPlanner {
       }
     if plan.isSuccessor, template.usesNativeSidecar { try planPrePullContainers(&plan) }
     plan.warnings +=
-      try checkStaleDigests(plan) + capabilityWarnings(plan) + completionWarnings(plan)
+      try checkStaleDigests(plan) + capabilityWarnings(plan) + firstProcessWarnings(plan)
     try planDNS(&plan)
     try fitNamespace(&plan)
     return plan
@@ -169,6 +174,15 @@ package struct PodPlanner {
     return !template.usesNativeSidecar || template.position == .last
   }
 
+  /// Whether the kubelet waits for an unguarded container to end before it stops this hook's native sidecar.
+  private func outlastsApplication(_ entry: ContainerPlan) throws -> Bool {
+    let container = entry.container
+    guard !entry.isSupervised, !container.isHookSidecar, !precedesSidecar(container) else {
+      return false
+    }
+    return try !container.isHookHelper()
+  }
+
   /// Marks the containers that the supervisor guards.
   private func selectContainers(_ plan: inout PodPlan) throws {
     var early: [String] = []
@@ -185,6 +199,7 @@ package struct PodPlanner {
         early.append(container.name)
       } else {
         plan.containers[index].probes = try ContainerProbes(container)
+        plan.containers[index].restarts = try pod.restartPolicy(of: container) != "Never"
       }
     }
     guard plan.containers.contains(where: \.isSupervised) else {
@@ -242,9 +257,7 @@ package struct PodPlanner {
     guard plan.standby == .unready else { return .never }
     let sensitive = plan.containers.filter { $0.probes?.needsStartupGate == true }
     // A container that is never restarted cannot make up for a wait, even if its claim expired.
-    if try sensitive.contains(where: { try pod.restartPolicy(of: $0.container) == "Never" }) {
-      return .always
-    }
+    if sensitive.contains(where: { !$0.restarts }) { return .always }
     return sensitive.isEmpty ? .never : .whenWaiting
   }
 
@@ -388,16 +401,14 @@ package struct PodPlanner {
     ]
   }
 
-  /// The sidecar runs until all regular containers have ended.
-  private func completionWarnings(_ plan: PodPlan) throws -> [String] {
-    guard try pod.restartPolicy() != "Always" else { return [] }
-    let names = plan.containers.filter { !$0.isSupervised }.map(\.container)
-      .filter { $0.list == .containers && !$0.isHookSidecar }.map(\.name)
+  private func firstProcessWarnings(_ plan: PodPlan) throws -> [String] {
+    guard try !pod.sharesProcessNamespace() else { return [] }
+    let names = try plan.containers.filter { try $0.isSupervised && FirstProcess.isUsed(by: $0) }
+      .map(\.container.name)
     guard !names.isEmpty else { return [] }
     return [
-      "the Pod keeps its lock or permit until the unguarded \(Self.list(names)) "
-        + "\(names.count == 1 ? "exits" : "exit"): use a native sidecar "
-        + "(an init container with restartPolicy: Always)"
+      "a command or probe of \(Self.list(names)) takes PID 1 for the application, but that is the "
+        + "supervisor: use pgrep"
     ]
   }
 

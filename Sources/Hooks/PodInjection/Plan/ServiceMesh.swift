@@ -1,6 +1,6 @@
 /// A service mesh that redirects a Pod's traffic to a proxy container, and how to exempt traffic.
 struct ServiceMesh: Sendable {
-  /// Where a mesh reads one list of exemptions.
+  /// Where a mesh reads the inbound ports that it does not redirect.
   struct Exemption: Sendable {
     /// The annotation that the injector and the CNI plugin read.
     let annotation: String
@@ -19,8 +19,9 @@ struct ServiceMesh: Sendable {
   /// The name of the init container that sets up the redirection.
   let setup: String
   let inboundPorts: Exemption
-  let outboundPorts: Exemption
-  var outboundRanges: Exemption?
+  /// The field of the proxy's security context by which the mesh recognizes the proxy's own connections.
+  var exemptField = "runAsUser"
+  let defaultExemptID: Int
 
   static let all = [istio, linkerd, kuma, consul]
 
@@ -28,9 +29,7 @@ struct ServiceMesh: Sendable {
   private static let istio = ServiceMesh(
     proxy: "istio-proxy", setup: "istio-init",
     inboundPorts: .init(annotation: "traffic.sidecar.istio.io/excludeInboundPorts", option: "-d"),
-    outboundPorts: .init(annotation: "traffic.sidecar.istio.io/excludeOutboundPorts", option: "-o"),
-    outboundRanges: .init(
-      annotation: "traffic.sidecar.istio.io/excludeOutboundIPRanges", option: "-x"))
+    exemptField: "runAsGroup", defaultExemptID: 1337)
 
   /// See https://linkerd.io/2/reference/proxy-configuration/.
   private static let linkerd = ServiceMesh(
@@ -38,8 +37,7 @@ struct ServiceMesh: Sendable {
     inboundPorts: .init(
       annotation: "config.linkerd.io/skip-inbound-ports", option: "--inbound-ports-to-ignore",
       defaults: ["4190", "4191"]),
-    outboundPorts: .init(
-      annotation: "config.linkerd.io/skip-outbound-ports", option: "--outbound-ports-to-ignore"))
+    defaultExemptID: 2102)
 
   /// See https://kuma.io/docs/latest/reference/kubernetes-annotations/.
   private static let kuma = ServiceMesh(
@@ -47,9 +45,7 @@ struct ServiceMesh: Sendable {
     inboundPorts: .init(
       annotation: "traffic.kuma.io/exclude-inbound-ports", option: "--exclude-inbound-ports",
       keys: ["redirect", "inbound", "excludePorts"]),
-    outboundPorts: .init(
-      annotation: "traffic.kuma.io/exclude-outbound-ports", option: "--exclude-outbound-ports",
-      keys: ["redirect", "outbound", "excludePorts"]))
+    defaultExemptID: 5678)
 
   /// See https://developer.hashicorp.com/consul/docs/k8s/annotations-and-labels.
   private static let consul = ServiceMesh(
@@ -57,12 +53,7 @@ struct ServiceMesh: Sendable {
     inboundPorts: .init(
       annotation: "consul.hashicorp.com/transparent-proxy-exclude-inbound-ports",
       member: "ExcludeInboundPorts"),
-    outboundPorts: .init(
-      annotation: "consul.hashicorp.com/transparent-proxy-exclude-outbound-ports",
-      member: "ExcludeOutboundPorts"),
-    outboundRanges: .init(
-      annotation: "consul.hashicorp.com/transparent-proxy-exclude-outbound-cidrs",
-      member: "ExcludeOutboundCIDRs"))
+    defaultExemptID: 5995)
 
   /// Whether a Pod has this mesh's proxy. If the injector is still to come, annotations would
   /// replace the mesh-wide exemptions, and the API server calls this webhook again after it.

@@ -88,6 +88,20 @@ extension LeaseTests {
       }
     }
 
+    @Test func aNewProcessShowsWhenTheLockWillBeFree() async throws {
+      try await withStrandedLock { lock async throws in
+        #expect(try await !lock.isFreed(after: .zero))
+        let command = try await lock.cluster.addReplica { $0.isOneShot = true }
+        for reader in [command, lock.other] {
+          let timeLeft = try await reader.locks.inspect(key, deadline: later).owner?.timeLeft
+          #expect(try #require(timeLeft) <= ttl)
+        }
+        let refusal = try await lock.other.locks.acquire(
+          key, as: .pod("b"), ttl: ttl, deadline: later)
+        #expect(try #require(refusal.owner?.timeLeft) <= ttl)
+      }
+    }
+
     @Test(arguments: ["holder", "witness"])
     func aNodeThatTheCacheLacksStartsTheWaitAgain(role: String) async throws {
       try await withStrandedLock { lock async throws in

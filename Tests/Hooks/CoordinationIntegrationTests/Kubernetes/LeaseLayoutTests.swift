@@ -176,8 +176,9 @@ extension LeaseTests {
       let context = ChangeContext(now: .zero)
       let token = Token("t")
       try mutate(LockState(), seed: seed) { state in
-        _ = state.snapshot(now: .zero).owner?.timeLeft?.components
-        _ = state.acquire(with: token, as: holder, ttl: ttl, waiter: nil, validUntil: ttl, context)
+        _ = state.ownership(now: .zero)?.timeLeft?.components
+        _ = state.acquire(
+          key, with: token, as: holder, ttl: ttl, waiter: nil, validUntil: ttl, context)
         _ = state.waitQueue.join(Waiter(id: "w\(state.waitQueue.ids.count)"), holder, context)
       }
       try mutate(SemaphoreState(), seed: seed) { state in

@@ -160,6 +160,23 @@ extension LeaseTests {
       }
     }
 
+    @Test func aRetiringWitnessFreesTheLockOfADeadHolderOnTime() async throws {
+      try await withBoundLock { lock async throws in
+        let hasRetired = Observed(false)
+        async let retirement: Void = {
+          await lock.witness.retire()
+          hasRetired.update { $0 = true }
+        }()
+        for _ in 0..<9 {
+          try await lock.witness.sendHeartbeat(until: later)
+          #expect(try await !lock.isFreed(after: ttl * 0.1))
+          #expect(!hasRetired.current)
+        }
+        #expect(try await lock.isFreed(after: ttl * 0.1))
+        await retirement
+      }
+    }
+
     @Test func anyReplicaRemovesAnExpiredHolderFromItsLease() async throws {
       try await withBoundLock { lock async throws in
         try await lock.other.observe(key, for: Self.tolerance)

@@ -38,6 +38,15 @@ import Testing
     }
   }
 
+  @Test func aRebootKeepsTheIDAndEndsTheTickets() async throws {
+    try await withTemporaryDirectory { directory in
+      let before = try WitnessKey(directory: directory, bootID: "first")
+      let after = try WitnessKey(directory: directory, bootID: "second")
+      #expect(after.id == before.id)
+      #expect(after.verify(before.sign(ticket)) == nil)
+    }
+  }
+
   @Test func anEmptyFileIsNoKey() async throws {
     try await withTemporaryDirectory { directory in
       try Data().write(to: URL(filePath: "\(directory)/witness-key"))

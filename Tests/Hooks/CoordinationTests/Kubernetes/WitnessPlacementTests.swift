@@ -43,6 +43,36 @@ import Testing
     #expect(!WitnessPlacement().allows(witnessOn: "a", holderOn: "a"))
   }
 
+  /// The reason and the time of the condition `Ready`, in a Node that was created at 09:00.
+  @Test(arguments: [
+    (nil, "", false), ("KubeletNotReady", "09:00:01", false),
+    ("NodeStatusUnknown", "09:00:55", false),
+    ("NodeStatusNeverUpdated", "09:30:00", false), ("NodeStatusUnknown", "09:30:00", true),
+  ])
+  func aNodeThatHasNeverBeenReadyIsNoPlace(reason: String?, time: String, counts: Bool) throws {
+    var other = node("b", taints: ["node.kubernetes.io/not-ready"])
+    other["metadata"]?["creationTimestamp"] = "2026-11-21T09:00:00Z"
+    other["status"] = reason.map {
+      [
+        "conditions": [
+          [
+            "type": "Ready", "reason": .string($0),
+            "lastTransitionTime": .string("2026-11-21T\(time)Z"),
+          ]
+        ]
+      ]
+    }
+    #expect(try placement(node("a"), other).allows(witnessOn: "a", holderOn: "a") == !counts)
+  }
+
+  @Test(arguments: [("new", true), ("old", false), (nil, false)])
+  func aBootCountsOnlyIfTheProcessAndItsNodeAgree(read: String?, counts: Bool) throws {
+    var rebooted = node("a")
+    rebooted["status"] = ["nodeInfo": ["bootID": "new", "systemUUID": "machine"]]
+    let boot = try placement(rebooted).boot(of: "a", confirming: read)
+    #expect(boot == (counts ? .init(id: "new", machine: "machine") : nil))
+  }
+
   @Test func aWitnessSharesItsHoldersZoneOnlyIfThereIsNoOther() throws {
     let first = node("a", zone: "east")
     let second = node("b", zone: "east")

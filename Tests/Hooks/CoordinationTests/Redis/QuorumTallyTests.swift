@@ -13,7 +13,7 @@ import Testing
     case failure = "x"
   }
 
-  enum Outcome: String { case ours, first, second, split, unavailable, open }
+  enum Outcome: String { case ours, first, second, outdated, split, unavailable, open }
 
   private static let first = LockRecord(token: Token("first"), holder: nil)
   private static let second = LockRecord(token: Token("second"), holder: nil)
@@ -39,6 +39,7 @@ import Testing
     case .ours: .ours
     case .others(let owner): owner.record == first ? .first : .second
     case .split: .split
+    case .outdated: .outdated
     case .unavailable: .unavailable
     }
   }
@@ -97,6 +98,20 @@ import Testing
     for response in Response.allCases {
       walk(responses + [response], members: members, decided: outcome, wrong: &wrong)
     }
+  }
+
+  /// One server of three may have lost its data. While another is down, that is unknown.
+  @Test(arguments: [("oo", Outcome.ours), ("ox", .split), ("xx", .unavailable)])
+  func oneServerWithAnotherLastHolderDecidesNothing(others: String, expected: Outcome) {
+    var tally = Self.tally(others.compactMap { Response(rawValue: $0) }, members: 3)
+    tally.add(.outdated, from: 2)
+    #expect(Self.outcome(tally) == expected)
+  }
+
+  @Test func aMajorityWithAnotherLastHolderOutdatesTheClient() {
+    var tally = Self.tally([.ours], members: 3)
+    for node in 1...2 { tally.add(.outdated, from: node) }
+    #expect(Self.outcome(tally) == .outdated)
   }
 
   @Test func theOwnersLongestTTLIsReported() {

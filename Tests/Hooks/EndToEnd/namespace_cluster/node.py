@@ -3,10 +3,12 @@
 import json
 import os
 import pathlib
+import shutil
 import signal
 import socket
 import sys
 import time
+import uuid
 
 import images
 from commands import run, wait_until
@@ -15,6 +17,7 @@ from . import daemons, isolation
 from .network import CONTROL_PLANE, NODES, POD_RANGE, REGISTRY_PORT
 
 CONTAINERD_SOCKET = pathlib.Path("/run/containerd/containerd.sock")
+BOOT_ID = pathlib.Path("/run/boot_id")
 
 # A kubelet writes these machine-wide settings unless they already have these values.
 KUBELET_SYSCTLS = {"vm/overcommit_memory": 1, "vm/panic_on_oom": 0, "kernel/panic": 10, "kernel/panic_on_oops": 1,
@@ -27,6 +30,9 @@ disabled_plugins = ["io.containerd.internal.v1.opt", "io.containerd.snapshotter.
 sandbox_image = "{pause}"
 restrict_oom_score_adj = true
 disable_apparmor = true
+[plugins."io.containerd.grpc.v1.cri".containerd.runtimes.runc]
+runtime_type = "io.containerd.runc.v2"
+base_runtime_spec = "{spec}"
 [plugins."io.containerd.grpc.v1.cri".cni]
 bin_dir = "/usr/lib/cni"
 conf_dir = "{cni}"
@@ -55,6 +61,9 @@ def mount_files(folder):
         substitute = pathlib.Path("/run") / name.replace("/", ".")
         substitute.write_text(f"{value}\n")
         run("mount", "--bind", substitute, f"/proc/sys/{name}")
+    # Each start of a node is a boot of its own.
+    BOOT_ID.write_text(f"{uuid.uuid4()}\n")
+    run("mount", "--bind", BOOT_ID, "/proc/sys/kernel/random/boot_id")
     for name in ("lib", "log"):
         (folder / name).mkdir(exist_ok=True)
         run("mount", "--bind", folder / name, f"/var/{name}")
@@ -71,14 +80,25 @@ def join_network(name):
         run("ip", "route", "add", NODES[other].pod_range, "via", NODES[other].address)
 
 
+def container_spec():
+    """Returns containerd's default for containers, with a hook that shows each the boot ID of its node."""
+    spec = json.loads(run("ctr", "oci", "spec").stdout)
+    # containerd does this only for its own default.
+    del spec["process"]["rlimits"]
+    # The hook runs in the container's mount namespace, with the future root as its working directory.
+    arguments = ["mount", "--no-canonicalize", "--bind", str(BOOT_ID), "proc/sys/kernel/random/boot_id"]
+    return spec | {"hooks": {"createContainer": [{"path": shutil.which("mount"), "args": arguments}]}}
+
+
 def start_containerd(folder, name):
-    cni, configuration = folder / "cni", folder / "containerd.toml"
+    cni, configuration, spec = folder / "cni", folder / "containerd.toml", folder / "container.json"
+    spec.write_text(json.dumps(container_spec()))
     cni.mkdir(exist_ok=True)
     (cni / "pods.conflist").write_text(json.dumps({"cniVersion": "1.0.0", "name": "pods", "plugins": [{
         "type": "bridge", "bridge": "cni0", "isDefaultGateway": True, "hairpinMode": True,
         "ipam": {"type": "host-local", "subnet": NODES[name].pod_range}}]}))
     configuration.write_text(CONTAINERD_CONFIGURATION.format(
-        pause=images.PAUSE, cni=cni, mirror=f"http://{CONTROL_PLANE}:{REGISTRY_PORT}"))
+        pause=images.PAUSE, cni=cni, spec=spec, mirror=f"http://{CONTROL_PLANE}:{REGISTRY_PORT}"))
     daemons.start(folder, "containerd", "--config", configuration)
     wait_until("containerd", CONTAINERD_SOCKET.exists)
 

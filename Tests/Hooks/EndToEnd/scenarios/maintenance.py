@@ -1,11 +1,15 @@
 """Routine work on nodes: a cloud replaces them, an upgrade drains them, and a new zone joins."""
 
+import json
+import re
 import time
 
 import monitoring
 from case import has_condition, require, scenario
+from commands import CommandError
+from heartbeats import Failure
 from installation import HOOKS, LOCK
-from workloads import deployment, lock, stateful_set
+from workloads import application, deployment, job, lock, stateful_set
 
 from .evictions import EXPIRATION, deploy, start
 from .witness import status, wait_for_witnesses
@@ -103,6 +107,84 @@ def nodes_of_holder_and_witness_vanish(case):
     return f"{len(GUARDED)} applications ran at most {seconds:.0f} s after an unguarded one, overlap 0"
 
 
+def minutes_left(case, key):
+    """Returns how long a lock stays held according to a refusal, and according to `status`."""
+    try:
+        case.create("refused", annotations=lock(key, None, EXPIRATION))
+    except CommandError as refusal:
+        number, unit = re.search(r"expires in (\d+) (s|min)", refusal.stderr).groups()
+    else:
+        raise Failure("a second Pod was admitted")
+    (shown,) = (each for each in json.loads(status(case, "--output=json")) if each["key"] == f"{case.namespace}/{key}")
+    return int(number) / (60 if unit == "s" else 1), shown["timeLeftMilliseconds"] / 60_000
+
+
+@scenario(alone=True, store="leases", limit=900)
+def power_cut(case):
+    """All nodes are off until their Pods have been deleted, and then boot again."""
+    start(case, GUARDED | UNGUARDED)
+    wait_for_witnesses(case, GUARDED)
+    for node in case.cluster.nodes:
+        case.cluster.kill_node(node)
+    ended = case.note("cut the power")
+    for namespace in (case.namespace, *HOOKS):
+        case.cluster.kubectl("delete", "pods", "--all", f"--namespace={namespace}", "--wait=false")
+    # By the time of day, this is missing from the tolerance. The new replicas cannot know that.
+    case.sleep(130)
+    for node in case.cluster.nodes:
+        case.cluster.start_node(node)
+    case.note("restore the power")
+    case.cleanup.callback(case.cluster.hooks.restart, *HOOKS)
+    case.wait("a new replica", lambda: any(
+        has_condition(each, "Ready") and "deletionTimestamp" not in each["metadata"]
+        for each in case.cluster.hooks.webhooks()), timeout=180)
+    case.sleep(15)
+    refused, shown = minutes_left(case, "deny")
+    require(abs(refused - shown) < 0.25 and shown < 1.1, f"{refused:.1f} minutes are left in a refusal, and {shown:.1f} in status")
+    seconds = expect_return(case, GUARDED, ended)
+    case.measure(seconds)
+    return f"{len(GUARDED)} applications ran at most {seconds:.0f} s after an unguarded one, overlap 0"
+
+
+@scenario(alone=True, store="leases", limit=600)
+def only_node_is_drained(case):
+    cluster = case.cluster
+    cluster.kubectl("taint", "node", case.holder_node, CONTROL_PLANE)
+    case.cleanup.callback(cluster.kubectl, "taint", "node", case.holder_node, f"{CONTROL_PLANE}-")
+    deploy(case, GUARDED | UNGUARDED)
+    began = case.note("drain the only node")
+    try:
+        cluster.kubectl("drain", case.standby_node, "--delete-emptydir-data", "--timeout=180s", timeout=190)
+    finally:
+        cluster.kubectl("uncordon", case.standby_node)
+    drained = case.note("the drain is over")
+    seconds = expect_return(case, GUARDED, drained)
+    cluster.hooks.wait_until_ready()
+    return f"drained in {drained - began:.0f} s; the applications ran at most {seconds:.0f} s after an unguarded one"
+
+
+@scenario(alone=True, store="leases", limit=720)
+def move_ends_no_pod(case):
+    """A Job has nearly all the CPU of the other node, so a replica fits there only once it is done."""
+    cluster, counts = case.cluster, []
+
+    def has_spread():
+        counts.append(sum(has_condition(each, "Ready") and "deletionTimestamp" not in each["metadata"]
+                          for each in cluster.hooks.webhooks()))
+        return len(replica_nodes(case)) == 2
+
+    cpu = cluster.get("node", case.holder_node)["status"]["allocatable"]["cpu"]
+    work = application("--lifetime 60", resources={"requests": {"cpu": f"{int(cpu) * 1000 - 1}m"}})
+    case.apply(job(case.template(work, annotations={}, node=case.holder_node, restartPolicy="Never"), backoffLimit=0))
+    case.wait_for_heartbeat()
+    with cluster.hooks.spreading():
+        case.wait("the replicas to spread", has_spread, timeout=180, interval=0.5)
+        case.wait("the Job to complete", lambda: has_condition(case.get("job", "workload"), "Complete"))
+    require(min(counts) >= 2, f"only {min(counts)} replicas were Ready")
+    require(case.history().runs[0].seconds > 59, "the Job was interrupted")
+    return f"the Job completed, and at least 2 replicas were Ready in {len(counts)} looks"
+
+
 def replica_nodes(case):
     """Returns the nodes of the lock webhook's ready replicas."""
     return {each["spec"]["nodeName"] for each in case.cluster.hooks.webhooks()
@@ -138,6 +220,7 @@ def rolling_drain(case):
             each["spec"]["nodeName"] for each in wait_for_witnesses(case, GUARDED, timeout=240)}, timeout=240)
         seconds = time.time() - drained
         case.measure(seconds)
+        case.cluster.hooks.wait_until_ready()
         replicas = {each["metadata"]["uid"] for each in wait_for_witnesses(case, GUARDED)}
         outlast_outage(case, GUARDED)
         require(replicas <= {each["metadata"]["uid"] for each in case.cluster.hooks.webhooks()}, "a replica moved again")

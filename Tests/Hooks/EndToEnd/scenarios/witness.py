@@ -104,6 +104,20 @@ def node_dies_with_a_replica(case):
         return expect_failovers(case, keys, killed)
 
 
+@scenario(alone=True, store="leases", limit=480)
+def node_dies_while_the_witness_terminates(case):
+    keys = start_pairs(case, 4)
+    with case.cluster.hooks.on_first_node():
+        names = {each["metadata"]["name"] for each in wait_for_witnesses(case, keys)}
+        case.cluster.kubectl("delete", "pod", *names, f"--namespace={LOCK}", "--wait=false")
+        # The preStop hook takes five seconds, and a holder moves after two more promises.
+        case.sleep(8)
+        case.cluster.kill_node(case.holder_node)
+        killed = case.note("kill the node")
+    with fault(case, "wait for the standbys", lambda _: None, case.cluster.start_node):
+        return expect_failovers(case, keys, killed)
+
+
 @scenario(alone=True, store="leases", limit=600)
 def replicas_are_replaced(case):
     """By a rollout, and then by force. Afterwards a node's loss costs no more than before."""

@@ -15,6 +15,8 @@ final class MemorySupervisors: SupervisorLink {
     var isWaiting = true
     var isTerminating = false
     var hasPrerequisites = true
+    var firstTerm: UInt64?
+    var isOutdated = false
     var isFull = false
     var startsAtRevocation = false
     var beforePublishing: @Sendable () -> Void = {}
@@ -49,12 +51,25 @@ final class MemorySupervisors: SupervisorLink {
     set { state.update { $0.isFull = newValue } }
   }
 
+  var firstTerm: UInt64? { state.current.firstTerm }
+  var isOutdated: Bool { state.current.isOutdated }
+
+  func markOutdated() { state.update { $0.isOutdated = true } }
+
+  /// Starts the application under the present grant, in a Pod that can keep data.
+  func runAndKeepData() {
+    state.update {
+      $0.firstTerm = $0.firstTerm ?? $0.grant?.term
+      $0.isRunning = true
+    }
+  }
+
   func remember(_ record: LockRecord) {
     if !isFull { state.update { $0.history = .acquired(record) } }
   }
 
-  /// Forgets everything, as the Pod's memory volumes do when its node reboots.
-  func reboot() { state.update { $0 = State() } }
+  /// Forgets everything but the first run, as the Pod's memory volumes do when its node reboots.
+  func reboot() { state.update { $0 = State(firstTerm: $0.firstTerm) } }
 
   func publish(_ grant: LocalGrant) {
     state.current.beforePublishing()

@@ -55,7 +55,7 @@ import Testing
     let text = StatusTables(of: .lock, now: Self.now).text([report])
     for part in [
       "Failover is delayed: demo/web: Pod web-1 and its witness hook-1",
-      "Nodes of both are deleted",
+      "machine has rebooted", "Nodes of both were deleted",
       "node node-1", "node.kubernetes.io/out-of-service", "release --force",
     ] {
       #expect(text.contains(part), "\(part)")

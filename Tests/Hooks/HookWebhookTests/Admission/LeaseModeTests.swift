@@ -39,7 +39,7 @@ import Testing
     #expect(pod.container("app")?["volumeMounts"] == [Pods.grantMount])
     let token = pod["spec"]?["volumes"]?[0]?["projected"]?["sources"]?[0]?["serviceAccountToken"]
     #expect(token == ["audience": "hook.ns.svc", "expirationSeconds": 86_400, "path": "token"])
-    #expect(pod.annotation("traffic.sidecar.istio.io/excludeOutboundPorts") == "9444")
+    #expect(sidecar["securityContext"]?["runAsGroup"] == 1337)
     let again = try await webhook.create(pod)
     #expect(again.outcome == .reinvoked && again.response.patch == nil)
   }
@@ -122,17 +122,6 @@ import Testing
     let pod = Pods.pod(annotations: ["outage-tolerance": .string(text)])
     let message = try await AdmissionFixture().create(pod).response.denial?.message
     #expect(message?.contains("outage-tolerance must be a number of seconds from 0 to") == true)
-  }
-
-  @Test func aMeshIsBypassedForTheServiceAndForWitnesses() async throws {
-    var template = AdmissionFixture.template
-    template.storePorts = [10444]
-    template.storeRoute = StoreRoute(
-      address: .tcp(host: "10.0.0.9", port: 9444), serverName: "hook.ns.svc", trustBundle: "PEM")
-    let containers: JSONValue = [Pods.container("app"), Pods.container("istio-proxy")]
-    let pod = try await AdmissionFixture(template).admit(Pods.pod(spec: ["containers": containers]))
-      .pod
-    #expect(pod.annotation("traffic.sidecar.istio.io/excludeOutboundPorts") == "9444,10444")
   }
 
   @Test func limitsTheLengthAndWarnsAboutShortExpirations() throws {

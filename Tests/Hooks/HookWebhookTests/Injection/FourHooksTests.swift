@@ -24,7 +24,6 @@ import Testing
       func template(port: Int) -> SidecarTemplate {
         var template = SidecarTemplate(image: "hook:1", probePort: port)
         template.secret = "store"
-        template.storePorts = [6379]
         change(&template)
         return template
       }
@@ -141,11 +140,11 @@ import Testing
     #expect(ports.count == 4)
     #expect(pod["metadata"]?["labels"]?.object?.members.count == 9)
     let volumes = (pod["spec"]?["volumes"]?.array ?? []).compactMap { $0["name"]?.string }
-    #expect(volumes.count == 12 && Set(volumes).count == 12)
+    #expect(volumes.count == 14 && Set(volumes).count == 14)
     let excluded = pod.annotation("traffic.sidecar.istio.io/excludeInboundPorts") ?? ""
     let inbound = excluded.split(separator: ",").compactMap { Int($0) }
     #expect(inbound.count == 4 && Set(inbound) == ports)
-    #expect(pod.annotation("traffic.sidecar.istio.io/excludeOutboundPorts") == "6379")
+    #expect(pod.annotation("traffic.sidecar.istio.io/excludeOutboundPorts") == nil)
   }
 
   @Test(arguments: orders)

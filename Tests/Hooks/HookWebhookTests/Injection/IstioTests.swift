@@ -1,3 +1,4 @@
+import Foundation
 import JSON
 import Kubernetes
 import PodInjection
@@ -5,17 +6,13 @@ import Testing
 
 @testable import HookWebhook
 
-/// Probes and store connections must bypass Istio's proxy.
+/// The sidecar's probes and connections must bypass Istio's proxy, and the application's must not.
 @Suite struct IstioTests {
   private static let inbound = "traffic.sidecar.istio.io/excludeInboundPorts"
   private static let outbound = "traffic.sidecar.istio.io/excludeOutboundPorts"
   private static let meshed: JSONValue = [Pods.container("app"), Pods.container("istio-proxy")]
 
-  private var webhookFixture: AdmissionFixture {
-    var template = AdmissionFixture.template
-    template.storePorts = [6379, 6380]
-    return AdmissionFixture(template)
-  }
+  private var webhookFixture: AdmissionFixture { AdmissionFixture() }
 
   @Test(arguments: [
     ["sidecar.istio.io/inject": "true"], ["istio.io/rev": "stable"],
@@ -39,20 +36,16 @@ import Testing
   }
 
   @Test(arguments: [
-    ("", "65531", "6379,6380"), ("80", "80,65531", "80,6379,6380"),
-    ("80, 443", "80,443,65531", "80,443,6379,6380"),
-    ("6380,65531", "6380,65531", "6380,65531,6379"), ("*", "*", "*"),
-    ("65531,6379,6380", "65531,6379,6380", "65531,6379,6380"),
+    ("", "65531"), ("80", "80,65531"), ("80, 443", "80,443,65531"), ("6380,65531", "6380,65531"),
+    ("*", "*"),
   ])
-  func existingExclusionsAreKept(
-    present: String, inbound: String, outbound: String
-  ) async throws {
+  func existingExclusionsAreKept(present: String, inbound: String) async throws {
     let pod = Pods.pod(
       annotations: [Self.inbound: .string(present), Self.outbound: .string(present)],
       spec: ["containers": Self.meshed])
     let admitted = try await webhookFixture.admit(pod).pod
     #expect(admitted.annotation(Self.inbound) == inbound)
-    #expect(admitted.annotation(Self.outbound) == outbound)
+    #expect(admitted.annotation(Self.outbound) == present)
   }
 
   @Test func thePortThatWasChosenIsExcluded() async throws {
@@ -68,27 +61,43 @@ import Testing
       Pods.pod(spec: ["containers": Self.meshed, "hostNetwork": true])
     ).pod
     #expect(pod.annotation(Self.inbound) == nil)
-    #expect(pod.annotation(Self.outbound) == "6379,6380")
   }
 
-  @Test func initContainerAndCNIPluginExemptTheAPIServer() async throws {
-    var template = AdmissionFixture.template
-    template.storePorts = [9444]
-    template.apiServerRange = "10.96.0.1/32"
-    let setup = Pods.container("istio-init", ["args": ["istio-iptables", "-x", "", "-d", "15020"]])
-    let containers: JSONValue = [Pods.container("app"), Pods.container("istio-proxy")]
-    let fixture = AdmissionFixture(template)
-    let pod = try await fixture.admit(
-      Pods.pod(spec: ["initContainers": [setup], "containers": containers])
-    ).pod
+  /// The Pods are as Istio 1.23 returned them.
+  @Test(arguments: ["classic-cni", "classic-init", "native-cni", "native-init"])
+  func onlyTheSidecarLeavesTheMesh(name: String) async throws {
+    let path = try #require(
+      Bundle.module.path(forResource: "Fixtures/istio-\(name)", ofType: "json"))
+    var meshed = try JSONValue(parsing: String(contentsOfFile: path, encoding: .utf8))
+    for (name, value) in Pods.pod()["metadata"]?["annotations"]?.object?.members ?? [] {
+      meshed["metadata"]?["annotations"]?[name] = value
+    }
+    let fixture = webhookFixture
+    let admitted = try await fixture.admit(meshed)
+    let pod = admitted.pod
+    #expect(admitted.sidecar["securityContext"]?["runAsGroup"] == 1337)
+    #expect(admitted.sidecar.argument("--unguarded-containers") == "true")
+    #expect(pod.container("app")?["securityContext"] == nil)
+    for annotation in [Self.outbound, "traffic.sidecar.istio.io/excludeOutboundIPRanges"] {
+      #expect(pod.annotation(annotation) == nil)
+    }
+    #expect(pod.annotation(Self.inbound)?.hasSuffix("65531") == true)
+    let arguments = meshed.container("istio-init")?["args"]?.words
     #expect(
       pod.container("istio-init")?["args"]?.words
-        == ["istio-iptables", "-x", "10.96.0.1/32", "-d", "15020,65531", "-o", "9444"])
-    #expect(pod.annotation("traffic.sidecar.istio.io/excludeOutboundIPRanges") == "10.96.0.1/32")
+        == arguments?.map { $0 == "15090,15021,15020" ? "\($0),65531" : $0 })
     #expect(try await fixture.create(pod).response.patch == nil)
   }
 
-  /// Istio is injected between the two calls. Only the port exclusions are added.
+  /// On OpenShift, the proxy gets IDs of its namespace.
+  @Test func theSidecarTakesTheGroupThatTheProxyHas() async throws {
+    let proxy = Pods.container("istio-proxy", ["securityContext": ["runAsGroup": 1_000_659_999]])
+    let pod = Pods.pod(spec: ["containers": [Pods.container("app"), proxy]])
+    let sidecar = try await webhookFixture.admit(pod).sidecar
+    #expect(sidecar["securityContext"]?["runAsGroup"] == 1_000_659_999)
+  }
+
+  /// Istio is injected between the two calls.
   @Test func proxyInjectedLaterGetsTheExclusions() async throws {
     let webhookFixture = webhookFixture
     let app = Pods.container("app", ["ports": [["containerPort": 65531]]])
@@ -99,7 +108,12 @@ import Testing
     #expect(second.verdict.outcome == .reinvoked)
     var expected = pod
     expected["metadata"]?["annotations"]?[Self.inbound] = "65530"
-    expected["metadata"]?["annotations"]?[Self.outbound] = "6379,6380"
+    expected.editContainer("exactly-one-pod-sidecar") { sidecar in
+      sidecar["securityContext"]?["runAsGroup"] = 1337
+      sidecar["args"] = .words((sidecar["args"]?.words ?? []) + ["--unguarded-containers", "true"])
+      let command = ["/pod-supervisor", "terminating", Pods.grantDirectory]
+      sidecar["lifecycle"]?["preStop"] = ["exec": ["command": .words(command)]]
+    }
     let bypassed = "exactly-one-pod-hook.kaidotio.github.io/bypassed-proxies"
     expected["metadata"]?["annotations"]?[bypassed] = "istio-proxy"
     #expect(second.pod == expected)

@@ -70,7 +70,7 @@ import Testing
       Pods.app(
         ["startupProbe": Self.http], annotations: ["policy": "wait", "standby": .string(standby)]))
     #expect(admitted.verdict.outcome == .waiting && admitted.sidecar["startupProbe"] == nil)
-    let options = ["--probe", "http:80", "--after-wait", "restart"]
+    let options = ["--probe", "http:80", "--after-wait", "restart", "--after-fence", "wait"]
     #expect(admitted.pod.command() == Pods.wrapper(options) + ["/app"])
   }
 

@@ -66,14 +66,25 @@ import Testing
     #expect(warnings.map { $0.contains("setcap") } == (warns ? [true] : []))
   }
 
-  @Test(arguments: ["Always", "OnFailure", "Never"], ["containers", "initContainers"])
-  func unguardedContainerThatOutlivesAJobWarns(restartPolicy: String, list: String) async throws {
-    var pod = Pods.app(
-      annotations: ["unguarded-containers": "log"], spec: ["restartPolicy": .string(restartPolicy)])
-    pod.insertContainer(Pods.container("log"), in: list)
-    let warnings = try await AdmissionFixture().admit(pod).verdict.response.warnings
-    let warns = restartPolicy != "Always" && list == "containers"
-    #expect(warnings.map { $0.contains("unguarded container log") } == (warns ? [true] : []))
+  @Test(arguments: ["containers", "initContainers"], [true, false])
+  func theSidecarLooksForTheEndOnlyBesideAnUnguardedContainer(list: String, isGuarded: Bool)
+    async throws
+  {
+    var pod = Pods.app(annotations: ["unguarded-containers": isGuarded ? nil : "log"])
+    pod.insertContainer(
+      Pods.container("log", list == "containers" ? [:] : ["restartPolicy": "Always"]), in: list)
+    let admitted = try await AdmissionFixture().admit(pod)
+    #expect(admitted.verdict.response.warnings == [])
+    #expect(admitted.sidecar.argument("--unguarded-containers") == (isGuarded ? nil : "true"))
+    #expect((admitted.sidecar["lifecycle"]?["preStop"] == nil) == isGuarded)
+  }
+
+  @Test(arguments: ["Always", "OnFailure", "Never"])
+  func onlyAContainerThatRestartsWaitsAfterAFence(restartPolicy: String) async throws {
+    let probe: JSONValue = ["exec": ["command": ["true"]]]
+    let pod = Pods.app(["startupProbe": probe], spec: ["restartPolicy": .string(restartPolicy)])
+    let command = try await AdmissionFixture().admit(pod).pod.command()
+    #expect(command?.contains("--after-fence") == (restartPolicy != "Never"))
   }
 
   // MARK: - Standby

@@ -150,7 +150,10 @@ import Testing
   @Test func readinessProbeOnASiblingsAnsweredPortNeedsARestart() async throws {
     let pod = Self.podWithSibling(["readinessProbe": Self.http], web: ["livenessProbe": Self.http])
     let admitted = try await AdmissionFixture().admit(pod).pod
-    #expect(admitted.command() == Pods.wrapper(["--after-wait", "restart"]) + ["/app"])
+    #expect(
+      admitted.command() == Pods.wrapper(["--after-wait", "restart", "--after-fence", "wait"]) + [
+        "/app"
+      ])
     #expect(admitted.command(of: "web")?.contains("--after-wait") == false)
   }
 

@@ -118,6 +118,17 @@ import Testing
       "requests": ["cpu": "10m", "memory": "32Mi"], "limits": ["memory": "32Mi"],
     ]
     expected.insertContainer(sidecar, in: "initContainers", first: true)
+    // The init container prepares something.
+    let runs: JSONValue = "exactly-one-pod-sidecar-runs"
+    for name in ["exactly-one-pod-sidecar", "migrate", "mesh", "web"] {
+      expected.editContainer(name) { container in
+        let mount: JSONValue = ["name": runs, "mountPath": .string(Pods.grantDirectory + ".runs")]
+        container["volumeMounts"] = .array((container["volumeMounts"]?.array ?? []) + [mount])
+      }
+    }
+    let volume: JSONValue = ["name": runs, "emptyDir": ["sizeLimit": "1Mi", "medium": "Memory"]]
+    let volumes = expected["spec"]?["volumes"]?.array ?? []
+    expected["spec"]?["volumes"] = .array(volumes + [volume])
     #expect(after.pod.differences(from: expected) == [])
     #expect(after.verdict.pod == "singleton-web-56bd5d6bd6-…")
   }

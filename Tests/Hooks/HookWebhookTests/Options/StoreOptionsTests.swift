@@ -100,6 +100,6 @@ import Testing
 
   @Test func memberPortsAreDeduplicated() throws {
     let read = try LockWebhookCommand.read(["--redis-addresses", "a:7,b:6,c:7,d"])
-    #expect(read.template.storePorts == [6, 7, 6379])
+    #expect(read.store.sidecarAccess.ports.sorted() == [6, 7, 6379])
   }
 }

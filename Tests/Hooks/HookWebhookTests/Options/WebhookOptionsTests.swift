@@ -89,7 +89,7 @@ import Testing
     #expect(template.memoryRequest == "32Mi" && template.memoryLimit == "32Mi")
     #expect(
       template.storeArguments == ["--lock-mode", "redlock", "--redis-addresses", "127.0.0.1:6379"])
-    #expect(template.storePorts == [6379])
+    #expect(read.store.sidecarAccess.ports.sorted() == [6379])
     #expect(read.webhook.variant == nil)
   }
 

@@ -25,18 +25,21 @@ import Testing
   }
 
   /// A higher number means a newer Pod.
-  private static func replica(_ number: Int, on node: String?, isReady: Bool = true) -> PodReplica {
+  private static func replica(
+    _ number: Int, on node: String?, isReady: Bool = true, spec: JSONValue = [:],
+    movedAt: Int? = nil
+  ) -> PodReplica {
     PodReplica(
       reference: ObjectReference(namespace: "hook", name: "hook-\(number)", uid: "\(number)"),
       node: node,
-      isReady: isReady, createdAt: String(100_000 + number), fit: NodeFit(spec: [:]))
+      isReady: isReady, createdAt: 100_000 + number, fit: NodeFit(spec: spec), movedAt: movedAt)
   }
 
   private static func byName(_ nodes: [KubernetesNode]) -> [String: KubernetesNode] {
     Dictionary(uniqueKeysWithValues: nodes.map { ($0.name, $0) })
   }
 
-  private func evicted(
+  private func mover(
     by name: String = "hook-1", _ replicas: [PodReplica], _ nodes: KubernetesNode...
   ) -> String? {
     var spread = ReplicaSpread(replica: name)
@@ -45,19 +48,19 @@ import Testing
 
   private let together = [replica(2, on: "a"), replica(1, on: "a")]
 
-  @Test func onlyTheOldestReplicaMovesTheNewestOffASharedNode() throws {
-    #expect(try evicted(together, Self.node("a"), Self.node("b")) == "hook-2")
-    #expect(try evicted(by: "hook-2", together, Self.node("a"), Self.node("b")) == nil)
+  @Test func onlyTheOldestReplicaBeginsAMove() throws {
+    #expect(try mover(together, Self.node("a"), Self.node("b")) == "hook-1")
+    #expect(try mover(by: "hook-2", together, Self.node("a"), Self.node("b")) == nil)
   }
 
   @Test func nothingMovesOnOneNode() throws {
-    #expect(try evicted(together, Self.node("a")) == nil)
+    #expect(try mover(together, Self.node("a")) == nil)
   }
 
   @Test func nothingMovesWithoutASecondReadyReplica() throws {
     let starting = Self.replica(2, on: "a", isReady: false)
     for replicas in [[together[1]], [together[1], starting]] {
-      #expect(try evicted(replicas, Self.node("a"), Self.node("b")) == nil)
+      #expect(try mover(replicas, Self.node("a"), Self.node("b")) == nil)
     }
   }
 
@@ -65,11 +68,11 @@ import Testing
     cordon, KubernetesNode.unreachableTaint, "node-role.kubernetes.io/control-plane",
   ])
   func nothingMovesToATaintedNode(taint: String) throws {
-    #expect(try evicted(together, Self.node("a"), Self.node("b", taint: taint)) == nil)
+    #expect(try mover(together, Self.node("a"), Self.node("b", taint: taint)) == nil)
   }
 
   @Test func nothingMovesToAnotherPlatform() throws {
-    #expect(try evicted(together, Self.node("a"), Self.node("b", system: "windows")) == nil)
+    #expect(try mover(together, Self.node("a"), Self.node("b", system: "windows")) == nil)
   }
 
   @Test(arguments: [
@@ -78,32 +81,58 @@ import Testing
   func replicasOnTwoNodesMoveOnlyIfTheyShareAZoneAndThereIsAnother(
     second: String, third: String?, moves: Bool
   ) throws {
-    let pod = try evicted(
+    let pod = try mover(
       [Self.replica(1, on: "a"), Self.replica(2, on: "b")], Self.node("a", zone: "east"),
       Self.node("b", zone: second), Self.node("c", zone: third))
-    #expect(pod == (moves ? "hook-2" : nil))
+    #expect(pod == (moves ? "hook-1" : nil))
   }
 
-  /// The bits of `history` say whether the scheduler uses the other node after each eviction.
-  @Test func eachUncordonCausesAtMostOneEvictionAndNoneIsMissed() throws {
+  static let specs: [(JSONValue, Bool)] = [
+    (["priority": 1000, "preemptionPolicy": "Never"], true), (["priority": 0], true),
+    (["priority": 1000, "preemptionPolicy": "PreemptLowerPriority"], false),
+    (["hostNetwork": true], false),
+  ]
+
+  @Test(arguments: specs)
+  func nothingMovesThatWouldPreemptOrCannotSurge(spec: JSONValue, moves: Bool) throws {
+    let replicas = [1, 2].map { Self.replica($0, on: "a", spec: spec) }
+    #expect(try mover(replicas, Self.node("a"), Self.node("b")) == (moves ? "hook-1" : nil))
+  }
+
+  /// The replicas come from an earlier move, and started before or during the drain.
+  @Test(arguments: [true, false])
+  func eachUncordonCausesOneMoveEvenIfTheSchedulerIgnoresIt(startedBefore: Bool) throws {
     let open = try Self.byName([Self.node("a"), Self.node("b")])
     let cordoned = try Self.byName([Self.node("a"), Self.node("b", taint: Self.cordon)])
-    for history in 0..<256 {
-      var spread = ReplicaSpread(replica: "hook-0")
-      let oldest = Self.replica(0, on: "a")
-      for round in 1...8 {
-        var newest = Self.replica(2 * round, on: "a")
-        #expect(spread.decide([oldest, newest], nodes: cordoned) == nil)
-        #expect(spread.decide([oldest, newest], nodes: open)?.reference == newest.reference)
-        spread.didEvict()
-        let fits = history >> (round - 1) & 1 == 1
-        newest = Self.replica(2 * round + 1, on: fits ? "b" : "a")
-        let pending = Self.replica(2 * round + 1, on: nil, isReady: false)
-        for replicas in [[oldest], [oldest, pending], [oldest, newest], [oldest, newest]] {
-          #expect(spread.decide(replicas, nodes: open) == nil)
-        }
-        #expect(spread.sharesNode == !fits)
-      }
+    let replicas = [0, 1].map { Self.replica($0, on: "a", movedAt: 100_000) }
+    var spread = ReplicaSpread(replica: "hook-0")
+    if startedBefore { #expect(spread.decide(replicas, nodes: open) == nil) }
+    for _ in 0..<3 {
+      #expect(spread.decide(replicas, nodes: cordoned) == nil)
+      #expect(spread.decide(replicas, nodes: open) != nil)
+      spread.didRestart()
+      #expect(spread.decide(replicas, nodes: open) == nil)
+      #expect(spread.sharesNode)
     }
+  }
+
+  /// The taints of the replica's node and of the other, whether the second replica has a node, and the result.
+  @Test(arguments: [
+    (cordon, "control-plane", false, true), (cordon, cordon, false, true),
+    (cordon, nil, false, false),
+    (cordon, "control-plane", true, false),
+    (KubernetesNode.unreachableTaint, "control-plane", false, false),
+  ])
+  func aReplicaGivesWayOnlyToADrainThatLeavesNoNode(
+    own: String, other: String?, isScheduled: Bool, blocksDrain: Bool
+  ) throws {
+    var spread = ReplicaSpread(replica: "hook-1")
+    let replicas = [
+      Self.replica(1, on: "a"), Self.replica(2, on: isScheduled ? "a" : nil, isReady: isScheduled),
+    ]
+    _ = spread.decide(
+      replicas,
+      nodes: Self.byName([try Self.node("a", taint: own), try Self.node("b", taint: other)]))
+    #expect(spread.blocksDrain == blocksDrain)
   }
 }

@@ -185,6 +185,8 @@ extension KeyAction {
     case .setHolderLabel(let pod, let isHolder): (isHolder ? "+" : "-") + pod.name
     case .setCondition(let pod, let condition): "\(pod.name) is \(condition?.rawValue ?? "normal")"
     case .evict(let pod, let isForced): (isForced ? "force out " : "evict ") + pod.name
+    case .delete(let pod): "delete \(pod.name)"
+    case .fail(let pod): "fail \(pod.name)"
     case .orphan(let pod): "orphan \(pod.name)"
     case .scaleDown(let revision): "lower \(revision.reference.name)"
     case .wake(let controller): "wake \(controller.name)"

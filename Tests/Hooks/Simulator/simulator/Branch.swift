@@ -11,12 +11,14 @@ enum Branch: String, CaseIterable {
   case reaped = "released the lock or permit of a stopped Pod"
   case claimCollected = "released a claim without a Pod"
   case evicted = "evicted a Pod from an unreachable node"
+  case outdated = "Pod is outdated, because another may have had the lock since it ran"
+  case replaced = "deleted an outdated Pod"
   case controllerWoken = "the controller is woken"
   case jobResumed = "a Job is resumed"
   case renewedDirectly = "a Lease is renewed directly"
   case witnessBound = "witness bound"
   case freedByWitness = "freed the lock of a silent holder"
-  case freedWithoutNodes = "freed a lock whose Nodes were deleted"
+  case freedAfterBoot = "freed a lock whose machines have rebooted or are gone"
   case witnessRetired = "waiting for the holders to bind other witnesses"
   case handedBack = "handed locks back"
   case releasedDirectly = "a Lease is released directly"
@@ -24,9 +26,9 @@ enum Branch: String, CaseIterable {
 
   func isPossible(in kind: Scenario.Kind) -> Bool {
     switch self {
-    case .lockResumed, .lockLost, .evicted: kind.hook == .lock
+    case .lockResumed, .lockLost, .evicted, .outdated, .replaced: kind.hook == .lock
     case .permitReclaimed, .permitLost: kind.hook == .semaphore
-    case .renewedDirectly, .witnessBound, .freedByWitness, .freedWithoutNodes, .witnessRetired,
+    case .renewedDirectly, .witnessBound, .freedByWitness, .freedAfterBoot, .witnessRetired,
       .handedBack:
       kind == .init(hook: .lock, store: .leases)
     case .releasedDirectly: kind.store == .leases

@@ -39,6 +39,10 @@ final class Invariants: @unchecked Sendable {
     world.network.injector?.didHappen(.applicationStart, at: nil)
     guard scenario.kind.hook == .lock else { return checkPermits() }
     checkLock()
+    if pod.hasData, let other = lastHolder?.pod, other !== pod {
+      world.fail("\(pod.name) starts on data from before the run of \(other.name)")
+    }
+    pod.hasData = scenario.scratch != .none
     defer { lastHolder = (pod, grant) }
     guard let (previous, earlier) = lastHolder, let old = earlier.fencingToken else { return }
     let isSameTerm = previous === pod && earlier.term == grant.term
@@ -93,6 +97,8 @@ final class Invariants: @unchecked Sendable {
       world.fail("\(pod.name) gives way while its application runs")
     } else if branch == .gaveWay, !wasUnable {
       world.fail("\(pod.name) gives way, although it only starts slowly on a healthy node")
+    } else if branch == .outdated, !pod.hasData {
+      world.fail("\(pod.name) is outdated, although it has kept nothing")
     } else if branch == .stoppedWhenOverdue, !pod.isOverdue {
       world.fail("\(pod.name) stops, although it is not past its deletion deadline")
     }

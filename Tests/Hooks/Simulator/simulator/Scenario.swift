@@ -10,6 +10,11 @@ struct Scenario: CustomStringConvertible {
     case leases, redis, etcd
   }
 
+  /// The `emptyDir` into which the application restores its data at its first start.
+  enum Scratch: String {
+    case none, memory, disk
+  }
+
   /// Consecutive seeds take turns with the hooks and stores.
   struct Kind: Hashable, CustomStringConvertible {
     /// etcd stores only locks.
@@ -47,6 +52,7 @@ struct Scenario: CustomStringConvertible {
   /// Whether the controller backs off as in Kubernetes. Retries at once cause more races.
   let backsOff = Bool.random()
   let redisServers = oneOf(1, 3, 3, 3, 5)
+  private(set) var scratch = Scratch.none
 
   init(_ kind: Kind) {
     self.kind = kind
@@ -59,6 +65,7 @@ struct Scenario: CustomStringConvertible {
     lifetime = .seconds(isLock ? expiration : oneOf(20, 20, 40, 120))
     let hasWitnesses = kind == Kind(hook: .lock, store: .leases)
     tolerance = hasWitnesses ? lifetime * oneOf(0, 2, 3, 4, 6) : .zero
+    if isLock { scratch = oneOf(.none, .none, .memory, .disk) }
   }
 
   /// The annotation. For a semaphore, it is the TTL of the lock that guards its queue in Redis.
@@ -71,5 +78,6 @@ struct Scenario: CustomStringConvertible {
       + " claims \(claimTTL.components.seconds) s, policy \(policy)"
       + (tolerance > .zero ? ", tolerance \(tolerance.components.seconds) s" : "")
       + (backsOff ? ", backoff" : "") + (restartsAfterWait ? ", startup probe" : "")
+      + (scratch == .none ? "" : ", data in \(scratch)")
   }
 }

@@ -9,10 +9,15 @@ metadata:
     app.kubernetes.io/part-of: hippocampus
 rules:
   # The controller watches Pods that have the sidecar. A policy limits `patch` to its own labels and
-  # scheduling gate, and to removing a terminating Pod from its ReplicaSet.
+  # scheduling gate, to removing a terminating Pod from its ReplicaSet, and to failing an outdated Pod of a Job.
   - apiGroups: [""]
     resources: [pods]
     verbs: [get, list, watch, patch]
+  # A policy limits this to the guarded Pods of ReplicaSets, StatefulSets and DaemonSets, with their full grace
+  # period.
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [delete]
   - apiGroups: [""]
     resources: [nodes]
     verbs: [get, list, watch]
@@ -55,6 +60,7 @@ rules:
   - apiGroups: [""]
     resources: [events]
     verbs: [list]
+  # A policy limits these to the webhook's own Events.
   - apiGroups: [events.k8s.io]
     resources: [events]
     verbs: [create, patch]

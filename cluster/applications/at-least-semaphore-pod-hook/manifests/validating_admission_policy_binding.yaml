@@ -14,6 +14,18 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
+  name: at-least-semaphore-pod-hook-eviction
+  labels:
+    app.kubernetes.io/name: at-least-semaphore-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  policyName: at-least-semaphore-pod-hook-eviction
+  validationActions: [Deny]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
   name: at-least-semaphore-pod-hook-marks
   labels:
     app.kubernetes.io/name: at-least-semaphore-pod-hook
@@ -21,6 +33,18 @@ metadata:
     app.kubernetes.io/part-of: hippocampus
 spec:
   policyName: at-least-semaphore-pod-hook-marks
+  validationActions: [Deny]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: at-least-semaphore-pod-hook-events
+  labels:
+    app.kubernetes.io/name: at-least-semaphore-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  policyName: at-least-semaphore-pod-hook-events
   validationActions: [Deny]
 ---
 apiVersion: admissionregistration.k8s.io/v1

@@ -28,7 +28,7 @@ spec:
       message: exactly-one-pod-hook may write only the ConfigMaps exactly-one-pod-hook-images.NAMESPACE, without finalizers
       reason: Forbidden
 ---
-# RBAC cannot limit a right to some Pods. Without these two policies, the webhook's service account
+# RBAC cannot limit a right to some Pods. Without this policy, the webhook's service account
 # could delete any Pod, or change its status.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -56,23 +56,40 @@ spec:
     # In any namespace, so that the policy still applies if an overlay moves the webhook.
     - name: by-the-webhook
       expression: request.userInfo.username.matches('^system:serviceaccount:[^:]+:exactly-one-pod-hook$')
+  variables:
+    - name: isGuarded
+      expression: oldObject.metadata.?labels[?'exactly-one-pod-hook.kaidotio.github.io/managed'].hasValue()
+    - name: hasFullGracePeriod
+      expression: >-
+        !has(request.options.gracePeriodSeconds) ||
+        request.options.gracePeriodSeconds == oldObject.spec.terminationGracePeriodSeconds
+    # The Pod stops as in a rolling update, and its workload replaces it.
+    - name: isReplacement
+      expression: >-
+        request.operation == 'DELETE' && variables.isGuarded && variables.hasFullGracePeriod &&
+        dyn(oldObject.metadata).?ownerReferences.orValue([]).exists(owner, has(owner.controller) && owner.controller &&
+        owner.apiVersion == 'apps/v1' && owner.kind in ['ReplicaSet', 'StatefulSet', 'DaemonSet'])
   validations:
+    - expression: request.options.?propagationPolicy.orValue('Background') == 'Background' && !request.options.?orphanDependents.orValue(false)
+      message: exactly-one-pod-hook may not delete with an option that adds a finalizer
+      reason: Forbidden
     - expression: >-
-        oldObject.metadata.?labels[?'exactly-one-pod-hook.kaidotio.github.io/managed'].hasValue() &&
+        variables.isReplacement || variables.isGuarded &&
         oldObject.metadata.?labels[?'exactly-one-pod-hook.kaidotio.github.io/condition'].orValue('') == 'unreachable' &&
         oldObject.spec.?nodeName.orValue('') != '' &&
         dyn(oldObject.metadata).?ownerReferences.orValue([]).exists(owner, has(owner.controller) && owner.controller)
-      message: exactly-one-pod-hook may evict only guarded Pods that have a controller and are labelled as unreachable
+      message: >-
+        exactly-one-pod-hook may evict only guarded Pods that have a controller and are labelled as unreachable, and may
+        otherwise delete only those of ReplicaSets, StatefulSets and DaemonSets, with their full grace period
       reason: Forbidden
     # The next policy lets the webhook set this condition only if the node is unreachable.
     - expression: >-
-        request.operation != 'DELETE' || oldObject.status.?conditions.orValue([]).exists(each,
+        request.operation != 'DELETE' || variables.isReplacement || oldObject.status.?conditions.orValue([]).exists(each,
         each.type == 'DisruptionTarget' && each.status == 'True' && each.?reason.orValue('') == 'NodeUnreachable')
       message: exactly-one-pod-hook may delete only Pods that it has given the condition DisruptionTarget
       reason: Forbidden
     - expression: >-
-        !has(request.options.gracePeriodSeconds) ||
-        request.options.gracePeriodSeconds == oldObject.spec.terminationGracePeriodSeconds ||
+        variables.hasFullGracePeriod ||
         oldObject.metadata.?annotations[?'exactly-one-pod-hook.kaidotio.github.io/force-delete'].orValue('') == 'true' ||
         (dyn(oldObject.metadata).?ownerReferences.orValue([]).exists(owner,
         has(owner.controller) && owner.controller && owner.kind == 'ReplicaSet') &&
@@ -281,6 +298,42 @@ spec:
         or replace the Pod
       reason: Forbidden
 ---
+# RBAC cannot limit a right to the objects that an account has created. Without this policy, the webhook's service
+# account could change any Event, or report in the name of a kubelet.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: exactly-one-pod-hook-events
+  labels:
+    app.kubernetes.io/name: exactly-one-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    # Most components use the core API for Events, which the webhook cannot write.
+    matchPolicy: Exact
+    resourceRules:
+      - apiGroups: [events.k8s.io]
+        apiVersions: ["*"]
+        operations: [CREATE, UPDATE]
+        resources: [events]
+        scope: "*"
+  matchConditions:
+    # In any namespace, so that the policy still applies if an overlay moves the webhook.
+    - name: by-the-webhook
+      expression: request.userInfo.username.matches('^system:serviceaccount:[^:]+:exactly-one-pod-hook$')
+  validations:
+    - expression: >-
+        [dyn(object), dyn(oldObject)].all(event, event == null ||
+        event.?reportingController.orValue('') == 'exactly-one-pod-hook.kaidotio.github.io/webhook' &&
+        event.?deprecatedSource.?component.orValue('') == '' && event.?deprecatedSource.?host.orValue('') == '')
+      message: exactly-one-pod-hook may write only Events that exactly-one-pod-hook.kaidotio.github.io/webhook reports
+      reason: Forbidden
+    - expression: "!has(dyn(object).metadata.finalizers) && !has(dyn(object).metadata.ownerReferences)"
+      message: exactly-one-pod-hook may give an Event no finalizer and no owner
+      reason: Forbidden
+---
 # A safety net: rejects a guarded Pod that has no sidecar, for example because another webhook
 # removed it or this webhook's configuration is missing, or that has a container without its
 # supervisor. Also rejects a new image for a container whose command the webhook took from the old
@@ -432,23 +485,28 @@ spec:
       expression: "[dyn(object).spec, dyn(oldObject).spec]"
     - name: gates
       expression: variables.specs.map(spec, spec.?schedulingGates.orValue([]).map(gate, gate.name))
-    # The Pod loses the webhook's own scheduling gate, and nothing else in its spec changes.
     - name: removesGate
       expression: >-
         'exactly-one-pod-hook.kaidotio.github.io/queue' in variables.gates[1] &&
-        variables.gates[0] == variables.gates[1].filter(name, name != 'exactly-one-pod-hook.kaidotio.github.io/queue') &&
-        variables.specs.all(fields, fields.all(name, name == 'schedulingGates' ||
-        (name in variables.specs[0] && name in variables.specs[1] &&
-        variables.specs[0][name] == variables.specs[1][name])))
+        variables.gates[0] == variables.gates[1].filter(name, name != 'exactly-one-pod-hook.kaidotio.github.io/queue')
+    # Only the kubelet can report that the sidecar has found its Pod outdated.
+    - name: isOutdatedOfJob
+      expression: >-
+        variables.oldMetadata.?ownerReferences.orValue([]).exists(owner, owner.kind == 'Job') &&
+        dyn(oldObject).status.?initContainerStatuses.orValue([]).exists(each, each.name == 'exactly-one-pod-sidecar' &&
+        43 in [each.?state.?terminated.?exitCode.orValue(0), each.?lastState.?terminated.?exitCode.orValue(0)])
   validations:
     - expression: "'exactly-one-pod-hook.kaidotio.github.io/managed' in variables.oldLabels"
       message: exactly-one-pod-hook may change only Pods that have its sidecar
       reason: Forbidden
     - expression: >-
-        (object.spec == oldObject.spec || variables.removesGate) &&
+        (object.spec == oldObject.spec || variables.specs.all(fields, fields.all(name,
+        (name == 'schedulingGates' && variables.removesGate) || (name == 'activeDeadlineSeconds' && variables.isOutdatedOfJob) ||
+        (name in variables.specs[0] && name in variables.specs[1] &&
+        variables.specs[0][name] == variables.specs[1][name])))) &&
         [variables.metadata, variables.oldMetadata].all(fields, fields.all(name,
         name in ['annotations', 'labels', 'managedFields'] || (name == 'ownerReferences' && variables.leavesReplicaSet) ||
-        (name == 'generation' && variables.removesGate) ||
+        (name == 'generation' && object.spec != oldObject.spec) ||
         (name in variables.metadata && name in variables.oldMetadata &&
         variables.metadata[name] == variables.oldMetadata[name]))) &&
         [variables.labels, variables.oldLabels].all(labels, labels.all(name,
@@ -458,7 +516,7 @@ spec:
         variables.annotations.all(fields, fields.all(name, name in ['exactly-one-pod-hook.kaidotio.github.io/idle-since', 'hippocampus.kaidotio.github.io/requeued-at'] ||
         (name in variables.annotations[0] && name in variables.annotations[1] &&
         variables.annotations[0][name] == variables.annotations[1][name])))
-      message: exactly-one-pod-hook may change only the labels holder and condition of exactly-one-pod-hook.kaidotio.github.io, note the queue's times, and remove its own scheduling gate
+      message: exactly-one-pod-hook may change only the labels holder and condition of exactly-one-pod-hook.kaidotio.github.io, note the queue's times, remove its own scheduling gate, and fail an outdated Pod of a Job
       reason: Forbidden
 ---
 # The webhook makes an update that removes or changes a Deployment's key stop the holders first. The API server

@@ -45,7 +45,7 @@ spec:
       hostNetwork: true
       dnsPolicy: ClusterFirstWithHostNet
       {{- end }}
-      priorityClassName: {{ .Values.priorityClassName | default .name | quote }}
+      priorityClassName: {{ .Values.priorityClassName | default (print .name "-high") | quote }}
       {{- range $field := list "nodeSelector" "affinity" "tolerations" }}
       {{- with index $.Values $field }}
       {{ $field }}: {{- toYaml . | nindent 8 }}
@@ -241,12 +241,14 @@ spec:
 apiVersion: scheduling.k8s.io/v1
 kind: PriorityClass
 metadata:
-  name: {{ .name }}
+  name: {{ .name }}-high
   labels: {{- include "hippocampus.labels" . | nindent 4 }}
 value: 1000000000
+# The replicas go first, and are evicted last. But they move and are updated without ending another Pod.
+preemptionPolicy: Never
 description: Guarded Pods cannot start without this webhook.
 ---
-# Any Pod can name any PriorityClass. With this one, it could preempt the Pods of other namespaces.
+# Any Pod can name any PriorityClass. With this one, it would go before the Pods of other namespaces.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -262,8 +264,10 @@ spec:
         resources: [pods]
         scope: "*"
   validations:
-    - expression: object.spec.?priorityClassName.orValue('') != '{{ .name }}' || request.namespace == '{{ .name }}'
-      message: only Pods in the namespace {{ .name }} may use the PriorityClass {{ .name }}
+    # `kubectl apply` leaves the class of an earlier version behind, which has the hook's name.
+    - expression: >-
+        !(object.spec.?priorityClassName.orValue('') in ['{{ .name }}-high', '{{ .name }}']) || request.namespace == '{{ .name }}'
+      message: only Pods in the namespace {{ .name }} may use the PriorityClass {{ .name }}-high
       reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1

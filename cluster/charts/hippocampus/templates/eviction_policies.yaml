@@ -1,8 +1,8 @@
 {{- include "hippocampus.forEachHook" (list . "hippocampus.eviction_policies") }}
 {{- define "hippocampus.eviction_policies" -}}
-{{- if eq .key "exactlyOne" }}
 {{- $domain := print .name ".kaidotio.github.io" }}
-# RBAC cannot limit a right to some Pods. Without these two policies, the webhook's service account
+{{- $evicts := eq .key "exactlyOne" }}
+# RBAC cannot limit a right to some Pods. Without this policy, the webhook's service account
 # could delete any Pod, or change its status.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -18,32 +18,56 @@ spec:
         operations: [DELETE]
         resources: [pods]
         scope: "*"
+      {{- if $evicts }}
       - apiGroups: [""]
         apiVersions: [v1]
         operations: [UPDATE]
         resources: [pods/status]
         scope: "*"
+      {{- end }}
   matchConditions:
     # In any namespace, so that the policy still applies if an overlay moves the webhook.
     - name: by-the-webhook
       expression: request.userInfo.username.matches('^system:serviceaccount:[^:]+:{{ .name }}$')
+  variables:
+    - name: isGuarded
+      expression: oldObject.metadata.?labels[?'{{ $domain }}/managed'].hasValue()
+    - name: hasFullGracePeriod
+      expression: >-
+        !has(request.options.gracePeriodSeconds) ||
+        request.options.gracePeriodSeconds == oldObject.spec.terminationGracePeriodSeconds
+    # The Pod stops as in a rolling update, and its workload replaces it.
+    - name: isReplacement
+      expression: >-
+        request.operation == 'DELETE' && variables.isGuarded && variables.hasFullGracePeriod &&
+        dyn(oldObject.metadata).?ownerReferences.orValue([]).exists(owner, has(owner.controller) && owner.controller &&
+        owner.apiVersion == 'apps/v1' && owner.kind in ['ReplicaSet', 'StatefulSet', 'DaemonSet'])
   validations:
+    - expression: {{ include "hippocampus.addsNoFinalizer" . }}
+      message: {{ .name }} may not delete with an option that adds a finalizer
+      reason: Forbidden
+    {{- if not $evicts }}
+    - expression: variables.isReplacement
+      message: {{ .name }} may delete only guarded Pods of ReplicaSets, StatefulSets and DaemonSets, with their full grace period
+      reason: Forbidden
+    {{- else }}
     - expression: >-
-        oldObject.metadata.?labels[?'{{ $domain }}/managed'].hasValue() &&
+        variables.isReplacement || variables.isGuarded &&
         oldObject.metadata.?labels[?'{{ $domain }}/condition'].orValue('') == 'unreachable' &&
         oldObject.spec.?nodeName.orValue('') != '' &&
         dyn(oldObject.metadata).?ownerReferences.orValue([]).exists(owner, has(owner.controller) && owner.controller)
-      message: {{ .name }} may evict only guarded Pods that have a controller and are labelled as unreachable
+      message: >-
+        {{ .name }} may evict only guarded Pods that have a controller and are labelled as unreachable, and may
+        otherwise delete only those of ReplicaSets, StatefulSets and DaemonSets, with their full grace period
       reason: Forbidden
     # The next policy lets the webhook set this condition only if the node is unreachable.
     - expression: >-
-        request.operation != 'DELETE' || oldObject.status.?conditions.orValue([]).exists(each,
+        request.operation != 'DELETE' || variables.isReplacement || oldObject.status.?conditions.orValue([]).exists(each,
         each.type == 'DisruptionTarget' && each.status == 'True' && each.?reason.orValue('') == 'NodeUnreachable')
       message: {{ .name }} may delete only Pods that it has given the condition DisruptionTarget
       reason: Forbidden
     - expression: >-
-        !has(request.options.gracePeriodSeconds) ||
-        request.options.gracePeriodSeconds == oldObject.spec.terminationGracePeriodSeconds ||
+        variables.hasFullGracePeriod ||
         oldObject.metadata.?annotations[?'{{ $domain }}/force-delete'].orValue('') == 'true' ||
         (dyn(oldObject.metadata).?ownerReferences.orValue([]).exists(owner,
         has(owner.controller) && owner.controller && owner.kind == 'ReplicaSet') &&
@@ -65,6 +89,17 @@ spec:
         oldObject.status.?conditions.orValue([]).filter(each, each.type != 'DisruptionTarget'))
       message: {{ .name }} may change only the condition DisruptionTarget of a Pod's status
       reason: Forbidden
+    {{- end }}
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: {{ .name }}-eviction
+  labels: {{- include "hippocampus.labels" . | nindent 4 }}
+spec:
+  policyName: {{ .name }}-eviction
+  validationActions: [Deny]
+{{- if $evicts }}
 ---
 # This one is evaluated once for each Node, for requests of any user. So it selects only the Pods that are about to
 # be evicted, and only their status, which the roles `edit` and `admin` cannot write.
@@ -98,15 +133,6 @@ spec:
         taint.key == 'node.kubernetes.io/unreachable' && taint.effect == 'NoExecute')
       message: {{ .name }} may evict only Pods on unreachable nodes
       reason: Forbidden
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicyBinding
-metadata:
-  name: {{ .name }}-eviction
-  labels: {{- include "hippocampus.labels" . | nindent 4 }}
-spec:
-  policyName: {{ .name }}-eviction
-  validationActions: [Deny]
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -145,23 +145,28 @@ spec:
       expression: "[dyn(object).spec, dyn(oldObject).spec]"
     - name: gates
       expression: variables.specs.map(spec, spec.?schedulingGates.orValue([]).map(gate, gate.name))
-    # The Pod loses the webhook's own scheduling gate, and nothing else in its spec changes.
     - name: removesGate
       expression: >-
         '{{ .name }}.kaidotio.github.io/queue' in variables.gates[1] &&
-        variables.gates[0] == variables.gates[1].filter(name, name != '{{ .name }}.kaidotio.github.io/queue') &&
-        variables.specs.all(fields, fields.all(name, name == 'schedulingGates' ||
-        (name in variables.specs[0] && name in variables.specs[1] &&
-        variables.specs[0][name] == variables.specs[1][name])))
+        variables.gates[0] == variables.gates[1].filter(name, name != '{{ .name }}.kaidotio.github.io/queue')
+    # Only the kubelet can report that the sidecar has found its Pod outdated.
+    - name: isOutdatedOfJob
+      expression: >-
+        variables.oldMetadata.?ownerReferences.orValue([]).exists(owner, owner.kind == 'Job') &&
+        dyn(oldObject).status.?initContainerStatuses.orValue([]).exists(each, each.name == '{{ .guard }}-sidecar' &&
+        43 in [each.?state.?terminated.?exitCode.orValue(0), each.?lastState.?terminated.?exitCode.orValue(0)])
   validations:
     - expression: "'{{ .name }}.kaidotio.github.io/managed' in variables.oldLabels"
       message: {{ .name }} may change only Pods that have its sidecar
       reason: Forbidden
     - expression: >-
-        (object.spec == oldObject.spec || variables.removesGate) &&
+        (object.spec == oldObject.spec || variables.specs.all(fields, fields.all(name,
+        (name == 'schedulingGates' && variables.removesGate) || (name == 'activeDeadlineSeconds' && variables.isOutdatedOfJob) ||
+        (name in variables.specs[0] && name in variables.specs[1] &&
+        variables.specs[0][name] == variables.specs[1][name])))) &&
         [variables.metadata, variables.oldMetadata].all(fields, fields.all(name,
         name in ['annotations', 'labels', 'managedFields'] || (name == 'ownerReferences' && variables.leavesReplicaSet) ||
-        (name == 'generation' && variables.removesGate) ||
+        (name == 'generation' && object.spec != oldObject.spec) ||
         (name in variables.metadata && name in variables.oldMetadata &&
         variables.metadata[name] == variables.oldMetadata[name]))) &&
         [variables.labels, variables.oldLabels].all(labels, labels.all(name,
@@ -171,7 +176,7 @@ spec:
         variables.annotations.all(fields, fields.all(name, name in {{ include "hippocampus.queueTimes" . }} ||
         (name in variables.annotations[0] && name in variables.annotations[1] &&
         variables.annotations[0][name] == variables.annotations[1][name])))
-      message: {{ .name }} may change only the labels holder and condition of {{ .name }}.kaidotio.github.io, note the queue's times, and remove its own scheduling gate
+      message: {{ .name }} may change only the labels holder and condition of {{ .name }}.kaidotio.github.io, note the queue's times, remove its own scheduling gate, and fail an outdated Pod of a Job
       reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1

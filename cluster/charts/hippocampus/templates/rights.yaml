@@ -17,15 +17,17 @@ metadata:
   labels: {{- include "hippocampus.labels" . | nindent 4 }}
 rules:
   # The controller watches Pods that have the sidecar. A policy limits `patch` to its own labels and
-  # scheduling gate, and to removing a terminating Pod from its ReplicaSet.
+  # scheduling gate, to removing a terminating Pod from its ReplicaSet, and to failing an outdated Pod of a Job.
   - apiGroups: [""]
     resources: [pods]
     verbs: [get, list, watch, patch]
-  {{- if eq .key "exactlyOne" }}
-  # Policies limit these two to guarded Pods on unreachable nodes, and `patch` to the condition DisruptionTarget.
+  # A policy limits this to the guarded Pods of ReplicaSets, StatefulSets and DaemonSets, with their full grace
+  # period{{ if eq .key "exactlyOne" }}, and to guarded Pods on unreachable nodes{{ end }}.
   - apiGroups: [""]
     resources: [pods]
     verbs: [delete]
+  {{- if eq .key "exactlyOne" }}
+  # Policies limit this to the condition DisruptionTarget of guarded Pods on unreachable nodes.
   - apiGroups: [""]
     resources: [pods/status]
     verbs: [patch]
@@ -72,6 +74,7 @@ rules:
   - apiGroups: [""]
     resources: [events]
     verbs: [list]
+  # A policy limits these to the webhook's own Events.
   - apiGroups: [events.k8s.io]
     resources: [events]
     verbs: [create, patch]
@@ -118,10 +121,11 @@ metadata:
   labels: {{- include "hippocampus.labels" . | nindent 4 }}
 rules:
   {{- if and $usesLeases (eq .key "exactlyOne") }}
-  # Spreads the witnesses again after a drain. A policy limits this to the webhook's own Pods.
-  - apiGroups: [""]
-    resources: [pods/eviction]
-    verbs: [create]
+  # Spreads the witnesses again after a drain. A policy limits this to one annotation of the Pod template.
+  - apiGroups: [apps]
+    resources: [deployments]
+    resourceNames: [{{ .name }}]
+    verbs: [patch]
   {{- end }}
   # The commands of images are saved for registry outages. A policy keeps the webhook from writing any
   # other ConfigMap, such as an administrator's limits.

@@ -1,7 +1,7 @@
 {{- include "hippocampus.forEachHook" (list . "hippocampus.spread_policy") }}
 {{- define "hippocampus.spread_policy" -}}
 {{- if and (eq .Values.store.type "kubernetes") (eq .key "exactlyOne") }}
-# Without this policy, the webhook could evict any Pod in its namespace, such as a Redis server.
+# Without this policy, the webhook could give its own Pods another image, or its namespace's Secrets.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -11,18 +11,32 @@ spec:
   failurePolicy: Fail
   matchConstraints:
     resourceRules:
-      - apiGroups: [""]
+      - apiGroups: [apps]
         apiVersions: [v1]
-        operations: [CREATE]
-        resources: [pods/eviction]
+        operations: [UPDATE]
+        resources: [deployments]
         scope: "*"
   matchConditions:
     - name: by-the-webhook
       expression: request.userInfo.username.matches('^system:serviceaccount:[^:]+:{{ .name }}$')
+  variables:
+    - name: objects
+      expression: "[dyn(object), dyn(oldObject)]"
+    - name: templates
+      expression: variables.objects.map(each, each.spec.template)
+    # Pairs of a new and an old map, and for each pair the names of the members that may differ.
+    - name: pairs
+      expression: >-
+        [variables.objects.map(each, each.metadata), variables.objects.map(each, each.spec), variables.templates,
+        variables.templates.map(each, each.metadata), variables.templates.map(each, each.metadata.annotations)]
+    - name: allowed
+      expression: >-
+        [['generation', 'managedFields'], ['template'], ['metadata'], ['annotations'], ['hippocampus.kaidotio.github.io/moved-at']]
   validations:
-    # An Eviction has only the Pod's name. A Deployment adds two words without vowels to its own.
-    - expression: request.name.matches('^{{ .name }}-[^aeiou-]+-[^aeiou-]{5}$')
-      message: {{ .name }} may evict only its own replicas
+    - expression: >-
+        [0, 1, 2, 3, 4].all(index, [variables.pairs[index]].all(pair, pair.all(fields, fields.all(name,
+        name in variables.allowed[index] || (name in pair[0] && name in pair[1] && pair[0][name] == pair[1][name])))))
+      message: {{ .name }} may change only the annotation hippocampus.kaidotio.github.io/moved-at of its Pod template
       reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1

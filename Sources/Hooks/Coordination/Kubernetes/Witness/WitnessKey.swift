@@ -19,8 +19,9 @@ struct WitnessKey: Sendable {
 
   /// Reads the key in `directory`, or creates one.
   ///
+  /// - Parameter bootID: Tickets are valid only in this boot of the machine. The ID outlasts it.
   /// - Throws: If there is none and the directory is not writable.
-  init(directory: String) throws(FatalError) {
+  init(directory: String, bootID: String? = nil) throws(FatalError) {
     let path = Self.path(in: directory)
     var text = (try? SmallFile.text(path)) ?? ""
     // A power failure can leave an empty file.
@@ -33,7 +34,7 @@ struct WitnessKey: Sendable {
       }
     }
     id = Token(text).publicID
-    secret = SymmetricKey(data: Array(text.utf8))
+    secret = SymmetricKey(data: Array((text + (bootID ?? "")).utf8))
     self.directory = directory
   }
 

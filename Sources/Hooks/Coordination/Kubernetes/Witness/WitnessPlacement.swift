@@ -14,11 +14,19 @@ struct WitnessPlacement: Sendable {
     guard let holder else { return true }
     let tolerated = nodes[holder]?.lastingTaints ?? []
     func hasNode(where matches: (KubernetesNode) -> Bool) -> Bool {
-      nodes.values.contains { matches($0) && $0.lastingTaints.isSubset(of: tolerated) }
+      nodes.values.contains {
+        matches($0) && $0.hasBeenReady && $0.lastingTaints.isSubset(of: tolerated)
+      }
     }
     if witness == holder, !isListed || hasNode(where: { $0.name != holder }) { return false }
     guard let zone = nodes[holder]?.zone, nodes[witness]?.zone == zone else { return true }
     return !hasNode { $0.zone != nil && $0.zone != zone }
+  }
+
+  /// Returns a node's boot, if a process there has read the same ID from its kernel.
+  func boot(of name: String?, confirming id: String?) -> KubernetesNode.Boot? {
+    let boot = name.flatMap { nodes[$0]?.boot }
+    return boot?.id == id ? boot : nil
   }
 
   /// Whether an operator has confirmed that the node is off.

@@ -25,6 +25,7 @@ package struct Locks: KeyStore {
       record.waitingCount = 1
       return .refused(record)
     case .taken(let owner): return .refused(KeyRecord(grants: [.init(owner)], waiters: []))
+    case .outdated: return .refused(KeyRecord(grants: [], waiters: []))
     }
   }
 

@@ -4,4 +4,7 @@ package enum LockAcquisition: Sendable {
   case granted(LockGrant)
   /// Another client holds the lock or is ahead in its wait queue.
   case taken(LockOwnership)
+  /// The caller has a ``Holder/firstGrantID``, and the store does not have that as its last holder: another
+  /// client has been granted the lock since then, or the record is gone.
+  case outdated
 }

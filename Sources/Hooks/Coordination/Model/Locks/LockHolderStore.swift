@@ -22,7 +22,8 @@ package protocol LockHolderStore: HolderStore {
   ///   - waiter: Joins the wait queue, or renews its entry for ``Waiter/lifetime``. Acquiring the
   ///     lock removes the entry. With nil, the caller does not queue and ranks behind all waiters.
   ///   - deadline: When the call fails at the latest.
-  /// - Returns: The grant, or who holds the lock or is first in its wait queue.
+  /// - Returns: The grant, or who holds the lock or is first in its wait queue. Each grant, also a claim,
+  ///   makes its Pod the last holder, which ``Holder/firstGrantID`` is compared with in the same step.
   func acquire(
     _ key: NamespacedKey, as holder: Holder, ttl: Duration, waiter: Waiter?, deadline: Duration
   ) async throws(StoreError) -> LockAcquisition

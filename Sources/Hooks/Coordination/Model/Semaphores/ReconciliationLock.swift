@@ -45,10 +45,8 @@ struct ReconciliationLock: Sendable {
     while true {
       do throws(StoreError) {
         let acquisition = try await store.acquire(key, as: holder, ttl: ttl, deadline: deadline)
-        switch acquisition {
-        case .granted(let grant): return grant.token
-        case .taken(let other): owner = other
-        }
+        if case .granted(let grant) = acquisition { return grant.token }
+        if case .taken(let other) = acquisition { owner = other }
       } catch {
         // If the deadline interrupted a retry, report the lock's owner and not the timeout.
         guard let owner, error.kind == .noQuorum, RequestCoalescer.isAtDeadline(deadline, time.now)

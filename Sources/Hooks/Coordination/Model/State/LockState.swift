@@ -11,6 +11,7 @@ package struct LockState: KeyState {
     var witness: WitnessRecord?
     /// True once the Pod is gone or past its deletion deadline. It then gets no promises.
     var isRevoked: Bool?
+    var forecast: FailoverForecast?
 
     /// - Parameter earlier: The same owner before this renewal, which never changes the witness.
     init(token: Token, holder: Holder, renewal: Renewal, earlier: Owner? = nil) {
@@ -19,6 +20,7 @@ package struct LockState: KeyState {
       self.renewal = renewal
       credentialIDs = self.holder.takeCredentialIDs(after: earlier?.credentialIDs, limit: 4)
       witness = earlier?.witness
+      self.holder.firstGrantID = nil
       isRevoked = earlier?.isRevoked
     }
 
@@ -26,6 +28,14 @@ package struct LockState: KeyState {
     var lifetime: Duration { max(renewal.ttl, witness?.tolerance ?? .zero) }
     var expiresAt: Duration { renewal.at.observedAt + lifetime }
     var record: LockRecord { LockRecord(token: token, holder: holder) }
+
+    /// Nil unless there is one for the last renewal.
+    var currentForecast: FailoverForecast? { forecast?.renewalID == renewal.at.id ? forecast : nil }
+
+    /// The time until the lock is expected to be free, for messages.
+    func timeLeft(now: Duration, unixMilliseconds: Int) -> Duration {
+      currentForecast?.timeLeft(at: unixMilliseconds) ?? max(expiresAt - now, .zero)
+    }
 
     /// Changes the witness. That counts as a renewal, because no other process knows what the
     /// previous one has promised.
@@ -40,6 +50,8 @@ package struct LockState: KeyState {
   var owner: Owner?
   /// The last fencing token that was issued.
   private(set) var fencingToken: UInt64 = 0
+  /// See ``Holder/lastHolderID(of:token:)``.
+  private var lastHolderID: String?
   var waitQueue = WaitQueueState()
 
   package init() {}
@@ -57,14 +69,18 @@ package struct LockState: KeyState {
 
   /// Acquires the lock with `token`. A repeated call has the same result.
   mutating func acquire(
-    with token: Token, as holder: Holder, ttl: Duration, waiter: Waiter?, validUntil: Duration,
-    _ context: ChangeContext
+    _ key: NamespacedKey, with token: Token, as holder: Holder, ttl: Duration, waiter: Waiter?,
+    validUntil: Duration, _ context: ChangeContext
   ) -> LockAcquisition {
     let now = context.now
     removeExpired(now: now)
     if owner?.token != token {
+      if let id = holder.firstGrantID, id != lastHolderID { return .outdated }
       let position = waiter.map { waitQueue.join($0, holder, context) }
-      if let owner = ownership(now: now, position: position) { return .taken(owner) }
+      if let owner {
+        let timeLeft = owner.timeLeft(now: now, unixMilliseconds: context.unixMilliseconds)
+        return .taken(LockOwnership(record: owner.record, timeLeft: timeLeft, position: position))
+      }
       if let first = waitQueue.waitingPods(now: now).first, position?.ahead != 0 {
         return .taken(.waiting(first, position: position))
       }
@@ -72,6 +88,7 @@ package struct LockState: KeyState {
       // The version keeps tokens increasing if the state is deleted and created again, or restored.
       fencingToken = max(min(fencingToken, .max - 1) + 1, context.version)
       owner = Owner(token: token, holder: holder, renewal: Renewal(ttl: ttl, context))
+      lastHolderID = holder.lastHolderID(of: key, token: token)
     }
     return .granted(grant(token, validUntil: validUntil))
   }
@@ -111,17 +128,10 @@ package struct LockState: KeyState {
     return true
   }
 
-  func snapshot(now: Duration) -> LockSnapshot {
-    LockSnapshot(
-      owner: ownership(now: now), fencingToken: fencingToken,
-      waiters: waitQueue.waitingPods(now: now))
-  }
-
   /// Returns nil if the lock is free or has expired.
-  func ownership(now: Duration, position: QueuePosition? = nil) -> LockOwnership? {
+  func ownership(now: Duration) -> LockOwnership? {
     guard let owner, owner.expiresAt > now else { return nil }
-    return LockOwnership(
-      record: owner.record, timeLeft: owner.expiresAt - now, position: position)
+    return LockOwnership(record: owner.record, timeLeft: owner.expiresAt - now)
   }
 
   private func grant(_ token: Token, validUntil: Duration) -> LockGrant {

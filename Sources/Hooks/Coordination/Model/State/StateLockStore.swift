@@ -14,9 +14,10 @@ package struct StateLockStore<Storage: StateStorage<LockState>>: StateStore, Loc
     let token = Token.random()
     let validUntil = validUntil(ttl)
     if let waiter { await storage.catchUp(key, for: waiter, deadline: deadline) }
-    // A waiter asks again, so an outdated refusal costs it little. A refused admission is final.
-    return try await storage.update(key, allowsCached: waiter != nil, deadline: deadline) {
-      $0.acquire(with: token, as: holder, ttl: ttl, waiter: waiter, validUntil: validUntil, $1)
+    // A waiter asks again, so a stale refusal costs it little. A refused admission is final, as is `.outdated`.
+    let allowsCached = waiter != nil && holder.firstGrantID == nil
+    return try await storage.update(key, allowsCached: allowsCached, deadline: deadline) {
+      $0.acquire(key, with: token, as: holder, ttl: ttl, waiter: waiter, validUntil: validUntil, $1)
     } undo: { result in
       // A waiter finds and resumes a lock that it was granted, so an undo could race with that.
       guard case .granted = result, waiter == nil else { return nil }
@@ -71,7 +72,7 @@ package struct StateLockStore<Storage: StateStorage<LockState>>: StateStore, Loc
   package func inspectRecent(_ key: NamespacedKey, deadline: Duration) async throws(StoreError)
     -> LockSnapshot
   {
-    try await storage.readRecent(key, deadline: deadline).snapshot(now: time.now)
+    snapshot(of: try await storage.readRecent(key, deadline: deadline))
   }
 
   package func wasHeld(_ key: NamespacedKey, deadline: Duration) -> Bool {
@@ -102,13 +103,15 @@ package struct StateLockStore<Storage: StateStorage<LockState>>: StateStore, Loc
 
   /// An estimate never makes a lock look free, because the webhooks may have seen its renewal later.
   private func snapshot(of state: LockState) -> LockSnapshot {
-    let snapshot = state.snapshot(now: time.now)
-    guard !storage.observesRenewals, snapshot.owner == nil, let owner = state.owner else {
-      return snapshot
+    let now = time.now
+    let owner = state.owner.flatMap { owner -> LockOwnership? in
+      guard now < owner.expiresAt || !storage.observesRenewals else { return nil }
+      let timeLeft = owner.timeLeft(now: now, unixMilliseconds: time.unixMilliseconds)
+      return LockOwnership(record: owner.record, timeLeft: timeLeft)
     }
     return LockSnapshot(
-      owner: LockOwnership(record: owner.record, timeLeft: .zero),
-      fencingToken: snapshot.fencingToken, waiters: snapshot.waiters)
+      owner: owner, fencingToken: state.fencingToken,
+      waiters: state.waitQueue.waitingPods(now: now))
   }
 
   private func validUntil(_ ttl: Duration) -> Duration {

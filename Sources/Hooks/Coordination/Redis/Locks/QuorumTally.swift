@@ -7,6 +7,8 @@ struct QuorumTally {
     case ours
     /// A quorum holds the lock for one other client.
     case others(LockOwnership)
+    /// No quorum can have this client as its last holder.
+    case outdated
     /// All servers have responded or failed, and no client has a quorum.
     case split
     /// Too many servers failed for the rest to form a quorum.
@@ -21,6 +23,7 @@ struct QuorumTally {
   private(set) var ours: [(node: Int, counter: UInt64)] = []
   private(set) var free: [Int] = []
   private(set) var others: [(node: Int, owner: LockOwnership)] = []
+  private(set) var outdated: [Int] = []
   /// The servers that failed, and whether each may still have run the request.
   private(set) var failures: [(node: Int, reason: String, mayHaveRun: Bool)] = []
 
@@ -35,6 +38,7 @@ struct QuorumTally {
     case .ours(let counter): ours.append((node, counter))
     case .free: free.append(node)
     case .others(let owner): others.append((node, owner))
+    case .outdated: outdated.append(node)
     }
   }
 
@@ -47,6 +51,7 @@ struct QuorumTally {
   var decision: Decision? {
     if ours.count >= quorum { return .ours }
     if let owner = majorityOwner { return .others(owner) }
+    if members - outdated.count < quorum { return .outdated }
     if members - failures.count < quorum { return .unavailable }
     return responses == members ? .split : nil
   }

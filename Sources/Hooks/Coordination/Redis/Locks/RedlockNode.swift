@@ -9,6 +9,8 @@ struct RedlockNode: Sendable {
     case ours(counter: UInt64)
     case free
     case others(LockOwnership)
+    /// The server's last holder is not this client.
+    case outdated
   }
 
   /// The state of a lock on one server.
@@ -32,15 +34,19 @@ struct RedlockNode: Sendable {
   func acquire(
     _ keys: RedlockKeys, record: LockRecord, ttl: Duration, waiter: Waiter?, timeout: Duration
   ) async throws(RedisError) -> Vote {
-    var arguments = [record.text, milliseconds(ttl), milliseconds(ttl + RedlockKeys.retention)]
+    var arguments = [
+      record.text, milliseconds(ttl), milliseconds(ttl + RedlockKeys.retention),
+      record.holder?.firstGrantID ?? "", keys.lastHolderID(of: record),
+    ]
     if let waiter {
       arguments += [
         waiter.id, waiter.arrival.map { String($0) } ?? "", record.holder?.text ?? "",
       ]
     }
     let reply = try await server.run(
-      acquireScript, [keys.lock, keys.fencingCounter] + keys.waitQueue.all, arguments,
-      timeout)
+      acquireScript, [keys.lock, keys.fencingCounter] + keys.waitQueue.all + [keys.lastHolder],
+      arguments, timeout)
+    if reply.array?.first?.integer == 3 { return .outdated }
     guard let fields = reply.array, fields.count >= 4 else { return vote(reply) }
     let position =
       waiter == nil ? nil : QueuePosition(ahead: fields[fields.count - 2], arrival: fields.last)
@@ -78,7 +84,7 @@ struct RedlockNode: Sendable {
   ) async throws(RedisError) -> Vote {
     vote(
       try await server.run(
-        RedlockScripts.extend, [keys.lock, keys.fencingCounter],
+        RedlockScripts.extend, [keys.lock, keys.fencingCounter, keys.lastHolder],
         [
           record.token.text, record.holder?.podUID ?? "", record.text, milliseconds(ttl),
           milliseconds(ttl + RedlockKeys.retention), String(fencingToken ?? 0),
@@ -106,10 +112,10 @@ struct RedlockNode: Sendable {
     replacing stale: Token?, ttl: Duration, timeout: Duration
   ) async throws(RedisError) -> Bool {
     let reply = try await server.run(
-      RedlockScripts.restore, [keys.lock, keys.fencingCounter],
+      RedlockScripts.restore, [keys.lock, keys.fencingCounter, keys.lastHolder],
       [
         record.text, milliseconds(ttl), String(counter),
-        milliseconds(ttl + RedlockKeys.retention), stale?.text ?? "",
+        milliseconds(ttl + RedlockKeys.retention), stale?.text ?? "", keys.lastHolderID(of: record),
       ], timeout)
     return reply.integer == 1
   }

@@ -3,7 +3,7 @@ import Redis
 /// The Lua scripts that implement a lock on one Redis server. Each runs atomically.
 ///
 /// A script takes the KEYS that it needs in this order: the lock, the counter that issues its
-/// fencing tokens, and the wait queue's keys. The value of a lock is a ``LockRecord``, `<token> <Pod
+/// fencing tokens, the wait queue's keys, and the last holder. The value of a lock is a ``LockRecord``, `<token> <Pod
 /// UID or -> <JSON>`. A lock without a UID is a claim: the webhook took it before the Pod existed.
 enum RedlockScripts {
   /// Every script; ``RedisStoreCheck`` verifies that their commands are allowed.
@@ -23,11 +23,11 @@ enum RedlockScripts {
 
   /// Acquires the lock.
   ///
-  /// - KEYS: lock, counter, wait queue.
-  /// - ARGV: value, TTL in ms, counter TTL in ms. A waiter adds its ID, its arrival time or '', and
-  ///   its Pod as ``Holder/text``.
-  /// - Returns: {1, counter} if granted, {0, value, TTL, ahead, arrival} if taken, or {2, first
-  ///   waiter, ahead, arrival} if free but another waiter is ahead.
+  /// - KEYS: lock, counter, wait queue, last holder.
+  /// - ARGV: value, TTL in ms, counter TTL in ms, the required last holder or '', the new one or ''. A
+  ///   waiter adds its ID, its arrival time or '', and its Pod as ``Holder/text``.
+  /// - Returns: {1, counter} if granted, {0, value, TTL, ahead, arrival} if taken, {2, first
+  ///   waiter, ahead, arrival} if free but another waiter is ahead, or {3} if the last holder differs.
   static let acquire = acquiring(beforeGrant: "")
 
   /// Like ``acquire``, but a promoted replica grants nothing. The client checks this when it
@@ -46,11 +46,12 @@ enum RedlockScripts {
       name: "acquire",
       source: "local arrivals, renewals, waitingPods = KEYS[3], KEYS[4], KEYS[5]\n"
         + RedisWaitQueueScripts.prelude + """
+          if ARGV[4] ~= '' and redis.call('GET', KEYS[6]) ~= ARGV[4] then return {3} end
           local ahead, arrival = 0, 0
-          if ARGV[4] then
+          if ARGV[6] then
             local now = microseconds()
             prune(now)
-            ahead, arrival = join(ARGV[4], ARGV[5], ARGV[6], now)
+            ahead, arrival = join(ARGV[6], ARGV[7], ARGV[8], now)
           else
             ahead = countWaiters()
           end
@@ -65,7 +66,8 @@ enum RedlockScripts {
           local counter = redis.call('INCR', KEYS[2])
           redis.call('PEXPIRE', KEYS[2], ARGV[3])
           redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2])
-          if ARGV[4] then leave(ARGV[4]) end
+          if ARGV[5] ~= '' then redis.call('SET', KEYS[6], ARGV[5], 'PX', ARGV[3]) end
+          if ARGV[6] then leave(ARGV[6]) end
           return {1, counter}
           """)
   }
@@ -98,6 +100,7 @@ enum RedlockScripts {
   /// It also raises a lagging counter to the fencing token, so that the next token is greater even
   /// if more servers lose their data.
   ///
+  /// - KEYS: lock, counter, last holder.
   /// - ARGV: token, Pod UID, value, TTL in ms, counter TTL in ms, fencing token or 0.
   /// - Returns: {1, counter} if extended, {0} if free, or {0, value, TTL} if taken.
   static let extend = RedisScript(
@@ -119,6 +122,7 @@ enum RedlockScripts {
         counter = tonumber(ARGV[6])
       end
       redis.call('PEXPIRE', KEYS[2], ARGV[5])
+      redis.call('PEXPIRE', KEYS[3], ARGV[5])
       return {1, counter}
       """)
 
@@ -141,7 +145,10 @@ enum RedlockScripts {
 
   /// Copies a lock that has a quorum to a server that lost it or has a stale one.
   ///
-  /// - ARGV: value, TTL in ms, counter, counter TTL in ms, stale token or ''.
+  /// The request may arrive after a later grant, which has raised the counter. Its last holder then stays.
+  ///
+  /// - KEYS: lock, counter, last holder.
+  /// - ARGV: value, TTL in ms, counter, counter TTL in ms, stale token or '', last holder or ''.
   /// - Returns: 1, or 0 if the server has any other lock, which is left unchanged.
   static let restore = RedisScript(
     name: "restore",
@@ -149,8 +156,9 @@ enum RedlockScripts {
       local current = redis.call('GET', KEYS[1])
       if current and (ARGV[5] == '' or string.match(current, '^%S+') ~= ARGV[5]) then return 0 end
       redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2])
-      if (tonumber(redis.call('GET', KEYS[2]) or '0') or 0) < tonumber(ARGV[3]) then
+      if (tonumber(redis.call('GET', KEYS[2]) or '0') or 0) <= tonumber(ARGV[3]) then
         redis.call('SET', KEYS[2], ARGV[3])
+        if ARGV[6] ~= '' then redis.call('SET', KEYS[3], ARGV[6], 'PX', ARGV[4]) end
       end
       redis.call('PEXPIRE', KEYS[2], ARGV[4])
       return 1

@@ -83,8 +83,7 @@ package final class RedlockStore: LockStore {
       let (outcome, tally) = await attempt(
         key, as: holder, ttl: ttl, waiter: waiter, deadline: deadline)
       switch outcome {
-      case .granted(let grant): return .granted(grant)
-      case .taken(let owner): return .taken(owner)
+      case .decided(let result): return result
       case .unavailable:
         // The deadline shortened this attempt, so its timeouts say nothing about the servers.
         if let lastSplit, isNearDeadline, !Task.isCancelled {
@@ -103,8 +102,7 @@ package final class RedlockStore: LockStore {
   }
 
   private enum Outcome {
-    case granted(LockGrant)
-    case taken(LockOwnership)
+    case decided(LockAcquisition)
     case split
     case unavailable
   }
@@ -132,11 +130,11 @@ package final class RedlockStore: LockStore {
         LockGrant(token: token, fencingToken: $0, validUntil: start + ttl.minusClockDrift)
       }
       let limit = min(ttl, configuration.maximumAttemptDuration).minusClockDrift
-      if let grant, time.now - start < limit { return (.granted(grant), tally) }
+      if let grant, time.now - start < limit { return (.decided(.granted(grant)), tally) }
     }
     // Any server may hold the token, unless it reported another owner or never got the request.
     let unreached = tally.failures.filter { !$0.mayHaveRun }.map(\.node)
-    let clean = Set(tally.others.map(\.node) + unreached)
+    let clean = Set(tally.others.map(\.node) + tally.outdated + unreached)
     let possiblyLocked = nodes.indices.filter { !clean.contains($0) }
     // Do not wake a waiter. A token without a quorum never held the lock, so nothing becomes free.
     scheduleRelease(
@@ -146,7 +144,8 @@ package final class RedlockStore: LockStore {
       let owner = LockOwnership(
         record: owner.record, timeLeft: owner.timeLeft, isWaiting: owner.isWaiting,
         position: tally.position)
-      return (.taken(owner), tally)
+      return (.decided(.taken(owner)), tally)
+    case .outdated: return (.decided(.outdated), tally)
     case .split: return (.split, tally)
     case .ours, .unavailable, nil: return (.unavailable, tally)
     }

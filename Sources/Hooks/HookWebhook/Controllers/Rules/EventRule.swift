@@ -19,11 +19,20 @@ struct EventRule: KeyRule {
     var hasCrashed = false
     /// When the containers exited after the most recent loss, as the kubelet reported it.
     var fencedAt = ""
+    var loss = Loss.none
 
     /// When to look for a waiting Pod in the store.
     var dueAt: Duration {
       since + (reported != nil && absences == 0 ? recheckInterval : waitingThreshold)
     }
+  }
+
+  /// A container that must restart after a wait shows a loss only when the Pod has its key again.
+  private enum Loss {
+    case none
+    /// The Pod has held its key, and no container has shown a loss since.
+    case possible
+    case reportedEarly
   }
 
   private enum Reason { case waiting, cutOff, gaveWay }
@@ -48,12 +57,15 @@ struct EventRule: KeyRule {
     for pod in view.pods {
       let last = known[pod.reference.uid]
       var history =
-        last ?? History(stage: pod.stage, isSidecarRunning: pod.isSidecarRunning, since: view.now)
+        last
+        ?? History(
+          stage: pod.stage, isSidecarRunning: pod.isSidecarRunning, since: view.now,
+          loss: pod.stage == .started ? .possible : .none)
       var events = Self.update(&history, to: pod, now: view.now)
       // A previous leader has reported anything that happened before the Pod was first seen.
       if last == nil { events = [] }
       if pod.stage == .starting, pod.isSidecarRunning, !pod.isBeingDeleted,
-        pod.condition != .deferred, pod.condition != .withdrawn
+        pod.condition != .deferred, pod.condition != .withdrawn, !pod.isOutdated
       {
         let lookup = Lookup.hasObsoleteCA(pod.reference)
         if let answer = view.answers[lookup], answer != .unknown {
@@ -82,7 +94,7 @@ struct EventRule: KeyRule {
     {
       history = History(
         stage: pod.stage, isSidecarRunning: pod.isSidecarRunning, since: now,
-        hasCrashed: history.hasCrashed, fencedAt: history.fencedAt)
+        hasCrashed: history.hasCrashed, fencedAt: history.fencedAt, loss: history.loss)
     }
     if pod.stage == .started {
       history.hasCrashed =
@@ -98,7 +110,13 @@ struct EventRule: KeyRule {
     }
     history.fencedAt = runs.map(\.finishedAt).max() ?? history.fencedAt
     let hasAcquired = pod.stage == .started && oldStage != .started
-    return (runs.isEmpty ? [] : [.lost]) + (hasAcquired ? [.acquired] : [])
+    let isNewLoss = !runs.isEmpty && history.loss != .reportedEarly
+    if !runs.isEmpty { history.loss = isNewLoss || pod.stage != .started ? .none : .possible }
+    if pod.isFailing || pod.condition == .withdrawn, history.loss == .possible {
+      history.loss = .none
+    }
+    if hasAcquired, history.loss == .none { history.loss = .possible }
+    return (isNewLoss ? [.lost] : []) + (hasAcquired ? [.acquired] : [])
   }
 
   private static func explainWait(
@@ -106,26 +124,37 @@ struct EventRule: KeyRule {
   ) throws(KeyView.Query) -> [PodEventReporter.Kind] {
     history.since = view.now
     guard let record = try view.record(allowsCached: true) else { return [] }
+    let role = record.role(of: pod)
+    let hasLost = history.loss == .possible && role != .holder && pod.runs.isRunning
+    if hasLost { history.loss = .reportedEarly }
+    return (hasLost ? [.lost] : [])
+      + explainWait(of: pod, as: role, &history, record, now: view.now)
+  }
+
+  private static func explainWait(
+    of pod: ManagedPod, as role: KeyRecord.Role, _ history: inout History, _ record: KeyRecord,
+    now: Duration
+  ) -> [PodEventReporter.Kind] {
     let reason: Reason
-    switch record.role(of: pod) {
+    switch role {
     case .holder: return []
     case .absent where history.hasCrashed: reason = .gaveWay
     case .absent where !pod.hasPrerequisite, .claimant where !pod.hasPrerequisite:
       // A sidecar on a busy node can be slow to start.
       history.absences += 1
       guard history.absences > 1 else { return [] }
-      history.reported = (.cutOff, view.now)
+      history.reported = (.cutOff, now)
       return [history.hasObsoleteCA == true ? .obsoleteCA : .cutOff]
     case .waiter, .absent, .claimant: reason = .waiting
     }
     history.absences = 0
     history.hasObsoleteCA = nil
     if let last = history.reported, last.reason == reason,
-      view.now - last.at < PodEventReporter.repeatInterval
+      now - last.at < PodEventReporter.repeatInterval
     {
       return []
     }
-    history.reported = (reason, view.now)
+    history.reported = (reason, now)
     return [reason == .gaveWay ? .gaveWay : .waiting(behind: record.holders)]
   }
 }

@@ -28,4 +28,37 @@ import Testing
     runner.view.deadNodes = isNodeDead ? ["node-1"] : []
     #expect(runner.run(until: 1.5) == expected)
   }
+
+  /// The restart policy, the application's exit code, the other container, whether there is a guarded native
+  /// sidecar, and whether the key is free.
+  static let endings: [(String, Int?, String?, Bool, Bool)] = [
+    ("Never", 0, "worker", false, true), ("Never", 1, "worker", false, true),
+    ("OnFailure", 0, "worker", false, true), ("OnFailure", 1, "worker", false, false),
+    ("Always", 0, "worker", false, false), ("Never", nil, "worker", false, false),
+    ("Never", 0, nil, false, false), ("Never", 0, "istio-proxy", true, true),
+    ("Never", 0, "worker", true, false),
+  ]
+
+  @Test(arguments: endings)
+  func aPodIsWithdrawnAtOnceIfOnlyUnguardedContainersKeepItRunning(
+    policy: String, exitCode: Int?, other: String?, hasHelper: Bool, isFree: Bool
+  ) throws {
+    let command: JSONValue = [.string(WatchedPods.identity.supervisorPath), "run"]
+    let application = exitCode.map(WatchedPods.Report.terminated) ?? .running
+    let pod = try ManagedPod.running { pod in
+      pod["spec"]?["restartPolicy"] = .string(policy)
+      pod["spec"]?["containers"] = [["name": "app", "command": command]]
+      pod["status"]?["conditions"] = [["type": "Initialized", "status": "True"]]
+      let others = other.map { [WatchedPods.Report.running.status($0)] } ?? []
+      pod["status"]?["containerStatuses"] = .array([application.status("app")] + others)
+      guard hasHelper else { return }
+      pod["spec"]?["initContainers"] = [
+        ["name": "helper", "command": command, "restartPolicy": "Always"]
+      ]
+      pod["status"]?["initContainerStatuses"] = [WatchedPods.Report.running.status("helper")]
+    }
+    var runner = RuleRunner(ConditionRule(), [pod])
+    #expect(runner.decide() == (isFree ? ["a is withdrawn"] : []))
+    #expect(runner.decide() == [])
+  }
 }

@@ -62,6 +62,36 @@ import Testing
     #expect(runner.decide() == ["app-0 lost"])
   }
 
+  @Test(arguments: [true, false])
+  func aLossThatAContainerShowsOnlyLaterIsReportedOnceAndInTime(isReadyFirst: Bool) throws {
+    func pod(isReady: Bool, fences: Int) throws -> ManagedPod {
+      try .running(holds: isReady) { pod in
+        pod["spec"]?["containers"] = [
+          ["name": "app", "command": [.string(WatchedPods.identity.supervisorPath)]]
+        ]
+        guard fences > 0 else { return }
+        pod["status"]?["containerStatuses"] = [restarted("app", ran: fences * 10...fences * 10 + 5)]
+      }
+    }
+    var runner = RuleRunner(EventRule(), [try pod(isReady: true, fences: 0)])
+    runner.record = KeyRecord(held: ["b"], waiting: ["a"])
+    runner.decide()
+    for fences in 0..<2 {
+      let start = runner.view.now.components.seconds
+      runner.view.pods = [try pod(isReady: false, fences: fences)]
+      #expect(
+        runner.run(until: Double(start + 100)) == [
+          "\(start + 5): a lost", "\(start + 5): a waiting",
+        ])
+      runner.view.pods = [
+        try pod(isReady: isReadyFirst, fences: isReadyFirst ? fences : fences + 1)
+      ]
+      let first = runner.decide()
+      runner.view.pods = [try pod(isReady: true, fences: fences + 1)]
+      #expect(first + runner.decide() == ["a acquired"])
+    }
+  }
+
   @Test func aWaitingPodIsCheckedEveryMinuteAndReportedEveryHalfHour() throws {
     var runner = RuleRunner(EventRule(), [try .running(holds: false)])
     runner.record = KeyRecord(held: ["b"], waiting: ["a"])

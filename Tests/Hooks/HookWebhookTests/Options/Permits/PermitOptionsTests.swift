@@ -25,7 +25,7 @@ import Testing
           "--lock-mode", "redlock", "--redis-addresses", "127.0.0.1:6379",
           "--queue-redis-address", "127.0.0.1:6379",
         ])
-    #expect(read.template.storePorts == [6379])
+    #expect(read.permit.queue.sidecarAccess.ports.sorted() == [6379])
   }
 
   @Test func theSidecarsDefaults() throws {

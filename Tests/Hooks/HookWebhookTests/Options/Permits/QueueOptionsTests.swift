@@ -86,7 +86,7 @@ import Testing
     #expect(
       read.template.secretArguments
         == ["--redis-credentials-directory", "/var/run/secrets/hippocampus"])
-    #expect(read.template.storePorts == [1, 2])
+    #expect(read.permit.queue.sidecarAccess.ports.sorted() == [1, 2])
     #expect(read.permit.queue.locks.redis.credentials.password?.reveal == "hunter2")
     #expect(!"\(read.template) \(read.permit.queue)".contains("hunter2"))
   }
@@ -102,7 +102,7 @@ import Testing
         == [
           "--etcd-credentials-directory", directory, "--redis-credentials-directory", directory,
         ])
-    #expect(read.template.storePorts == [3, 6379])
+    #expect(read.permit.queue.sidecarAccess.ports.sorted() == [3, 6379])
   }
 
   @Test(arguments: [("127.0.0.1:1", true), ("localhost", true), ("q:1", false)])

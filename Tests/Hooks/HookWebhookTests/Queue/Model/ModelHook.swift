@@ -3,6 +3,7 @@ import Core
 import JSON
 import Kubernetes
 import PodContract
+import Testing
 import TestSupport
 
 @testable import HookStatus
@@ -123,6 +124,7 @@ final class ModelHook {
       switch try await locks.acquire(key, as: holder, ttl: ttl, waiter: waiter, deadline: .zero) {
       case .granted(let grant): pod[self].token = grant.token
       case .taken(let owner): pod[self].arrival = owner.position?.arrival
+      case .outdated: Issue.record("a Pod without data is outdated")
       }
     case .permit:
       let (position, counts) = try await permits.joinWaitQueue(

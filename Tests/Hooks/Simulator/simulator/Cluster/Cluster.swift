@@ -156,6 +156,8 @@ final class Cluster: @unchecked Sendable {
   private func monitorNodes() {
     world.after(.seconds(1)) { self.monitorNodes() }
     guard api.host.isResponsive else { return }
+    for node in nodes { reportBoot(of: node, as: node.name) }
+    for host in webhooks.hosts { reportBoot(of: host.machine, as: webhooks.node(of: host)) }
     for (index, node) in nodes.enumerated() {
       let wasTainted = silence[index] >= 10
       silence[index] = canReachAPIServer(node) ? 0 : silence[index] + 1
@@ -165,6 +167,21 @@ final class Cluster: @unchecked Sendable {
         $0[path: "spec", "taints"] = wasTainted ? [] : [Self.unreachableTaint]
       }
     }
+  }
+
+  /// A kubelet can start its Pods before it has reported a new boot.
+  private func reportBoot(of machine: Machine, as name: String) {
+    let reported = api.nodes[name]?.object[path: "status", "nodeInfo", "bootID"]?.string
+    guard reported != machine.bootID, canReachAPIServer(machine), .random(probability: 0.3) else {
+      return
+    }
+    report(machine, as: name)
+  }
+
+  /// Writes a machine's boot into its Node.
+  func report(_ machine: Machine, as name: String) {
+    let info: JSONValue = ["bootID": .string(machine.bootID), "systemUUID": .string(name)]
+    api.nodes.update(name) { $0["status"] = ["nodeInfo": info] }
   }
 
   // MARK: Pods

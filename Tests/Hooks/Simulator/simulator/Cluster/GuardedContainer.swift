@@ -55,6 +55,7 @@ final class GuardedContainer: @unchecked Sendable {
     guard let grant = pod.validGrant, grant.term == term else {
       return exit("was fenced before its start")
     }
+    if volume.runs?.firstTerm == nil { volume.runs?.firstTerm = term }
     phase = .running
     cluster.invariants.didStart(pod, under: grant)
     fence = FenceState(term: term)

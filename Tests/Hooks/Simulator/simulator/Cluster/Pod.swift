@@ -32,6 +32,12 @@ final class Pod: @unchecked Sendable {
   private let pullsImageUntil: Duration
   /// Until then, the kubelet neither reads the Pod nor reports its status.
   var unattendedUntil = Duration.zero
+  /// Whether its `emptyDir` has data from a run of its application.
+  var hasData = false
+  /// The `emptyDir` of the webhook's volume for the first run, if it has added one.
+  private let runsVolume: JSONValue?
+  /// How the last sidecar has exited, if it gave a code.
+  private var sidecarExitCode: Int32?
   private let settings: SidecarSettings
   private let cluster: Cluster
   private var isSyncPending = false
@@ -57,6 +63,9 @@ final class Pod: @unchecked Sendable {
     }
     reportedName = (Bool.random() ? predecessor?.reportedName : nil) ?? name
     if reportedName != name { cluster.api.reusedNames[reportedName] = name }
+    let runsName = JSONValue.string("\(cluster.scenario.identity.containerName)-runs")
+    runsVolume =
+      object[path: "spec", "volumes"]?.array?.first { $0["name"] == runsName }?["emptyDir"]
     self.settings = settings
     self.cluster = cluster
     pullsImageUntil = cluster.world.now + cluster.imagePullTime
@@ -90,10 +99,14 @@ final class Pod: @unchecked Sendable {
     boot()
   }
 
-  /// Starts the containers with empty volumes, at first and after the node has been off.
+  /// Starts the containers with empty memory volumes, at first and after the node has been off.
   func boot() {
     boots += 1
+    let runs = runsVolume?["medium"] == nil ? volume.runs : nil
     volume = SharedVolume()
+    if runsVolume != nil { volume.runs = runs ?? SharedVolume.Runs() }
+    if cluster.scenario.scratch == .memory { hasData = false }
+    sidecarExitCode = nil
     volume.onPublish = { [unowned self] in
       cluster.invariants.didPublishGrant(self)
       container?.grantDidChange()
@@ -120,6 +133,7 @@ final class Pod: @unchecked Sendable {
     volume.isTerminating = false
     process.onExit { [self] in
       sidecar = nil
+      sidecarExitCode = process.exitCode
       world.timeline.record(process.name, "has exited")
       askKubelet(after: cluster.delay(0.01...0.5, probabilityOfLong: 0.2)) { self.startSidecar() }
       sync()
@@ -184,6 +198,10 @@ final class Pod: @unchecked Sendable {
       }
       let label = object?[path: "metadata", "labels", cluster.scenario.identity.conditionLabel]
       conditionLabel = label?.string ?? ""
+      // The Pod fails, and its Job no longer counts it.
+      if isActive, object?[path: "spec", "activeDeadlineSeconds"] != nil {
+        cluster.api.delete(pod: name, isForced: false)
+      }
       if !isActive { terminate() }
       cluster.api.pods.update(name) { $0["status"] = status }
       if hasStopped { cluster.api.pods.remove(name) }
@@ -198,9 +216,12 @@ final class Pod: @unchecked Sendable {
         : isTerminating ? ["terminated": ["exitCode": 0]] : ["waiting": ["reason": .string(reason)]]
       return ["name": .string(name), "state": state, "ready": .bool(isRunning && hasValidGrant)]
     }
-    let sidecarStatus = status(
+    var sidecarStatus = status(
       cluster.scenario.identity.containerName, isRunning: sidecar != nil,
       waitingFor: "CrashLoopBackOff")
+    if let code = sidecarExitCode {
+      sidecarStatus["lastState"] = ["terminated": ["exitCode": .number(String(code))]]
+    }
     let applicationStatus = status(
       "app", isRunning: container != nil,
       waitingFor: cannotRun ? "ImagePullBackOff" : "ContainerCreating")

@@ -73,6 +73,9 @@ final class ReplicaSetController: @unchecked Sendable {
       "apiVersion": "apps/v1", "kind": "ReplicaSet", "name": .string(name), "uid": "uid-app",
       "controller": true,
     ]
+    let hasData = scenario.scratch != .none
+    let mounts: JSONValue = hasData ? [["name": "data", "mountPath": "/data"]] : []
+    let emptyDir: JSONValue = scenario.scratch == .memory ? ["medium": "Memory"] : [:]
     return [
       "metadata": [
         "namespace": .string(scenario.key.namespace), "annotations": annotations,
@@ -80,7 +83,10 @@ final class ReplicaSetController: @unchecked Sendable {
       ],
       "spec": [
         "terminationGracePeriodSeconds": .number(String(scenario.gracePeriodSeconds)),
-        "containers": [["name": "app", "image": "app", "command": ["app"]]],
+        "containers": [
+          ["name": "app", "image": "app", "command": ["app"], "volumeMounts": mounts]
+        ],
+        "volumes": hasData ? [["name": "data", "emptyDir": emptyDir]] : [],
       ],
     ]
   }

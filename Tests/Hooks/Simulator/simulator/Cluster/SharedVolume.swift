@@ -6,6 +6,12 @@ import GrantFile
 /// erases them.
 // Confined to the scheduler's thread.
 final class SharedVolume: @unchecked Sendable {
+  /// The Pod's `RunRecord`, which has a volume of its own.
+  final class Runs: @unchecked Sendable {
+    var firstTerm: UInt64?
+    var isOutdated = false
+  }
+
   /// A sidecar's view, which takes the place of `SupervisorFiles`.
   struct Link: SupervisorLink {
     let volume: SharedVolume
@@ -17,7 +23,11 @@ final class SharedVolume: @unchecked Sendable {
     var hasWaitingApplication: Bool { volume.hasWaitingReport }
     var isTerminating: Bool { volume.isTerminating }
     var hasPrerequisites: Bool { true }
+    var firstTerm: UInt64? { volume.runs?.firstTerm }
+    var isOutdated: Bool { volume.runs?.isOutdated == true }
     private var canWrite: Bool { sidecar.isAlive && !volume.isFull }
+
+    func markOutdated() { if canWrite { volume.runs?.isOutdated = true } }
 
     func remember(_ record: LockRecord) { if canWrite { volume.history = .acquired(record) } }
 
@@ -39,6 +49,8 @@ final class SharedVolume: @unchecked Sendable {
 
   private(set) var grant: LocalGrant?
   private var history = GrantHistory.initial
+  /// Nil unless the webhook has added that volume.
+  var runs: Runs?
   var hasRunningReport = false
   var hasWaitingReport = false
   /// Set by the sidecar's preStop hook.

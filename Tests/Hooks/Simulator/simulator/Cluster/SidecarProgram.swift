@@ -36,7 +36,7 @@ struct SidecarProgram {
     let configuration = SidecarConfiguration(
       key: settings.key, token: settings.token, gracePeriod: .seconds(settings.gracePeriodSeconds),
       sharedDirectory: settings.sharedDirectory, isWithdrawable: settings.isWithdrawable,
-      holder: holder)
+      hasUnguardedContainers: settings.hasUnguardedContainers, holder: holder)
     let client = usesLeases ? storeAPIClient(process) : nil
     var effects = SidecarEffects(
       supervisors: SharedVolume.Link(volume: volume, sidecar: process), notices: client,
@@ -84,7 +84,8 @@ struct SidecarProgram {
       terms.toleranceSeconds == 0
       ? nil
       : WitnessClient(
-        client: client, toleranceSeconds: terms.toleranceSeconds, uptime: { process.now },
+        client: client, toleranceSeconds: terms.toleranceSeconds, bootID: process.machine.bootID,
+        uptime: { process.now },
         logger: process.logger)
     return RemoteLockStore(
       client: client, apiServer: cluster.api.makeClient(for: process), witness: witness)

@@ -118,7 +118,8 @@ struct WebhookReplica: Sendable {
     volume: String
   ) -> Witness? {
     let settings = Witness.Settings(
-      replica: process.name, node: node, host: process.name, port: 9444,
+      replica: process.name, node: node, bootID: process.machine.bootID, host: process.name,
+      port: 9444,
       directory: volume, maximumToleranceSeconds: LockTerms.toleranceRange.upperBound)
     do {
       return try Witness.make(settings, for: store, nodes: nodes, logger: process.logger)

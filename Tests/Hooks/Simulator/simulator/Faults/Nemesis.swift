@@ -273,6 +273,13 @@ final class Nemesis: @unchecked Sendable {
 
   // MARK: Nodes
 
+  func powerOff(_ node: Machine, for duration: Duration) {
+    guard node.hasPower else { return }
+    record("\(node.name) has no power", for: duration)
+    cluster.setPower(of: node, false)
+    world.after(duration) { self.cluster.setPower(of: node, true) }
+  }
+
   /// A cloud ends a machine, and deletes its Node after `delay`.
   func replace(node: Machine, deletingAfter delay: Duration) {
     guard node.hasPower else { return }
@@ -378,9 +385,10 @@ final class Nemesis: @unchecked Sendable {
       for pod in cluster.invariants.running { cluster.api.delete(pod: pod.name, isForced: false) }
     case .powerOffNode:
       guard let node = cluster.nodes.filter(\.hasPower).randomElement() else { return }
-      record("\(node.name) has no power", for: duration)
-      cluster.setPower(of: node, false)
-      world.after(duration) { self.cluster.setPower(of: node, true) }
+      powerOff(node, for: duration)
+      if .random(probability: 0.3), let witness = cluster.witness {
+        replace(witness, after: duration)
+      }
     case .replaceNode:
       guard
         let node = (Bool.random() ? cluster.invariants.running.first?.node : nil)

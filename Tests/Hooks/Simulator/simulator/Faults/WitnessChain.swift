@@ -92,7 +92,7 @@ struct WitnessChain {
   /// Makes it seem that the machines of a holder and a witness that are cut off together are gone.
   private func deleteNodes(_ node: Machine, _ witness: Host, for duration: Duration) async throws {
     let names = [node.name, cluster.webhooks.node(of: witness)]
-    switch Int.random(in: 0..<6) {
+    switch Int.random(in: 0..<8) {
     case 0: nemesis.delete(runningNode: names[0], for: duration)
     case 1: nemesis.delete(runningNode: names[1], for: duration)
     case 2, 4:
@@ -106,6 +106,13 @@ struct WitnessChain {
       nemesis.delete(runningNode: names[0], for: duration)
       try await sleep(min(scenario.lifetime + .seconds(35), duration))
       nemesis.replaceNode(of: witness, deletingAfter: .zero, downtime: scope.limit(interval))
+    case 5:
+      // The witness returns with its key, and its Node shows a new boot before it is cut off again.
+      nemesis.delete(runningNode: names[0], for: duration)
+      nemesis.crash(witness, for: scope.limit(.seconds(1)), losesPower: true)
+      try await sleep(.seconds(2))
+      cluster.report(witness.machine, as: names[1])
+    case 6: nemesis.powerOff(node, for: scope.limit(interval))
     default: break
     }
   }

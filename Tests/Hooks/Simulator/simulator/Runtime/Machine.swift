@@ -6,7 +6,8 @@ final class Machine: @unchecked Sendable {
   private static let unixEpochMicroseconds = 1_800_000_000_000_000
 
   let name: String
-  var hasPower = true
+  var hasPower = true { didSet { if hasPower, !oldValue { boots += 1 } } }
+  private var boots = 0
   /// How far the time of day is ahead.
   var skew = Duration.milliseconds(Int.random(in: -2000...2000))
   private let scheduler: Scheduler
@@ -18,6 +19,7 @@ final class Machine: @unchecked Sendable {
     self.scheduler = scheduler
   }
 
+  var bootID: String { "\(name)-boot-\(boots)" }
   var now: Duration { .microseconds(origin + elapsed(at: scheduler.microseconds)) }
 
   var unixMicroseconds: Int {

@@ -1,5 +1,6 @@
 import Core
 import Logging
+import ServiceKit
 import ServiceLifecycle
 
 /// One run of a program, which can be paused, terminated and killed. It is also that run's clock.
@@ -17,6 +18,8 @@ final class SimulatedProcess: TimeSource, @unchecked Sendable {
   let role: Role
   let machine: Machine
   private(set) var isAlive = true
+  /// Nil unless it has exited by itself with a code.
+  private(set) var exitCode: Int32?
   private unowned let world: World
   private var pauses = 0
   private var backlog: [() -> Void] = []
@@ -54,6 +57,8 @@ final class SimulatedProcess: TimeSource, @unchecked Sendable {
     spawn { [self] in
       do {
         try await group.run()
+      } catch let exit as ExitWithCode {
+        if isAlive { exitCode = exit.code }
       } catch {
         if isAlive { world.fail("\(name) exits with an error: \(error)") }
       }
