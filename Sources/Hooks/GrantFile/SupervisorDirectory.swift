@@ -21,6 +21,8 @@ package struct SupervisorDirectory: Sendable {
   package static let programName = "pod-supervisor"
   /// The exit code of a container that was stopped because its lock or permit was lost.
   package static let fencedExitCode: Int32 = 42
+  /// The exit code of a container that restarts after a wait: `EX_TEMPFAIL` of sysexits(3).
+  package static let restartExitCode: Int32 = 75
   private static let fencedMessagePrefix = "fenced: "
 
   /// Each state has a range of this many bytes, in which a hash of the container's name is the

@@ -159,6 +159,8 @@ struct SidecarRuntime: Sendable {
       configuration: configuration, effects: effects, status: status, time: time, logger: logger,
       readQueue: { [store] in try await store.demand(deadline: $0) })
     var backoff = FailureDetector.backoff
+    // A sidecar can restart in a Pod that has finished.
+    if detector.mustWithdraw { try await waitWhileWithdrawn() }
     while true {
       let failure = try await withThrowingTaskGroup(of: FailureDetector.Failure.self) { group in
         defer { group.cancelAll() }
@@ -173,16 +175,19 @@ struct SidecarRuntime: Sendable {
         return try await group.next()
       }
       try Task.checkCancellation()
-      if case .withdrawn = failure {
+      let turn: Duration
+      switch failure {
+      case .cannotRun(let duration): turn = duration
+      case .withdrawn:
         try await waitWhileWithdrawn()
         continue
-      }
-      if case .overdue = failure { return try await retire() }
-      guard case .cannotRun(let turn) = failure else {
+      case .overdue:
+        logger.warning("stopping, because the Pod is past its deletion deadline")
+        return try await retire()
+      case .ended, nil:
         // A container can still restart before the kubelet stops it.
-        guard !effects.supervisors.hasRunningApplication else { continue }
-        await revokeAndRelease()
-        while true { try await time.sleep(for: .seconds(3600)) }
+        if effects.supervisors.hasRunningApplication { continue }
+        return try await retire()
       }
       // An application can start while the renewals end.
       if detector.mustWithdraw {
@@ -223,19 +228,25 @@ struct SidecarRuntime: Sendable {
 
   private func waitWhileWithdrawn() async throws {
     reportWaiting("in its next turn", ahead: 0, metadata: ["after": "its next turn"])
-    await revokeAndRelease()
+    await stopAndRelease()
     repeat { try await time.sleep(for: Self.pollInterval) } while try await isWithdrawn()
   }
 
-  /// Does what the kubelet has failed to do: stops the applications, and releases. They get their
-  /// grace period, as far as the last renewal covers it. Ends only by throwing.
+  /// Stops holding for good. Ends only by throwing.
   private func retire() async throws {
-    logger.warning("stopping, because the Pod is past its deletion deadline")
-    let graceEnd = time.now + configuration.shutdownTimeout
-    let validUntil = status.grant(at: time.now)?.validUntil ?? graceEnd
-    await supervision.stopApplications(killingAt: min(graceEnd, validUntil))
-    await revokeAndRelease()
+    await stopAndRelease()
     while true { try await time.sleep(for: .seconds(3600)) }
+  }
+
+  /// Stops the applications that the kubelet leaves running, and releases. They get their grace period, as far
+  /// as the last renewal covers it.
+  private func stopAndRelease() async {
+    if effects.supervisors.hasRunningApplication {
+      let graceEnd = time.now + configuration.shutdownTimeout
+      let validUntil = status.grant(at: time.now)?.validUntil ?? graceEnd
+      await supervision.stopApplications(killingAt: min(graceEnd, validUntil))
+    }
+    await revokeAndRelease()
   }
 
   /// Updates the metrics and clears the termination message that was set while waiting.

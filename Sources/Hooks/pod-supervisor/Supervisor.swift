@@ -9,8 +9,6 @@ struct Supervisor {
   private static let logDelay = Duration.seconds(1)
   /// With `--after-wait restart`, a shorter wait still starts the application.
   private static let restartDelay = Duration.seconds(2)
-  /// `EX_TEMPFAIL` of sysexits(3).
-  private static let restartExitCode: Int32 = 75
 
   private let options: Options
   private let storage: GrantStorage
@@ -38,7 +36,7 @@ struct Supervisor {
     if hasWaited, options.restartsAfterWait {
       throw Failure(
         "restarting: the Pod now holds its lock or permit; postStart and probes start again",
-        exitCode: Self.restartExitCode)
+        exitCode: SupervisorDirectory.restartExitCode)
     }
     let runningReport = try options.report(.running)
     let grant = try options.confirmGrant(in: term)

@@ -354,7 +354,8 @@ class Evictions(RightsCase):
             target = self.stranded_pod("healthy", owner=owner)
             status = {"name": self.hook.sidecar, "image": "", "imageID": "", "ready": False, "restartCount": 1,
                       "lastState": {"terminated": {"exitCode": code}}}
-            self.assertEqual(self.api.request("PATCH", f"{target}/status", {"status": {"initContainerStatuses": [status]}})[0], 200)
+            patch = {"status": {"initContainerStatuses": [status]}}
+            self.assertEqual(self.api.request("PATCH", f"{target}/status", patch)[0], 200)
             return self.status(self.cluster.token(LOCK, LOCK), "PATCH", target, {"spec": {"activeDeadlineSeconds": 1, **more}})
 
         self.assertEqual([fail("Job", 43), fail("Job", 1), fail("ReplicaSet", 43)], [200, 403, 403])
@@ -506,7 +507,8 @@ class StolenToken(RightsCase):
             return {"metadata": {"name": "finalized", "finalizers": finalizers}}
 
         own, other, target = "hippocampus.kaidotio.github.io/held", "example.test/keep", f"{LEASES}/canary?dryRun=All"
-        self.assertEqual([self.status(self.token, "POST", f"{LEASES}?dryRun=All", lease(name)) for name in (own, other)], [201, 403])
+        statuses = [self.status(self.token, "POST", f"{LEASES}?dryRun=All", lease(name)) for name in (own, other)]
+        self.assertEqual(statuses, [201, 403])
         self.assertEqual(self.status(self.token, "PATCH", target, {"metadata": {"finalizers": [other]}}), 403)
         for deleted in (target, f"{path('secrets', LOCK, f'{LOCK}-tokens')}?dryRun=All"):
             self.assertEqual([self.status(self.token, "DELETE", deleted, {"dryRun": ["All"], "propagationPolicy": policy})

@@ -156,9 +156,9 @@ struct ManagedPod: Sendable, Hashable {
     application = try pod.application(under: identity.supervisorPath)
     hasFinished = try pod.hasFinished(
       under: identity.supervisorPath, isInjected: InjectedContainers.contains)
-    hasCrashed = try pod.hasCrashed(under: identity.supervisorPath) {
-      $0.exitCode == SupervisorDirectory.fencedExitCode
-    }
+    hasCrashed = try pod.hasCrashed(
+      under: identity.supervisorPath,
+      ownCodes: [SupervisorDirectory.fencedExitCode, SupervisorDirectory.restartExitCode])
     isOutdated = sidecar?.latestTermination?.exitCode == Int(RunRecord.outdatedExitCode)
     isWithdrawable = isSidecarRunning || !pod.containers.contains { $0.state == .running }
     canComplete = !pod.restartsAlways

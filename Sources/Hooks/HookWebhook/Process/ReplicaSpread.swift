@@ -14,8 +14,8 @@ struct ReplicaSpread {
   private var betterNodes: Set<String> = []
   /// Whether all replicas are on one node, and another could run one.
   private(set) var sharesNode = false
-  /// Whether this replica's node is being drained, and no node is left for the one that was evicted first.
-  /// The PodDisruptionBudget would then keep the drain waiting for ever.
+  /// Whether this replica's node is being drained, and no node is left for the one that was evicted first, or
+  /// for applications. The PodDisruptionBudget would then keep the drain waiting for ever, and protect nobody.
   private(set) var blocksDrain = false
 
   init(replica name: String) { self.name = name }
@@ -32,7 +32,10 @@ struct ReplicaSpread {
     betterNodes = Set(better.map(\.name))
     sharesNode = Set(occupied).count == 1 && !betterNodes.isEmpty
     let isCordoned = own?.node.flatMap { nodes[$0] }?.isCordoned == true
-    blocksDrain = isCordoned && usable.isEmpty && occupied.count < replicas.count
+    let hasGeneralNode = nodes.values.contains {
+      $0.isReady && !$0.isCordoned && $0.lastingTaints.isEmpty
+    }
+    blocksDrain = isCordoned && usable.isEmpty && !hasGeneralNode && occupied.count < replicas.count
     guard let own else { return nil }
     let tried = (triedNodes ?? (own.wasMoved ? Set(nodes.keys) : [])).intersection(
       usable.map(\.name))

@@ -100,9 +100,11 @@ import Testing
     }
   }
 
-  /// One server of three may have lost its data. While another is down, that is unknown.
-  @Test(arguments: [("oo", Outcome.ours), ("ox", .split), ("xx", .unavailable)])
-  func oneServerWithAnotherLastHolderDecidesNothing(others: String, expected: Outcome) {
+  /// One server of three may have lost its data. The client waits only while a new Pod would have to.
+  @Test(arguments: [
+    ("oo", Outcome.ours), ("o", .open), ("ox", .outdated), ("xx", .unavailable),
+  ])
+  func aQuorumMustConfirmTheLastHolder(others: String, expected: Outcome) {
     var tally = Self.tally(others.compactMap { Response(rawValue: $0) }, members: 3)
     tally.add(.outdated, from: 2)
     #expect(Self.outcome(tally) == expected)

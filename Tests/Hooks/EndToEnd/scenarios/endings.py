@@ -24,34 +24,51 @@ def compare(case, handover):
     return f"{figures}; overlap 0"
 
 
-def between_jobs(case, guard, options="", helper=False, **fields):
+def between_jobs(case, template, source="app", **fields):
+    """`template(key, proxies)` returns the Pod of two Jobs. The gap begins when the container `source` ends."""
     def handover(key, has_proxy):
         for name in ("first", "second"):
-            containers = [application(f"--lifetime 8 {options}", key=key), *([proxy()] if has_proxy else [])]
-            helpers = [application(name="helper", key=key, restartPolicy="Always")] if helper else []
-            workload = job(case.template(*containers, annotations=guard(key), restartPolicy="Never",
-                                         initContainers=helpers), **fields)
+            workload = job(template(key, [proxy()] if has_proxy else []), **fields)
             workload["metadata"] = workload["metadata"] | {"name": f"{key}-{name}"}
             case.apply(workload)
         case.wait("both Jobs to run", lambda: len(case.history(key).pods) == 2, timeout=90, interval=0.2)
         first, second = case.history(key).pods
-        return case.history(key).of(second)[0].start - case.history(key).of(first, "app")[0].end
+        return case.history(key).of(second)[0].start - case.history(key).of(first, source)[0].end
     return compare(case, handover)
+
+
+def work(key, options="", **fields):
+    return application(f"--lifetime 8 {options}", key=key, **fields)
 
 
 @scenario(limit=240)
 def job_beside_a_proxy(case):
-    return between_jobs(case, lock)
+    return between_jobs(case, lambda key, proxies: case.template(
+        work(key), *proxies, annotations=lock(key), restartPolicy="Never"))
 
 
 @scenario(limit=240)
 def failed_job_with_a_permit(case):
-    return between_jobs(case, lambda key: permit(1, key), "--exit-code 1", backoffLimit=0)
+    return between_jobs(case, lambda key, proxies: case.template(
+        work(key, "--exit-code 1"), *proxies, annotations=permit(1, key), restartPolicy="Never"), backoffLimit=0)
+
+
+@scenario(limit=240)
+def job_with_only_a_guarded_init_container(case):
+    return between_jobs(case, lambda key, proxies: case.template(
+        container("report", command=shell("true")), *proxies, initContainers=[work(key, name="migrate")],
+        annotations=lock(key, unguarded_containers="report"), restartPolicy="Never"), source="migrate")
 
 
 @scenario(limit=240)
 def job_with_a_guarded_native_sidecar(case):
-    return between_jobs(case, lock, helper=True)
+    figures = between_jobs(case, lambda key, proxies: case.template(
+        work(key), *proxies, initContainers=[application("--linger 3", name="helper", key=key, restartPolicy="Always")],
+        annotations=lock(key), restartPolicy="Never"))
+    history = case.history("beside")
+    helper, app = (history.of(history.pods[0], name)[0] for name in ("helper", "app"))
+    require(helper.end > app.end + 2.9, "the native sidecar had no time to finish")
+    return figures
 
 
 def after_a_deletion(case, guard, is_native):

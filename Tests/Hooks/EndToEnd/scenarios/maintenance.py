@@ -121,12 +121,19 @@ def minutes_left(case, key):
 
 @scenario(alone=True, store="leases", limit=900)
 def power_cut(case):
-    """All nodes are off until their Pods have been deleted, and then boot again."""
+    """All nodes are off until their Pods have been deleted, and then boot again.
+
+    The kubelets confirm the end of those Pods before a replica runs, which would otherwise free the locks at once.
+    """
+    def scale(count):
+        case.cluster.kubectl("scale", f"deployment/{LOCK}", f"--namespace={LOCK}", f"--replicas={count}")
+
     start(case, GUARDED | UNGUARDED)
     wait_for_witnesses(case, GUARDED)
     for node in case.cluster.nodes:
         case.cluster.kill_node(node)
     ended = case.note("cut the power")
+    scale(0)
     for namespace in (case.namespace, *HOOKS):
         case.cluster.kubectl("delete", "pods", "--all", f"--namespace={namespace}", "--wait=false")
     # By the time of day, this is missing from the tolerance. The new replicas cannot know that.
@@ -135,12 +142,18 @@ def power_cut(case):
         case.cluster.start_node(node)
     case.note("restore the power")
     case.cleanup.callback(case.cluster.hooks.restart, *HOOKS)
+    try:
+        case.wait("the old Pods to be gone", lambda: not any(
+            "deletionTimestamp" in each["metadata"] for each in (*case.list("pods"), *case.cluster.hooks.webhooks())))
+    finally:
+        scale(2)
     case.wait("a new replica", lambda: any(
         has_condition(each, "Ready") and "deletionTimestamp" not in each["metadata"]
         for each in case.cluster.hooks.webhooks()), timeout=180)
     case.sleep(15)
     refused, shown = minutes_left(case, "deny")
-    require(abs(refused - shown) < 0.25 and shown < 1.1, f"{refused:.1f} minutes are left in a refusal, and {shown:.1f} in status")
+    require(abs(refused - shown) < 0.25 and shown < 1.1,
+            f"{refused:.1f} minutes are left in a refusal, and {shown:.1f} in status")
     seconds = expect_return(case, GUARDED, ended)
     case.measure(seconds)
     return f"{len(GUARDED)} applications ran at most {seconds:.0f} s after an unguarded one, overlap 0"

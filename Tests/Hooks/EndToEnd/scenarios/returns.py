@@ -172,8 +172,8 @@ def bare_pod_stays_stopped(case):
 
 
 def last_crash(case):
-    """Returns the latest run that has reached the end of its two seconds."""
-    return next((run for run in reversed(case.history().runs) if run.seconds > 1.9), None)
+    """Returns the latest run that has crashed, or is about to."""
+    return next((run for run in reversed(case.history().runs) if run.seconds > 1.5), None)
 
 
 @scenario(limit=600)

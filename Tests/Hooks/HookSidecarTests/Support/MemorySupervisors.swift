@@ -12,6 +12,7 @@ final class MemorySupervisors: SupervisorLink {
     var published: [LocalGrant] = []
     var revocations = 0
     var isRunning = false
+    var areHelpers = false
     var isWaiting = true
     var isTerminating = false
     var hasPrerequisites = true
@@ -31,6 +32,10 @@ final class MemorySupervisors: SupervisorLink {
   var hasRunningApplication: Bool {
     get { state.current.isRunning }
     set { state.update { $0.isRunning = newValue } }
+  }
+  var runsOnlyHelpers: Bool {
+    get { !state.current.isRunning || state.current.areHelpers }
+    set { state.update { $0.areHelpers = newValue } }
   }
   var hasWaitingApplication: Bool {
     get { state.current.isWaiting }

@@ -135,4 +135,15 @@ import Testing
       nodes: Self.byName([try Self.node("a", taint: own), try Self.node("b", taint: other)]))
     #expect(spread.blocksDrain == blocksDrain)
   }
+
+  @Test func aReplicaThatIsTiedToItsNodeStaysForTheApplicationsOnOthers() throws {
+    var spread = ReplicaSpread(replica: "hook-1")
+    let spec: JSONValue = ["nodeSelector": ["topology.kubernetes.io/zone": "east"]]
+    let replicas = [
+      Self.replica(1, on: "a", spec: spec), Self.replica(2, on: nil, isReady: false, spec: spec),
+    ]
+    let nodes = [try Self.node("a", zone: "east", taint: Self.cordon), try Self.node("b")]
+    _ = spread.decide(replicas, nodes: Self.byName(nodes))
+    #expect(!spread.blocksDrain)
+  }
 }

@@ -299,8 +299,8 @@ groups:
         annotations:
           summary: Holders have gone silent together with their witnesses, so their locks do not pass on ({{ $value }} affected)
           description: >-
-            No other Pod runs for these keys until the outage tolerance is over, or both Nodes are deleted. If a holder's
-            node is off, give it the taint node.kubernetes.io/out-of-service:NoExecute.
+            No other Pod runs for these keys until the outage tolerance is over, the holder's machine has rebooted, or
+            both Nodes are deleted. If a holder's node is off, give it the taint node.kubernetes.io/out-of-service:NoExecute.
             To see the keys and nodes, run:
             kubectl -n {{ $labels.namespace }} exec deployment/exactly-one-pod-hook -- /exactly-one-pod-hook status
           runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#failover-is-delayed

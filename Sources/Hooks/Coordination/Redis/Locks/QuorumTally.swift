@@ -7,7 +7,7 @@ struct QuorumTally {
     case ours
     /// A quorum holds the lock for one other client.
     case others(LockOwnership)
-    /// No quorum can have this client as its last holder.
+    /// A quorum of the servers is there, but not one that has this client as its last holder.
     case outdated
     /// All servers have responded or failed, and no client has a quorum.
     case split
@@ -53,7 +53,9 @@ struct QuorumTally {
     if let owner = majorityOwner { return .others(owner) }
     if members - outdated.count < quorum { return .outdated }
     if members - failures.count < quorum { return .unavailable }
-    return responses == members ? .split : nil
+    guard responses == members else { return nil }
+    // A server that is down could confirm the last holder, but a new Pod need not wait for it.
+    return members - failures.count - outdated.count < quorum ? .outdated : .split
   }
 
   /// Whether this client cannot have a quorum, even with all servers that have not responded.

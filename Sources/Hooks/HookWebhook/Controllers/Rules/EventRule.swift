@@ -111,12 +111,15 @@ struct EventRule: KeyRule {
     history.fencedAt = runs.map(\.finishedAt).max() ?? history.fencedAt
     let hasAcquired = pod.stage == .started && oldStage != .started
     let isNewLoss = !runs.isEmpty && history.loss != .reportedEarly
-    if !runs.isEmpty { history.loss = isNewLoss || pod.stage != .started ? .none : .possible }
-    if pod.isFailing || pod.condition == .withdrawn, history.loss == .possible {
-      history.loss = .none
+    if !runs.isEmpty {
+      let holdsAgain = !isNewLoss && pod.stage == .started
+      history.loss = holdsAgain ? .possible : .none
     }
+    let mayGiveWay = pod.isFailing || pod.condition == .withdrawn
+    if mayGiveWay, history.loss == .possible { history.loss = .none }
     if hasAcquired, history.loss == .none { history.loss = .possible }
-    return (isNewLoss ? [.lost] : []) + (hasAcquired ? [.acquired] : [])
+    // A Pod that has finished stops its guarded native sidecars in the same way.
+    return (isNewLoss && !pod.hasFinished ? [.lost] : []) + (hasAcquired ? [.acquired] : [])
   }
 
   private static func explainWait(
@@ -128,10 +131,10 @@ struct EventRule: KeyRule {
     let hasLost = history.loss == .possible && role != .holder && pod.runs.isRunning
     if hasLost { history.loss = .reportedEarly }
     return (hasLost ? [.lost] : [])
-      + explainWait(of: pod, as: role, &history, record, now: view.now)
+      + waitEvents(of: pod, as: role, &history, record, now: view.now)
   }
 
-  private static func explainWait(
+  private static func waitEvents(
     of pod: ManagedPod, as role: KeyRecord.Role, _ history: inout History, _ record: KeyRecord,
     now: Duration
   ) -> [PodEventReporter.Kind] {

@@ -31,7 +31,7 @@ struct OutdatedPodRule: KeyRule {
   mutating func decide(_ view: KeyView) -> Decision {
     var decision = Decision()
     let known = exchange(&pods, with: [:])
-    for pod in view.pods where pod.isOutdated && !pod.isBeingDeleted && !pod.hasEnded {
+    for pod in view.pods where pod.isOutdated && Self.hasWorkLeft(pod) {
       var progress = known[pod.reference.uid] ?? Progress(since: view.now, reportAt: view.now)
       let remedy = Self.remedy(for: pod)
       if decision.hasReached(progress.reportAt, now: view.now) {
@@ -52,6 +52,10 @@ struct OutdatedPodRule: KeyRule {
     return decision
   }
 
+  private static func hasWorkLeft(_ pod: ManagedPod) -> Bool {
+    !pod.isBeingDeleted && !pod.hasEnded && !pod.hasFinished
+  }
+
   private static func remedy(for pod: ManagedPod) -> PodEventReporter.Remedy {
     if pod.jobUID != nil { return .fail }
     return replacingKinds.contains(pod.controller?.kind ?? "") ? .delete : .none
@@ -60,9 +64,10 @@ struct OutdatedPodRule: KeyRule {
   private func deletionTime(of pod: ManagedPod, _ progress: Progress, _ view: KeyView) -> Duration {
     guard pod.hasCrashed, lastCrashed?.uid != pod.reference.uid else { return .zero }
     let others = view.pods.filter {
-      !$0.isOutdated && !$0.isBeingDeleted && !$0.hasEnded && !view.isStranded($0)
+      let canRun = !$0.isOutdated && !$0.isFailing && !$0.isUnschedulable && !view.isStranded($0)
+      return canRun && Self.hasWorkLeft($0)
     }
-    // Without another Pod, the application needs the replacement more than anyone needs the log.
+    // Without such a Pod, the application needs the replacement more than anyone needs the log.
     let hasLatestCrash = !others.isEmpty && !others.contains(where: \.hasCrashed)
     return max(
       lastCrashed?.nextAt ?? .zero, hasLatestCrash ? progress.since + Self.logRetention : .zero)

@@ -9,7 +9,7 @@ import Testing
   /// - Parameter exitCode: That of the application's last run.
   private static func pod(
     _ name: String = "a", owner: String? = "ReplicaSet/web-1", isOutdated: Bool = true,
-    exitCode: Int? = 42
+    exitCode: Int? = 42, change: (inout JSONValue) -> Void = { _ in }
   ) throws -> ManagedPod {
     func status(_ name: String, after code: Int?) -> JSONValue {
       var status = WatchedPods.Report.running.status(name)
@@ -28,6 +28,8 @@ import Testing
       pod["status"]?["initContainerStatuses"] = [
         status(WatchedPods.identity.containerName, after: isOutdated ? 43 : 1)
       ]
+      pod["status"]?["conditions"] = [["type": "Initialized", "status": "True"]]
+      change(&pod)
     }
   }
 
@@ -53,10 +55,42 @@ import Testing
       runner.run(until: 11) == ["0: a outdated", "0: delete a", "5: delete a", "10: delete a"])
   }
 
-  @Test func theLatestCrashStaysForFiveMinutes() throws {
-    let pods = [try Self.pod(exitCode: 1), try Self.pod("b", isOutdated: false, exitCode: nil)]
+  /// With 42 and 75, the supervisor has ended the other Pod's run.
+  @Test(arguments: [0, 1, 137], [nil, 42, 75])
+  func theLatestCrashStaysForFiveMinutes(code: Int, otherCode: Int?) throws {
+    let pods = [
+      try Self.pod(exitCode: code), try Self.pod("b", isOutdated: false, exitCode: otherCode),
+    ]
     var runner = RuleRunner(OutdatedPodRule(), pods)
     #expect(runner.run(until: 301) == ["0: a outdated", "300: delete a"])
+  }
+
+  @Test(arguments: [true, false])
+  func aCrashedPodGoesAtOnceIfTheOtherCannotRun(isScheduled: Bool) throws {
+    let other = try Self.pod("b", isOutdated: false, exitCode: nil) { pod in
+      let state: JSONValue = ["waiting": ["reason": "ImagePullBackOff"]]
+      pod["status"]?["containerStatuses"] = [["name": "app", "state": state]]
+      if isScheduled { return }
+      pod["spec"]?["nodeName"] = nil
+      let condition: JSONValue = [
+        "type": "PodScheduled", "status": "False", "reason": "Unschedulable",
+      ]
+      pod["status"] = ["phase": "Pending", "conditions": [condition]]
+    }
+    var runner = RuleRunner(OutdatedPodRule(), [try Self.pod(exitCode: 1), other])
+    #expect(runner.decide() == ["a outdated", "delete a"])
+  }
+
+  @Test func aPodThatHasDoneItsWorkIsNotFailed() throws {
+    let pod = try Self.pod(owner: "Job/report") { pod in
+      pod["spec"]?["restartPolicy"] = "Never"
+      pod["status"]?["containerStatuses"] = [
+        WatchedPods.Report.terminated(0).status("app"),
+        WatchedPods.Report.running.status("istio-proxy"),
+      ]
+    }
+    var runner = RuleRunner(OutdatedPodRule(), [pod])
+    #expect(runner.run(until: 3600) == [])
   }
 
   @Test(arguments: [true, false])

@@ -12,7 +12,7 @@ import Testing
 
 extension LeaseTests {
   /// Rule 10 of docs/design/witness.md.
-  @Suite struct DeletedNodeTests {
+  @Suite struct GoneMachineTests {
     /// A lock whose holder and witness are silent. Their Nodes do not exist until a test creates them,
     /// and the other replica's cache never shows them.
     private struct Stranded {
