@@ -117,7 +117,7 @@ import Testing
         lease: try await store.etcd.grantLease(ttl: .seconds(300), deadline: later),
         hasOwnLease: false, nonce: .random(), holder: .pod("ghost"), queueEntry: nil)
       try await attempt.void(in: store.etcd, deadline: later)
-      #expect(try await !store.etcd.transact(attempt.transaction, later).succeeded)
+      #expect(try await !store.etcd.transact(attempt.transaction(recording: []), later).succeeded)
       #expect(try await store.isFree(key))
     }
   }
