@@ -49,9 +49,9 @@ import Testing
         #expect(grant.token.text.hasPrefix("hooks/team/a%2Fb/"))
         _ = try await store.renew(key, grant.token, as: .pod("pod", uid: "u1"))
         let lines = try await servers[0].etcdctl("get", "--prefix", "")
-        #expect(lines.count == 2)
-        #expect(lines[0] == grant.token.text)
-        #expect(lines[1].hasSuffix(" " + Holder.pod("pod", uid: "u1").text))
+        try #require(lines.count == 4)
+        #expect(lines[...2] == ["hooks/_line/team/a%2Fb", grant.token.publicID, grant.token.text])
+        #expect(lines[3].hasSuffix(" " + Holder.pod("pod", uid: "u1").text))
         // Another prefix is another store.
         try await withEtcdStore(on: servers) { other in
           let isFree = try await other.isFree(key)

@@ -167,12 +167,13 @@ extension LeaseTests {
           await lock.witness.retire()
           hasRetired.update { $0 = true }
         }()
-        for _ in 0..<9 {
+        // Each step is shorter than a heartbeat lasts.
+        for _ in 0..<19 {
           try await lock.witness.sendHeartbeat(until: later)
-          #expect(try await !lock.isFreed(after: ttl * 0.1))
+          #expect(try await !lock.isFreed(after: ttl / 20))
           #expect(!hasRetired.current)
         }
-        #expect(try await lock.isFreed(after: ttl * 0.1))
+        #expect(try await lock.isFreed(after: ttl / 20))
         await retirement
       }
     }
