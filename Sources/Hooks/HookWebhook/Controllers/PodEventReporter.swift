@@ -62,7 +62,8 @@ struct PodEventReporter: Sendable {
   private static func describe(_ remedy: Remedy) -> String {
     switch remedy {
     case .delete:
-      "The Pod is deleted, after a crash within five minutes, so that a new one takes its place."
+      "The webhook deletes the Pod, so that a new one takes its place. If it has crashed, that can "
+        + "wait for five minutes."
     case .fail: "The Pod fails, so that its Job can start a new one."
     case .none: "Delete the Pod, and create it again."
     }

@@ -15,6 +15,8 @@ struct AdmittedEntry: Sendable {
   let holders: [ManagedPod]
   /// The Pods that can still run, and that hold nothing. Those that are furthest come first.
   let waitingPods: [Pod]
+  /// A Pod whose application has ended, but which its Job still counts as active.
+  let lingeringPod: ManagedPod?
   /// How many permits it has, with those that its ending Pods will pass on to their successors.
   let heldCount: Int
   /// How many permits it can use now.
@@ -74,6 +76,7 @@ struct AdmittedEntry: Sendable {
     let kept = all.filter { !$0.isBeingDeleted }
     let live = kept.filter { $0.application < .failed && !$0.hasFinished }
     holders = live.filter(holds)
+    lingeringPod = kept.first(where: \.hasFinished)
     waitingPods = live.filter { !holds($0) }
       .compactMap { pod in view.queue?.entries[pod.reference.uid].map { ($0, pod) } }
       .sorted { rank($0) < rank($1) }

@@ -96,6 +96,12 @@ struct CannotStartRule: KeyRule {
       }
     }
     guard turn.pods.count < turn.demand else { return Cause() }
+    if let name = turn.lingeringPod?.reference.name {
+      return Cause { _ in
+        "The application of Pod \(name) has ended, but the Job creates no other Pod until the "
+          + "unguarded containers end too."
+      }
+    }
     let failure =
       turn.entry.job?.hasFailedPods == true ? "A Pod has failed, and has no successor yet." : nil
     let lookup = Lookup.warning(

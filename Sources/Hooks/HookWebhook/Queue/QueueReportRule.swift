@@ -108,7 +108,7 @@ struct QueueReportRule: KeyRule {
     }
     if entry.times.isRequeued {
       let note =
-        "It ran no application within its start-timeout, so others go first. To restore its place, "
+        "No application ran for as long as its start-timeout, so others go first. To restore its place, "
         + "remove its annotation \(HookIdentity.requeuedAtAnnotation)."
       return ("Requeued", note)
     }

@@ -11,10 +11,18 @@ enum KeptData: Comparable {
 
   /// - Parameter guarded: The Pod's guarded containers.
   init(of pod: PodManifest, guarded: [PodManifest.Container]) throws(JSONError) {
-    self = .none
+    self = try Self.volumes(of: guarded, in: pod).values.max() ?? .none
+    for container in guarded where try container.runsToCompletion() {
+      self = max(self, .untilReboot)
+    }
+  }
+
+  /// Returns the volumes of these containers that can keep something, by name.
+  static func volumes(of containers: [PodManifest.Container], in pod: PodManifest)
+    throws(JSONError) -> [String: KeptData]
+  {
     var mounted: Set<String> = []
-    for container in guarded {
-      if try container.runsToCompletion() { self = .untilReboot }
+    for container in containers {
       for list in ["volumeMounts", "volumeDevices"] {
         for mount in try container.node.field(list)?.elements ?? [] {
           let path = try mount.field("mountPath")?.string ?? ""
@@ -24,10 +32,12 @@ enum KeptData: Comparable {
         }
       }
     }
-    for volume in try pod.spec?.field("volumes")?.elements ?? []
-    where mounted.contains(try volume.field("name")?.string ?? "") {
-      self = max(self, try Self(volume: volume))
+    var found: [String: KeptData] = [:]
+    for volume in try pod.spec?.field("volumes")?.elements ?? [] {
+      let name = try volume.field("name")?.string ?? ""
+      if mounted.contains(name) { found[name] = try Self(volume: volume) }
     }
+    return found.filter { $0.value != .none }
   }
 
   /// A volume that outlives the Pod is the same in its replacement, so it does not count.

@@ -75,8 +75,9 @@ package struct PodPlanner {
     try await resolveCommands(&plan, lookUp: lookUp)
     orderSidecars(&plan)
     if identity.guardsLocks {
-      plan.keptData = try KeptData(
-        of: pod, guarded: plan.containers.filter(\.isSupervised).map(\.container))
+      let guarded = plan.containers.filter(\.isSupervised).map(\.container)
+      plan.keptData = try KeptData(of: pod, guarded: guarded)
+      plan.warnings += try earlyDataWarnings(guarded: guarded)
     }
     plan.rolloutObstacle = try rolloutObstacle(plan)
     let mayWait = plan.rolloutObstacle == nil || annotations.policy == .wait
@@ -273,8 +274,9 @@ package struct PodPlanner {
       let name = container.name
       if try container.runsToCompletion() {
         throw refusal(
-          "cannot wait for init container \(name): move its work into the application, or name "
-            + "it in \(identity.unguardedContainersAnnotation)")
+          "cannot wait for init container \(name): move its work into the application, or, if "
+            + "it reads nothing that the holder changes, name it in "
+            + identity.unguardedContainersAnnotation)
       }
       if try pod.restartPolicy(of: container) == "Never" {
         throw refusal("needs restartPolicy Always or OnFailure, but container \(name) has Never")
@@ -398,6 +400,20 @@ package struct PodPlanner {
     return [
       "the sidecar starts after the postStart hook of the unguarded \(Self.list(names)): "
         + "if that hook waits for a guarded container, the Pod never starts"
+    ]
+  }
+
+  /// An init container that the owner has exempted runs while another Pod may still have the lock.
+  private func earlyDataWarnings(guarded: [PodManifest.Container]) throws -> [String] {
+    let volumes = try KeptData.volumes(of: guarded, in: pod)
+    let names = try pod.containers.filter { container in
+      try annotations.unguardedContainers.contains(container.name) && container.runsToCompletion()
+        && KeptData.volumes(of: [container], in: pod).keys.contains { volumes[$0] != nil }
+    }.map(\.name)
+    guard !names.isEmpty else { return [] }
+    return [
+      "the unguarded init \(Self.list(names)) can fill a volume long before the Pod has the lock: "
+        + "restore data in a guarded container, or newer data is lost"
     ]
   }
 

@@ -1,7 +1,7 @@
 """A key is free once the guarded containers have ended for good, whatever other containers do."""
 
 from case import require, scenario
-from workloads import EXPIRATION, application, container, job, lock, permit, shell
+from workloads import EXPIRATION, KEY, application, container, job, lock, permit, shell
 
 DRAIN = 25
 # What a busy machine may add. Benchmarks/kubelets has the real limit.
@@ -69,6 +69,19 @@ def job_with_a_guarded_native_sidecar(case):
     helper, app = (history.of(history.pods[0], name)[0] for name in ("helper", "app"))
     require(helper.end > app.end + 2.9, "the native sidecar had no time to finish")
     return figures
+
+
+@scenario()
+def job_that_cannot_retry_gives_way(case):
+    """Its controller waits for the proxy, so the retry never comes."""
+    for name, options in (("first", "--exit-code 1"), ("second", "")):
+        workload = job(case.template(work(KEY, options), proxy(), annotations=lock(start_timeout=20), restartPolicy="Never"))
+        workload["metadata"] = workload["metadata"] | {"name": name}
+        case.apply(workload)
+    case.wait("the reason", lambda: "until the unguarded containers end" in case.events("first").get("CannotStart", ""))
+    case.wait("both Jobs to run", lambda: len(case.history().pods) == 2, timeout=90)
+    case.history().require_no_overlap(pods=2)
+    return f"an Event said why, and the next Job ran after {case.history().gaps()[0]:.0f} s"
 
 
 def after_a_deletion(case, guard, is_native):

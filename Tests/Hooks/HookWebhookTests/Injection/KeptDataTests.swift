@@ -52,6 +52,20 @@ import Testing
     #expect(medium(in: pod) == expected)
   }
 
+  @Test(arguments: volumes, ["restore", "none"])
+  func anUnguardedInitContainerThatFillsSuchAVolumeGetsAWarning(
+    volume: (source: JSONValue, medium: String?), unguarded: String
+  ) async throws {
+    var source = volume.source
+    source["name"] = "data"
+    let pod = Pods.app(
+      Self.mounts, annotations: ["unguarded-containers": .string(unguarded)],
+      spec: ["volumes": [source], "initContainers": [Pods.container("restore", Self.mounts)]])
+    let warnings = try await AdmissionFixture().warnings(forTemplate: pod)
+    let isEarly = unguarded == "restore" && volume.medium != nil
+    #expect(warnings.count { $0.contains("restore can fill a volume") } == (isEarly ? 1 : 0))
+  }
+
   @Test func theVolumeOfAnUnguardedContainerDoesNotCount() async throws {
     let containers: JSONValue = [Pods.container("app"), Pods.container("istio-proxy", Self.mounts)]
     let pod = Pods.pod(spec: [
