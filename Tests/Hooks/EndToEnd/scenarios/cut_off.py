@@ -50,7 +50,7 @@ def pre_stop_hook(case):
 
 @scenario(limit=240)
 def exec_probes_and_post_start(case):
-    """Probes and hooks are user code too. They must not run while the restarted container waits."""
+    """Probes and hooks are user code too. They must not run while the fenced container waits, or a restarted one."""
     def action(source):
         return exec_action(beat_script(source, "--lifetime 0.1"))
 
@@ -59,7 +59,10 @@ def exec_probes_and_post_start(case):
                                 livenessProbe=probe(action("liveness")), readinessProbe=probe(action("readiness"))),
                     sources=sources)
     figures = case.expect_fencing(sources)
+    for process in case.cluster.processes(case.pod("holder"), "app"):
+        process.signal()
     case.wait_for_restart("holder", "app")
+    case.sleep(8)
     deleted = case.delete("standby")
     for source in sources:
         case.wait_for_heartbeat("holder", source, since=deleted)
