@@ -403,9 +403,12 @@ class Installation(unittest.TestCase):
                             ("/metadata/finalizers", ["example.test/a"])):
             with self.subTest(path):
                 self.assertIn("may change only caBundle", patch(path, value).text)
-        for name, text in ((f"{HOOK}-redis-0", "may evict only its own replicas"), (f"{HOOK}-5df558d9b7-96mzt", "not found")):
-            self.assertIn(text, self.api.send("POST", f"/api/v1/namespaces/{HOOK}/pods/{name}/eviction", {
-                "apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": name}}, token).text)
+        own = f"/apis/apps/v1/namespaces/{HOOK}/deployments/{HOOK}?dryRun=All"
+        for path, is_allowed in (("metadata/annotations/hippocampus.kaidotio.github.io~1moved-at", True),
+                                 ("spec/containers/0/image", False)):
+            response = self.api.send("PATCH", own, [{"op": "add", "path": f"/spec/template/{path}", "value": "1"}], token)
+            self.assertEqual("may change only the annotation" not in response.text, is_allowed, response.text)
+            self.assertEqual(response.status == 200, is_allowed, response.text)
         for name, kind in (("other", "Opaque"), (f"{HOOK}-certificates", "example.test/a")):
             self.assertIn("may create only the Secret", self.api.send(
                 "POST", f"/api/v1/namespaces/{HOOK}/secrets", {"metadata": {"name": name}, "type": kind}, token).text)
