@@ -24,7 +24,8 @@ package struct SidecarCheckCommand: AsyncParsableCommand {
     guard let address = ListenAddress(probeAddress) else {
       throw UsageError("probe-address", value: probeAddress, allowed: ListenAddress.syntax)
     }
-    let timeout = .seconds(1) + (path.hasSuffix("?wait") ? SidecarRuntime.gateWait : .zero)
+    // The kubelet has its own timeout.
+    let timeout = .seconds(4) + (path.hasSuffix("?wait") ? SidecarRuntime.gateWait : .zero)
     let (status, body) = try await ProbeClient(address: address, path: path, timeout: timeout)
       .fetch()
     print("\(status) \(body)")

@@ -141,12 +141,12 @@ struct SidecarRuntime: Sendable {
     throw ExitWithCode(RunRecord.outdatedExitCode)
   }
 
-  /// Waits until the webhook has found that the workload's unguarded Pods leave room for this one.
+  /// Waits until the webhook has found that the workload's other Pods leave room for this one.
   private func waitWhileDeferred() async throws {
     while effects.readPodInfo(.condition) == PodCondition.deferred.rawValue,
       effects.supervisors.grant == nil
     {
-      let reason = "the workload's unguarded Pods"
+      let reason = "the workload's other Pods"
       reportWaiting("after \(reason)", ahead: 0, metadata: ["after": "\(reason)"])
       try await time.sleep(for: Self.pollInterval / 4)
     }
@@ -402,13 +402,22 @@ struct SidecarRuntime: Sendable {
         ? .text("open")
         : Self.unavailable("the \(resource) is held; the application starts shortly")
     }
+    let readiness = ReadinessCheck(
+      status: status, supervisors: effects.supervisors, store: store, time: time)
+    // The query names the containers whose applications must run.
     routes.add("/held/\(id)") { request in
+      let containers = (request.query ?? "").split(separator: ",").map(String.init)
+      let isRunning = containers.isEmpty ? true : await readiness.areRunning(containers)
       guard status.grant(at: time.now) != nil else {
         return Self.unavailable(status.waitReason ?? "the \(resource) is not held")
       }
-      return request.query != "running" || effects.supervisors.hasRunningApplication
+      return isRunning
         ? .text("held")
         : Self.unavailable("the \(resource) is held, but the application does not run")
+    }
+    routes.add("/connected/\(id)") { _ in
+      await readiness.canReachStore()
+        ? .text("connected") : Self.unavailable("the store cannot be reached")
     }
     routes.add("/lock") { _ in .json(statusJSON()) }
     routes.addMetrics(registry, readiness: nil)

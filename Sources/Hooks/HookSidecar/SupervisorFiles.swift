@@ -39,6 +39,8 @@ struct SupervisorFiles: SupervisorLink {
   var firstTerm: UInt64? { directory.runRecord.firstTerm }
   var isOutdated: Bool { directory.runRecord.isOutdated }
 
+  func isRunning(container: String) -> Bool { (try? directory.state(of: container)) == .running }
+
   /// After a failure, the next sidecar asks the store again.
   func markOutdated() { try? directory.runRecord.markOutdated() }
 

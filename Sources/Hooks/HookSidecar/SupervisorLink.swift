@@ -25,6 +25,9 @@ protocol SupervisorLink: Sendable {
   /// Whether a sidecar has found that another Pod has had the lock since then.
   var isOutdated: Bool { get }
 
+  /// Whether the application of this container runs.
+  func isRunning(container: String) -> Bool
+
   /// Sets ``isOutdated``, if that is possible.
   func markOutdated()
 
@@ -43,4 +46,5 @@ protocol SupervisorLink: Sendable {
 
 extension SupervisorLink {
   var runsOnlyHelpers: Bool { !hasRunningApplication }
+  func isRunning(container: String) -> Bool { hasRunningApplication }
 }

@@ -52,8 +52,9 @@ package final class HookIdentity: Sendable {
   package let standbyAnnotation: String
   /// Lets the webhook force-delete the Pod when its node is unreachable and its lock has expired.
   package let forceDeleteAnnotation: String
-  /// Contains the owner's strategy of a Deployment, while the webhook has replaced that.
-  package let savedStrategyAnnotation: String
+  /// Is `true` on a placeholder: a Pod that takes the key and runs nothing, so that Kubernetes ends a Pod
+  /// without the key.
+  package let placeholderAnnotation: String
   /// Contains a ``PodCondition``, if the Pod has one.
   package let conditionLabel: String
   /// Is `true` on a Pod with `standby: ready` while it holds its lock or permit.
@@ -101,7 +102,7 @@ package final class HookIdentity: Sendable {
     fencingTokenAnnotation = prefix + "fencing-token"
     standbyAnnotation = prefix + "standby"
     forceDeleteAnnotation = prefix + "force-delete"
-    savedStrategyAnnotation = prefix + "saved-strategy"
+    placeholderAnnotation = prefix + "placeholder"
     conditionLabel = prefix + "condition"
     holderLabel = prefix + "holder"
     managedLabel = prefix + "managed"
@@ -142,7 +143,7 @@ package final class HookIdentity: Sendable {
       guardAnnotation, keyAnnotation, expirationAnnotation, policyAnnotation, standbyAnnotation,
       unguardedContainersAnnotation, imageCommandsAnnotation, resolvedCommandsAnnotation,
       resolverAnnotation, bypassedProxiesAnnotation, queuedAtAnnotation, startTimeoutAnnotation,
-      idleSinceAnnotation,
+      idleSinceAnnotation, placeholderAnnotation,
     ]
     return common.union(
       isLock

@@ -5,6 +5,7 @@ import GrantFile
 enum Invocation {
   case install(SupervisorDirectory)
   case prepare
+  case pause
   case terminating(SupervisorDirectory)
   case run(Options)
   case exec(Options)
@@ -16,6 +17,8 @@ enum Invocation {
       Copies this program into the directory that the sidecar shares.
     pod-supervisor prepare
       Exits with 0. That shows that the kubelet has the container's image and variables.
+    pod-supervisor pause
+      Runs until it gets a stop signal. That takes the place of the application in a placeholder.
     pod-supervisor terminating DIR
       Tells the sidecar that the Pod is terminating, so that it leaves the wait queue.
     pod-supervisor run --directory DIR --container NAME [OPTION VALUE]... -- COMMAND...
@@ -45,6 +48,9 @@ enum Invocation {
     case "prepare":
       guard arguments.count == 2 else { throw .usage("prepare takes no argument") }
       self = .prepare
+    case "pause":
+      guard arguments.count == 2 else { throw .usage("pause takes no argument") }
+      self = .pause
     case "terminating":
       guard arguments.count == 3 else { throw .usage("terminating takes one directory") }
       self = .terminating(SupervisorDirectory(path: arguments[arguments.endIndex - 1]))
@@ -56,7 +62,7 @@ enum Invocation {
       self = isRun ? .run(options) : .exec(options)
     case let other?:
       throw .usage(
-        "the subcommand must be install, prepare, terminating, run or exec, not '\(other)'")
+        "the subcommand must be install, prepare, pause, terminating, run or exec, not '\(other)'")
     }
   }
 }

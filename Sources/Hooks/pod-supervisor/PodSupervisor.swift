@@ -12,6 +12,7 @@ enum PodSupervisor {
       switch try Invocation(CommandLine.arguments[...]) {
       case .install(let directory): try Installer.install(into: directory)
       case .prepare: break
+      case .pause: try waitForStopSignal()
       case .terminating(let directory): try beginTermination(directory)
       case .run(let options): try supervise(options)
       case .exec(let options): try executeUnlessWaiting(options)
@@ -29,6 +30,12 @@ enum PodSupervisor {
       Log.writeTerminationMessage(error.message, to: options.terminationLog)
       throw error
     }
+  }
+
+  private static func waitForStopSignal() throws(Failure) {
+    let signals = try Signals()
+    var request = pollfd(fd: signals.descriptor, events: Int16(POLLIN), revents: 0)
+    while !signals.takePending().contains(where: \.isStopRequest) { poll(&request, 1, -1) }
   }
 
   private static func beginTermination(_ directory: SupervisorDirectory) throws(Failure) {

@@ -9,8 +9,6 @@ from .tools import Failure, bullets, describe, get, kubectl, switch
 
 STORE_LABEL = "hippocampus.kaidotio.github.io/store"
 FINALIZER = "hippocampus.kaidotio.github.io/held"
-# The strategies that a webhook sets in place of a Deployment's own.
-REPLACEMENTS = ({"type": "Recreate"}, {"type": "RollingUpdate", "rollingUpdate": {"maxSurge": 0, "maxUnavailable": 1}})
 # Kubernetes creates these in every namespace.
 AUTOMATIC = (("ServiceAccount", "default"), ("ConfigMap", "kube-root-ca.crt"))
 
@@ -82,28 +80,9 @@ def remove(installed: dict):
         if any(item["kind"] == "Namespace" for item in objects) and _is_empty(hook):
             namespaces.append(hook)
     _delete_pods(list(installed))
-    # After a forced removal, a guarded Pod may still have to stop before its replacement starts.
-    if not switch("FORCE"):
-        _restore_strategies(list(installed))
     if namespaces:
         # Wait, because nothing can be installed into a namespace that is terminating.
         kubectl("delete", "namespaces", *namespaces, "--ignore-not-found", "--timeout=120s")
-
-
-def _restore_strategies(hooks: list):
-    """Gives Deployments back the strategies that a webhook would have restored at their next update."""
-    for deployment in get("deployments.apps", "--all-namespaces"):
-        for name in (f"{hook}.kaidotio.github.io/saved-strategy" for hook in hooks):
-            if saved := deployment["metadata"].get("annotations", {}).get(name):
-                try:
-                    # Any other strategy was set by the owner, after the webhook had gone.
-                    is_replaced = deployment["spec"]["strategy"] in REPLACEMENTS
-                    patch = {"metadata": {"annotations": {name: None}},
-                             "spec": {"strategy": json.loads(saved)} if is_replaced else {}}
-                    kubectl("patch", "--type=merge", f"--patch={json.dumps(patch)}", objects=[deployment])
-                    print(f"{describe(deployment)} has its owner's strategy again.")
-                except (Failure, ValueError) as error:
-                    print(f"{describe(deployment)} keeps the webhook's strategy; set it to {saved} yourself: {error}")
 
 
 def _delete_pods(hooks: list):

@@ -36,13 +36,41 @@ struct GuardedPod {
   var isOfJob: Bool { owner?.hasPrefix("Job/") == true }
   var displayName: String { isGeneratedName ? name + "…" : name }
 
-  /// Whether it belongs to a Deployment, and one of `others` to another revision of that.
-  func hasOtherRevision(among others: [ManagedPod], in namespace: String) -> Bool {
-    guard let owner, (try? object.field("metadata", "labels", "pod-template-hash")) != nil else {
-      return false
+  /// Adds a scheduling gate, unless the Pod names its node. The API server allows none then.
+  func addGate(_ name: String, to patch: inout JSONPatch) throws(JSONError) {
+    guard try object.field("spec", "nodeName")?.string ?? "" == "" else { return }
+    let gate: JSONValue = ["name": .string(name)]
+    if try object.field("spec", "schedulingGates")?.isArray == true {
+      patch.add(JSONPointer("spec", "schedulingGates", "-"), gate.write)
+    } else {
+      patch.add(JSONPointer("spec", "schedulingGates"), JSONValue.array([gate]).write)
+    }
+  }
+
+  /// Returns its part in a Deployment's rollout.
+  ///
+  /// - Parameter others: The Pods of its key.
+  func role(
+    among others: [ManagedPod], beside unguarded: Lookup.UnguardedPods, in namespace: String,
+    _ terms: PodAnnotations, of identity: HookIdentity
+  ) throws(JSONError) -> PodPlanner.Role {
+    guard let owner, try object.field("metadata", "labels", "pod-template-hash") != nil else {
+      return .ordinary
     }
     let replicaSet = WorkloadReference(owner, in: namespace)
-    return Set(others.filter { !$0.hasEnded }.compactMap(\.controller))
-      .contains { $0 != replicaSet && $0.workload == replicaSet.workload }
+    // A second call of the webhook keeps this decision, because a placeholder has lost its commands.
+    let isRepeat = manifest.hasInjectedSidecar(of: identity)
+    if isRepeat, try annotations.field(identity.placeholderAnnotation) != nil {
+      return .placeholder
+    }
+    if unguarded.wantedCount > 0 {
+      let room = AdoptionRule.room(
+        for: replicaSet.workload, beside: unguarded, others, capacity: terms.length)
+      return room > 0 || terms.standby == .ready || isRepeat ? .adopter : .placeholder
+    }
+    let own = others.filter { !$0.hasEnded && $0.deployment == replicaSet.workload }
+    let followsAdoption = unguarded.count > 0 || own.contains(where: \.isPlaceholder)
+    if followsAdoption, terms.standby == .unready { return .adopter }
+    return own.contains { $0.controller != replicaSet } ? .successor : .ordinary
   }
 }

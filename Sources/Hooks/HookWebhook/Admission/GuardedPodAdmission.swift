@@ -19,6 +19,8 @@ struct GuardedPodAdmission {
   let queue: QueueAdmission?
   /// Set if it follows unguarded Pods, or a Pod of another revision. It then gets no claim, and this label defers it.
   let deferralLabel: String?
+  /// The scheduling gate of a Pod that is part of a rollout. ``GateRule`` removes it.
+  let gate: String?
   /// The admission warnings if the Pod is admitted.
   let warnings: [String]
   let isDryRun: Bool
@@ -73,6 +75,7 @@ struct GuardedPodAdmission {
         $0.string(PodCondition.deferred.rawValue)
       }
     }
+    if let gate { try pod.addGate(gate, to: &patch) }
     return verdict(response(patch), isDryRun ? .dryRun : .waiting)
   }
 

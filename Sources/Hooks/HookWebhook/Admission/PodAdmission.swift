@@ -26,9 +26,20 @@ struct PodAdmission: Sendable {
   struct Preview {
     /// They include the refusal.
     var warnings: [String] = []
-    var refusal: String?
-    /// Why a new Pod cannot wait beside an old one.
-    var rolloutObstacle: String?
+    var refusal: PodRefusal?
+    /// Nil if the template has not opted in, or is refused.
+    var plan: PodPlan?
+  }
+
+  /// The consistent reads that admission needs. Each throws if the API server does not tell in time.
+  struct Searches: Sendable {
+    /// See ``WorkloadSearch/unguardedPods(of:)``.
+    var unguardedPods:
+      @Sendable (WorkloadReference, _ deadline: Duration) async throws -> Lookup.UnguardedPods
+    /// See ``WorkloadSearch/replicas(withKey:in:)``.
+    var replicas:
+      @Sendable (_ key: String, _ namespace: String, _ deadline: Duration) async throws ->
+        [WorkloadReference: Int]
   }
 
   /// The API server may cut longer warnings.
@@ -59,10 +70,9 @@ struct PodAdmission: Sendable {
   var existingPods: @Sendable (NamespacedKey) -> [ManagedPod] = { _ in [] }
   /// Returns the LimitRanges and ResourceQuotas of a namespace.
   var resourcePolicies: @Sendable (_ namespace: String) -> [ResourcePolicy] = { _ in [] }
-  /// Whether a controller's workload has Pods without the sidecar; `nil` without the controller. It throws
-  /// if the API server does not tell in time.
-  var hasUnguardedPods: (@Sendable (WorkloadReference, _ deadline: Duration) async throws -> Bool)?
-  /// Whether the watches show that a workload has no such Pod.
+  /// `nil` without the controller.
+  var searches: Searches?
+  /// Whether the watches show that a workload has no Pod without this key.
   var isFullyGuarded: @Sendable (WorkloadReference, NamespacedKey) -> Bool = { _, _ in false }
   /// The clock of the deadlines.
   var time: any TimeSource = SystemTime()
@@ -108,21 +118,21 @@ struct PodAdmission: Sendable {
       try refuseCopy(guarded, ofAnyOf: others)
       var template = template
       if let storeRoutes { template.storeRoute = try storeRoutes.route() }
+      let unguarded = await unguardedPods(
+        of: guarded, in: request.namespace, annotations.key, deadline)
+      let role = try guarded.role(
+        among: others, beside: unguarded, in: request.namespace, annotations, of: identity)
       let plan = try await plan(
-        guarded.manifest, annotations, namespace: request.namespace,
-        hasOtherRevision: guarded.hasOtherRevision(among: others, in: request.namespace),
+        guarded.manifest, annotations, namespace: request.namespace, as: role,
         isDryRun: request.isDryRun, deadline: deadline)
-      let isDeferred =
-        plan.isSuccessor
-        ? true
-        : await followsUnguardedPods(guarded, in: request.namespace, annotations.key, deadline)
       return try await GuardedPodAdmission(
         claims: claims, claimCollector: claimCollector,
         injection: SidecarInjection(
           identity: identity, template: template, pod: guarded.manifest, plan: plan),
         pod: guarded, namespace: request.namespace, annotations: annotations,
         queue: try queue?.accepts(guarded, annotations) == true ? queue : nil,
-        deferralLabel: isDeferred ? identity.conditionLabel : nil,
+        deferralLabel: plan.isSuccessor || unguarded.count > 0 ? identity.conditionLabel : nil,
+        gate: plan.isSuccessor || role == .adopter ? identity.queueLabel : nil,
         warnings: warnings(plan, annotations), isDryRun: request.isDryRun,
         deadline: deadline,
         time: time
@@ -156,15 +166,17 @@ struct PodAdmission: Sendable {
     )
   }
 
-  /// Whether the Pod has to wait for its workload's unguarded Pods, or they could not be listed.
+  /// Returns the Pods without the key for which a new Pod has to wait. If they cannot be listed, it counts one.
   /// ``DeferralRule`` ends that wait.
-  private func followsUnguardedPods(
-    _ pod: GuardedPod, in namespace: String, _ key: NamespacedKey, _ deadline: Duration
-  ) async -> Bool {
-    guard let owner = pod.owner, let hasUnguardedPods else { return false }
+  private func unguardedPods(
+    of pod: GuardedPod, in namespace: String, _ key: NamespacedKey, _ deadline: Duration
+  ) async -> Lookup.UnguardedPods {
+    guard let owner = pod.owner, let searches else { return .init() }
     let controller = WorkloadReference(owner, in: namespace)
-    if isFullyGuarded(controller, key) { return false }
-    return (try? await hasUnguardedPods(controller, deadline - Self.storeReserve / 2)) ?? true
+    if isFullyGuarded(controller, key) { return .init() }
+    // Image look-ups need their time too.
+    let deadline = min(deadline, time.now + Self.storeReserve)
+    return (try? await searches.unguardedPods(controller, deadline)) ?? .init(count: 1)
   }
 
   /// Returns nil if nothing can be queued, as without the controller.
@@ -184,25 +196,23 @@ struct PodAdmission: Sendable {
       let annotations = try PodAnnotations(
         reading: pod.annotations, in: namespace, of: identity, by: claims.hook.annotationRules)
       let plan = try await plan(
-        pod.manifest, annotations, namespace: namespace, hasOtherRevision: false, isDryRun: true,
+        pod.manifest, annotations, namespace: namespace, as: .ordinary, isDryRun: true,
         deadline: deadline)
       let disagreements = await claims.disagreements(
         annotations, deadline: min(time.now + Self.warningTimeout, deadline))
-      return Preview(
-        warnings: warnings(plan, annotations) + disagreements, rolloutObstacle: plan.rolloutObstacle
-      )
+      return Preview(warnings: warnings(plan, annotations) + disagreements, plan: plan)
     } catch {
       let refusal = error as? PodRefusal ?? .init(.ambiguous, "the Pod cannot be read: \(error)")
       let text =
         "\(webhook) \(refusal.isTemporary ? "may" : "will") refuse the Pods: \(refusal.message)"
       // The API server drops a warning that contains a line break.
-      return Preview(warnings: text.split(separator: "\n").map(String.init), refusal: text)
+      return Preview(warnings: text.split(separator: "\n").map(String.init), refusal: refusal)
     }
   }
 
   private func plan(
-    _ pod: PodManifest, _ annotations: PodAnnotations, namespace: String, hasOtherRevision: Bool,
-    isDryRun: Bool,
+    _ pod: PodManifest, _ annotations: PodAnnotations, namespace: String,
+    as role: PodPlanner.Role, isDryRun: Bool,
     deadline: Duration
   ) async throws -> PodPlan {
     var template = template
@@ -212,7 +222,7 @@ struct PodAdmission: Sendable {
       annotations: annotations)
     let account = try pod.serviceAccount()
     let deadline = deadline - Self.storeReserve
-    return try await planner.plan(hasOtherRevision: hasOtherRevision) { references, pullSecrets in
+    return try await planner.plan(as: role) { references, pullSecrets in
       guard let images else { return [:] }
       var pullSecrets = pullSecrets
       // The API server does this for a Pod.

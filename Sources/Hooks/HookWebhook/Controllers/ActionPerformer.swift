@@ -69,20 +69,14 @@ struct ActionPerformer: Sendable {
     case .setCondition(let pod, let condition):
       try await client.setLabel(identity.conditionLabel, to: condition?.rawValue, of: pod)
     case .evict(let pod, let isForced): try await evict(pod, isForced: isForced, key)
-    case .delete(let pod):
+    case .delete(let pod, let cause):
       try await client.delete(pod, isForced: false)
-      logger.notice("deleted an outdated Pod", metadata: Self.metadata(key, pod))
+      logger.notice(
+        "deleted a Pod", metadata: Self.metadata(key, pod).merging(["cause": "\(cause)"]) { $1 })
+    case .removeGate(let pod, let placement):
+      try await client.removeGate(identity.queueLabel, of: pod, placing: placement)
     case .fail(let pod): try await client.fail(pod)
     case .orphan(let pod): try await client.orphan(pod)
-    case .scaleDown(let replicaSet):
-      let patch: JSONValue = [
-        "metadata": ["resourceVersion": .string(replicaSet.version)],
-        "spec": ["replicas": .number(String(replicaSet.replicas - 1))],
-      ]
-      try await client.merge(patch, into: .replicaSet, replicaSet.reference)
-      logger.notice(
-        "ended an old Pod for its successor",
-        metadata: ["key": "\(key)", "replicaSet": "\(replicaSet.reference.name)"])
     case .wake(let workload): waker.add(workload)
     case .lookUp(let lookup): cache.begin(lookup, for: key)
     case .join(let waiter, let holder):
@@ -149,7 +143,7 @@ struct ActionPerformer: Sendable {
     switch action {
     // `StoreMonitor` reports an outage, and the cache will show an entry's newer version.
     case .join, .leave, .setLength: return
-    case .setState, .clearStartTime, .dequeue, .scaleDown:
+    case .setState, .clearStartTime, .dequeue, .removeGate:
       if (error as? KubernetesError)?.kind == .conflict { return }
     case .setHolderLabel, .setCondition: metrics.labelFailures.increment()
     default: break
@@ -163,8 +157,8 @@ struct ActionPerformer: Sendable {
       case .setCondition(let pod, _): ("could not update the condition label", pod.name)
       case .evict(let pod, _), .orphan(let pod):
         ("could not evict a Pod from an unreachable node", pod.name)
-      case .delete(let pod), .fail(let pod): ("could not end an outdated Pod", pod.name)
-      case .scaleDown(let old): ("could not scale a ReplicaSet down", old.reference.name)
+      case .delete(let pod, _), .fail(let pod): ("could not end a Pod", pod.name)
+      case .removeGate(let pod, _): ("could not remove a scheduling gate", pod.name)
       case .setState(let entry, _, _), .clearStartTime(let entry), .dequeue(let entry):
         ("could not change an entry of the queue", entry.holder.displayName)
       default: ("could not post a notice", "")

@@ -17,8 +17,7 @@ struct ClusterServices: Sendable {
   /// Marks this installation's Pods in the store; `nil` if the webhook has no service account.
   let issuer: String?
   let claimCollector: OrphanedClaimCollector
-  /// Whether a workload has Pods without the sidecar.
-  let hasUnguardedPods: @Sendable (WorkloadReference, _ deadline: Duration) async throws -> Bool
+  let searches: PodAdmission.Searches
   let cache: ClusterCache
   let controller: KeyController
   private let policies: [Informer<ResourcePolicy>]
@@ -67,16 +66,24 @@ struct ClusterServices: Sendable {
       client: client, nodes: nodes, identity: identity, hook: claims.hook,
       issuer: store.backend.traits.canSpanClusters ? issuer : nil, metrics: metrics, time: time,
       logger: logger)
-    hasUnguardedPods = { [cache] controller, deadline in
-      let count = try await share.run(for: controller.namespace, deadline: deadline) {
-        try await time.withDeadline(deadline) {
-          try await WorkloadClient(admissionClient)
-            .pods(ofWorkload: controller, lacking: identity.managedLabel, identity.queueLabel).count
+    let search = WorkloadSearch(client: admissionClient, identity: identity)
+    searches = PodAdmission.Searches(
+      unguardedPods: { [cache] controller, deadline in
+        let pods = try await share.run(for: controller.namespace, deadline: deadline) {
+          try await time.withDeadline(deadline) {
+            try await search.unguardedPods(of: controller).pods
+          }
         }
-      }
-      cache.noteUnguardedPods(count, of: controller)
-      return count > 0
-    }
+        cache.noteUnguardedPods(pods.count, of: controller)
+        return pods
+      },
+      replicas: { key, namespace, deadline in
+        try await share.run(for: namespace, deadline: deadline) {
+          try await time.withDeadline(deadline) {
+            try await search.replicas(withKey: key, in: namespace)
+          }
+        }
+      })
     func recorder(interval: Duration) -> PodEventRecorder {
       PodEventRecorder(
         client, controller: identity.name("webhook"), instance: replica, interval: interval,

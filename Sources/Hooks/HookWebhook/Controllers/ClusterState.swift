@@ -30,6 +30,8 @@ struct ClusterState: Sendable {
   private var lostHolders = LostHolders()
   /// The workloads that have lately had a Pod which was let through, and until when that is remembered.
   private var formerWorkloads: [NamespacedKey: [WorkloadReference: Duration]] = [:]
+  /// The key of each Pod of a Deployment, by UID.
+  private var deploymentKeys: [WorkloadReference: [String: NamespacedKey]] = [:]
   private var unreadyNodes: Set<String> = []
   private var unreachableNodes: Set<String> = []
   private var limits = KeyLimits()
@@ -64,15 +66,16 @@ struct ClusterState: Sendable {
     return view
   }
 
-  /// Whether a workload is known to have no Pod without the sidecar. Otherwise a list must tell.
+  /// Whether a workload is known to have no Pod without this key. Otherwise a list must tell.
   ///
   /// A watch that lags can miss a new Pod. So its word counts only once the adoption is over: when a Pod of the
   /// workload has been let through.
   func isFullyGuarded(_ controller: WorkloadReference, by key: NamespacedKey) -> Bool {
     if unguardedPods.mayHavePods(of: controller) { return false }
     let workload = Self.workload(of: controller)
+    if deploymentKeys[workload]?.values.contains(where: { $0 != key }) == true { return false }
     let hasPod = pods.byKey[key]?.values.contains {
-      $0.condition != .deferred && $0.controller.map(Self.workload) == workload
+      $0.isLetThrough && $0.controller.map(Self.workload) == workload
     }
     return hasPod == true || formerWorkloads[key]?[workload] != nil
   }
@@ -142,6 +145,7 @@ struct ClusterState: Sendable {
     queue.setLimits(new)
     for (uid, var pod) in pods.byKey.values.joined() {
       pod.apply(new)
+      indexKey(of: pod, after: nil)
       pods.set(pod, uid: uid, key: pod.key)
     }
     for (_, workload) in workloads.byKey.values.joined() { set(workload) }
@@ -159,6 +163,7 @@ struct ClusterState: Sendable {
       setEntry(uid, to: entry, isWatched: isWatched)
       guard pod != old else { return }
       lostHolders.update(pod, after: old, isGone: false, now: now)
+      indexKey(of: pod, after: old)
       mark(pods.set(pod, uid: uid, key: pod.key))
       mark(pod.key)
       if isWatched { podsChangedAt[pod.key] = now }
@@ -168,7 +173,8 @@ struct ClusterState: Sendable {
       pod.apply(limits, after: old)
       setEntry(uid, to: nil, isWatched: isWatched)
       lostHolders.update(pod, after: old, isGone: true, now: now)
-      if pod.condition != .deferred, let workload = pod.controller.map(Self.workload) {
+      indexKey(of: nil, after: old)
+      if pod.isLetThrough, let workload = pod.controller.map(Self.workload) {
         formerWorkloads[pod.key, default: [:]][workload] = now + Self.successorTime
       }
       mark(pods.remove(uid))
@@ -257,6 +263,15 @@ struct ClusterState: Sendable {
     let key = limits.aliases[workload.key] ?? workload.key
     mark(workloads.set(workload, uid: workload.reference.uid, key: key))
     mark(key)
+  }
+
+  private mutating func indexKey(of pod: ManagedPod?, after old: ManagedPod?) {
+    if let old, let deployment = old.deployment {
+      deploymentKeys[deployment]?[old.reference.uid] = nil
+      if deploymentKeys[deployment]?.isEmpty == true { deploymentKeys[deployment] = nil }
+    }
+    guard let pod, !pod.hasEnded, let deployment = pod.deployment else { return }
+    deploymentKeys[deployment, default: [:]][pod.reference.uid] = pod.key
   }
 
   private mutating func forgetNode(_ name: String) {

@@ -8,8 +8,6 @@ struct GuardedWorkload: Sendable, Equatable {
   /// A Deployment, or one of ``BuiltInKind/podOwners``.
   let kind: BuiltInKind
   let reference: ObjectReference
-  /// Its `resourceVersion`.
-  let version: String
   /// The key in its own namespace. The name is empty if admission would refuse it.
   let key: NamespacedKey
   /// Nil if admission would refuse the annotations of its Pods.
@@ -27,9 +25,12 @@ struct GuardedWorkload: Sendable, Equatable {
   /// The current revision has the highest number, also after an undo
   /// (https://kubernetes.io/docs/concepts/workloads/controllers/deployment/).
   let revision: Int?
-  /// Whether it is a Deployment whose controller waits for new Pods to be Ready before it ends the old
-  /// ones. It is false with `standby: ready`, where they need no key for that.
+  /// Whether it is a Deployment whose controller waits for new Pods to be Ready before it ends the old ones.
   let isRollingOut: Bool
+  /// Whether its Pods are Ready without the key.
+  let hasStandbys: Bool
+  /// Whether it is a Deployment that has made no progress for `progressDeadlineSeconds`.
+  let isPastDeadline: Bool
   /// Whether its controller has seen the last change of its spec.
   let isObserved: Bool
   /// Whether it is a StatefulSet that creates a Pod only once those before it are Ready.
@@ -66,7 +67,6 @@ struct GuardedWorkload: Sendable, Equatable {
     self.kind = kind
     reference = ObjectReference(
       namespace: try text("namespace"), name: try text("name"), uid: try text("uid"))
-    version = try text("resourceVersion")
     key = NamespacedKey(namespace: reference.namespace, key: name)
     let valid = try? PodAnnotations(
       reading: annotations, in: key.namespace, of: identity, by: rules)
@@ -76,15 +76,26 @@ struct GuardedWorkload: Sendable, Equatable {
     availableCount = try count("availableReplicas")
     hasFailedPods = try count("failed") > 0
     owner = try WorkloadReference(ownerIn: metadata)
-    let number = try metadata.field("annotations", "deployment.kubernetes.io/revision")?.string
-    revision = number.flatMap { Int($0) }
+    revision = try Self.revision(in: metadata)
     isObserved =
       try object.field("status", "observedGeneration")?.integer
       == metadata.field("generation")?.integer
     let isRolling = try object.field("spec", "strategy", "type")?.string == "RollingUpdate"
     let isPaused = try object.field("spec", "paused")?.bool == true
     let hasOldPods = try podCount > count("updatedReplicas")
-    isRollingOut = isRolling && hasOldPods && !isPaused && valid?.standby != .ready
+    isRollingOut = isRolling && hasOldPods && !isPaused
+    hasStandbys = valid?.standby == .ready
+    isPastDeadline =
+      try object.field("status", "conditions")?.containsElement {
+        (try? $0.field("reason"))?.isString("ProgressDeadlineExceeded") == true
+      } == true
+  }
+
+  /// Reads ``revision`` from the `metadata` of a Deployment or a ReplicaSet.
+  static func revision(in metadata: JSONNode?) throws(JSONError) -> Int? {
+    try metadata?.field("annotations", "deployment.kubernetes.io/revision")?.string.flatMap {
+      Int($0)
+    }
   }
 
   /// Whether its controller would create a Pod now.

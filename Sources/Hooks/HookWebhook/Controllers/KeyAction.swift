@@ -17,13 +17,13 @@ enum KeyAction: Sendable, Equatable {
   /// Deletes a Pod of an unreachable node.
   case evict(ObjectReference, isForced: Bool)
   /// Deletes a Pod with its full grace period.
-  case delete(ObjectReference)
+  case delete(ObjectReference, DeletionCause)
+  /// Lets the Pod of a rollout be scheduled.
+  case removeGate(ObjectReference, Placement)
   /// Makes an outdated Pod of a Job fail.
   case fail(ObjectReference)
   /// Removes a terminating Pod from its ReplicaSet.
   case orphan(ObjectReference)
-  /// Lowers the replicas of an older ReplicaSet by one, unless that has changed.
-  case scaleDown(GuardedWorkload)
   /// Makes a workload's controller try soon to create its Pods.
   case wake(WorkloadReference)
   /// Begins a lookup, unless it is in progress.
@@ -57,6 +57,17 @@ enum KeyAction: Sendable, Equatable {
     case unschedulable
   }
 
+  /// Why a Pod is deleted. Its workload creates another.
+  enum DeletionCause: String, Sendable {
+    case outdated
+    /// A Pod of a newer revision needs its key.
+    case handover
+    /// The adoption needs the real Pod in place of a placeholder, or the other way round.
+    case adoption
+    /// It has not requested its key, and cannot start on its node.
+    case misplaced
+  }
+
   /// Whether the actions after this one must wait until it has succeeded.
   var isPrerequisite: Bool {
     switch self {
@@ -79,7 +90,7 @@ enum KeyAction: Sendable, Equatable {
   var server: Server? {
     switch self {
     case .release, .post, .revokeCredentials, .join, .leave, .setLength: .store
-    case .setHolderLabel, .setCondition, .evict, .delete, .fail, .orphan, .scaleDown, .setState,
+    case .setHolderLabel, .setCondition, .evict, .delete, .fail, .orphan, .removeGate, .setState,
       .clearStartTime, .dequeue:
       .apiServer
     case .collectClaims, .wake, .lookUp, .report, .publish, .export: nil

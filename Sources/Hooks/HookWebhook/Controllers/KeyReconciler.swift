@@ -38,6 +38,9 @@ final class KeyReconciler: Sendable {
     var notices = NoticeRule()
     var eviction = EvictionRule()
     var outdatedPods = OutdatedPodRule()
+    var adoption = AdoptionRule()
+    var fallback = FallbackRule()
+    var gates = GateRule()
     var deferral = DeferralRule()
     var rollout = RolloutRule()
     var condition = ConditionRule()
@@ -121,6 +124,11 @@ final class KeyReconciler: Sendable {
     await apply(&rules.notices, &pass)
     await apply(&rules.eviction, &pass)
     await apply(&rules.outdatedPods, &pass)
+    await apply(&rules.adoption, &pass)
+    await apply(&rules.fallback, &pass)
+    pass.view.holds = rules.adoption.holds
+    pass.view.holds.formUnion(rules.fallback.holds)
+    await apply(&rules.gates, &pass)
     await apply(&rules.deferral, &pass)
     await apply(&rules.rollout, &pass)
     await apply(&rules.condition, &pass)
@@ -178,6 +186,10 @@ final class KeyReconciler: Sendable {
       let notice = Notice(.refused, key: view.key)
       view.reads.wasRefused = .some(
         try? await actions.notices.wasPosted(notice, deadline: actions.deadline))
+    case .hasFailed(let id):
+      let notice = Notice(.failed, key: view.key, podUID: id)
+      view.reads.failures.updateValue(
+        try? await actions.notices.isPosted(notice, deadline: actions.deadline), forKey: id)
     }
   }
 }

@@ -13,6 +13,8 @@ struct KeyView: Sendable {
     /// - Parameter allowsCached: Whether the answer may be a few seconds old.
     case record(allowsCached: Bool)
     case wasRefused
+    /// Whether the notice `failed` with this subject is posted.
+    case hasFailed(String)
   }
 
   /// What the store has answered so far. A value of nil is a request that has failed.
@@ -22,6 +24,7 @@ struct KeyView: Sendable {
     /// When the oldest record was requested.
     var readAt: Duration?
     var wasRefused: Bool??
+    var failures: [String: Bool?] = [:]
   }
 
   let key: NamespacedKey
@@ -68,6 +71,8 @@ struct KeyView: Sendable {
   var directRenewer: ObjectReference?
   /// Whether ``DeferralRule`` has found the application running in an unguarded Pod.
   var isServedUnguarded = false
+  /// What ``AdoptionRule`` and ``FallbackRule`` have found.
+  var holds = RolloutHolds()
   /// The entries to which ``QueueRule`` has given their turn.
   var turns: [AdmittedEntry] = []
   /// Why the API server has refused that rule's change of an entry, by UID.
@@ -91,6 +96,11 @@ struct KeyView: Sendable {
 
   /// Whether any replica has lately refused a Pod that still wants the key.
   func wasRefused() throws(Query) -> Bool? { try require(reads.wasRefused, .wasRefused) }
+
+  /// Whether the store says that the revision with this ``GuardedWorkload/revisionID`` has had its try.
+  func hasFailed(_ id: String) throws(Query) -> Bool? {
+    try require(reads.failures[id], .hasFailed(id))
+  }
 
   /// False while the Job controller could still delete a waiting Job's Pods, or count an earlier deadline.
   func hasSettled(_ entry: QueueEntry) -> Bool {

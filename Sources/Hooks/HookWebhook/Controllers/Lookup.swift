@@ -10,6 +10,8 @@ enum Lookup: Sendable, Hashable {
   /// Whether a Pod's sidecar trusts none of the webhook's present CAs.
   case hasObsoleteCA(ObjectReference)
   case unguardedPods(WorkloadReference)
+  /// The name of the node that has a Pod's `ReadWriteOnce` volume, or ``Answer/no``.
+  case volumeNode(ObjectReference)
   /// The message of the last Warning Event about an object, or ``Answer/no``.
   ///
   /// - Parameters:
@@ -28,9 +30,12 @@ enum Lookup: Sendable, Hashable {
     var message: String? { if case .message(let text) = self { text } else { nil } }
   }
 
-  /// The Pods of a workload that have no sidecar.
+  /// The Pods of a workload that have no sidecar, or belong to a revision with another key.
   struct UnguardedPods: Sendable, Equatable {
+    /// How many can run, including those that terminate and those that an older ReplicaSet lacks.
     var count = 0
+    /// How many of those stay until a newer revision has an available Pod.
+    var wantedCount = 0
     /// The names of the first three Pods.
     var names: [String] = []
     /// Whether one of those three runs the application.
@@ -41,7 +46,7 @@ enum Lookup: Sendable, Hashable {
   var onlyExplains: Bool {
     switch self {
     case .warning, .hasObsoleteCA: true
-    case .isGone, .unguardedPods: false
+    case .isGone, .unguardedPods, .volumeNode: false
     }
   }
 

@@ -39,6 +39,8 @@ struct LookupResolver: Sendable {
       return bundle.map(isTrusted) == false ? .yes : .no
     case .unguardedPods(let workload):
       return .pods(try await unguardedPods(of: workload))
+    case .volumeNode(let pod):
+      return try await WorkloadClient(client).volumeNode(of: pod).map(Lookup.Answer.message) ?? .no
     case .warning(let object, let filter, let since):
       let message = try await client.lastWarning(about: object, filter: filter, since: since)
       return message.map(Lookup.Answer.message) ?? .no
@@ -46,10 +48,10 @@ struct LookupResolver: Sendable {
   }
 
   private func unguardedPods(of workload: WorkloadReference) async throws -> Lookup.UnguardedPods {
-    let (count, first) = try await WorkloadClient(client)
-      .pods(ofWorkload: workload, lacking: identity.managedLabel, identity.queueLabel)
-    var pods = Lookup.UnguardedPods(count: count, names: first.map(\.name))
-    for reference in first where !pods.isServing {
+    let search = WorkloadSearch(client: client, identity: identity)
+    let found = try await search.unguardedPods(of: workload)
+    var pods = found.pods
+    for reference in found.first where !pods.isServing {
       guard let pod = try? await client.pod(reference), !pod.isBeingDeleted else { continue }
       pods.isServing = pod.containers.contains { !$0.isInit && $0.state == .running }
     }

@@ -1,3 +1,4 @@
+import Core
 import GrantFile
 import JSON
 import Kubernetes
@@ -92,6 +93,13 @@ struct ManagedPod: Sendable, Hashable {
   let isWithdrawable: Bool
   /// The value of its condition label.
   let condition: PodCondition?
+  /// Whether it has no application. See ``AdoptionRule``.
+  let isPlaceholder: Bool
+  /// Whether a rollout keeps it from being scheduled. The Pods of the queue have the same gate.
+  let isGated: Bool
+  let hasVolumeClaim: Bool
+  /// The node to which ``GateRule`` has tied it.
+  let volumeNode: String?
   let eviction: Eviction
   /// Nil if the label is forged, and the Pod has no sidecar.
   let sidecar: AdmittedSidecar?
@@ -168,10 +176,24 @@ struct ManagedPod: Sendable, Hashable {
     // A barred sidecar can hold for a moment without starting anything.
     let isBarred = condition == .withdrawn && !isHolding
     mayRunApplication = runs.isRunning && !lacksOtherKey && !isBarred
+    isPlaceholder = try pod.annotation(identity.placeholderAnnotation) == "true"
+    isGated = try pod.label(identity.queueLabel) == nil ? pod.hasGate(identity.queueLabel) : false
+    hasVolumeClaim = try !pod.claimNames().isEmpty
+    volumeNode = try pod.annotation(Placement.nodeAnnotation)?.truncated(toBytes: 253)
     eviction = try Self.eviction(of: pod, identity)
   }
 
   var hasEnded: Bool { stage == .stopped || stage == .rejected }
+
+  /// Whether it is neither over nor terminating.
+  var isStaying: Bool { !hasEnded && !isBeingDeleted }
+  /// Whether it has an application, which may start once it has the key.
+  var isLetThrough: Bool { condition != .deferred && !isPlaceholder }
+
+  /// The Deployment of its ReplicaSet.
+  var deployment: WorkloadReference? {
+    (controller?.workload).flatMap { $0.kind == "Deployment" ? $0 : nil }
+  }
 
   /// The Deployment or StatefulSet that would replace it.
   var replacingWorkload: WorkloadReference? {

@@ -97,7 +97,7 @@ struct PodEventReporter: Sendable {
       case .deferred(let unguarded):
         (
           "WaitingForUnguardedPods", "Wait",
-          "Requesting a \(subject) once the workload's Pods without the sidecar leave room: "
+          "Requesting a \(subject) once the workload's Pods without the key leave room: "
             + "\(Self.list(unguarded.names, of: unguarded.count))."
         )
       case .noSidecar(let isExempt):

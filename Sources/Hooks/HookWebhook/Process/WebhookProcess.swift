@@ -119,7 +119,7 @@ package struct WebhookProcess {
       isRequeued: { [control] in control?.cache.isRequeued($0) == true },
       existingPods: { [control] in control?.cache.pods(of: $0) ?? [] },
       resourcePolicies: { [control] in control?.resourcePolicies(in: $0) ?? [] },
-      hasUnguardedPods: control?.hasUnguardedPods,
+      searches: control?.searches,
       isFullyGuarded: { [control] in control?.cache.isFullyGuarded($0, by: $1) == true })
 
     let storeChecks =

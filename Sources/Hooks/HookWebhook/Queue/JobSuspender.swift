@@ -28,6 +28,8 @@ struct JobSuspender {
     var actions: [KeyAction] = []
     let losers = Set(admitted.filter { !$0.hasTurn }.map(\.uid))
     for pod in view.pods where !pod.isBeingDeleted && !pod.hasEnded && !pod.hasFinished {
+      // `FallbackRule` labels the Pods of Deployments.
+      if pod.deployment != nil { continue }
       let uid = pod.reference.uid
       let entry = view.queue?.entries[uid].map { view.queue?.job(of: $0) ?? $0 }
       let isBeingSuspended = entry?.kind == .job && entry?.isWaiting == true

@@ -70,10 +70,12 @@ struct QueueAdmission: Sendable {
   ///
   /// - Throws: `JSONError` if a field that it reads appears twice.
   func accepts(_ pod: GuardedPod, _ annotations: PodAnnotations) throws(JSONError) -> Bool {
+    guard try pod.object.field("spec", "restartPolicy")?.string ?? "Always" != "Always" else {
+      return false
+    }
     // A restored Pod that was waiting may have lost the Job that made it wait.
     if try hasGate(pod.object) { return true }
-    let restartPolicy = try pod.object.field("spec", "restartPolicy")?.string ?? "Always"
-    guard annotations.policy == .wait, restartPolicy != "Always" else { return false }
+    guard annotations.policy == .wait else { return false }
     // Even without a gate, a Job's Pod has to inherit the Job's place.
     return pod.isOfJob ? true : try allowsGate(pod.object, annotations)
   }
@@ -92,12 +94,7 @@ struct QueueAdmission: Sendable {
     }
     guard try allowsGate(pod, annotations) else { return mark(.admitted, &patch) }
     mark(.waiting, &patch)
-    let gate: JSONValue = ["name": .string(identity.queueLabel)]
-    if try pod.field("spec", "schedulingGates")?.isArray == true {
-      patch.add(JSONPointer("spec", "schedulingGates", "-"), gate.write)
-    } else {
-      patch.add(JSONPointer("spec", "schedulingGates"), JSONValue.array([gate]).write)
-    }
+    try guarded.addGate(identity.queueLabel, to: &patch)
   }
 
   func hasGate(_ pod: JSONNode) throws(JSONError) -> Bool {

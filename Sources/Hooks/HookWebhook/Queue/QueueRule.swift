@@ -34,7 +34,7 @@ struct QueueRule: KeyRule {
     var decision = Decision()
     guard let queue = view.queue else { return decision }
     let hasBarredPods = view.pods.contains {
-      $0.condition == .withdrawn && !$0.hasEnded && !$0.hasFinished
+      $0.condition == .withdrawn && !$0.hasEnded && !$0.hasFinished && $0.deployment == nil
     }
     if queue.entries.isEmpty, places.isEmpty, !hasBarredPods {
       self = QueueRule()

@@ -40,7 +40,7 @@ package enum BuiltInKind: String, CaseIterable, Sendable {
   package var all: ObjectSelector { ObjectSelector(path: "\(group)/\(resource)", label: "") }
 
   /// Selects objects of this kind in one namespace.
-  func all(in namespace: String) -> ObjectSelector {
+  package func all(in namespace: String) -> ObjectSelector {
     ObjectSelector(
       path: "\(group)/namespaces/\(PercentEncoding.encode(namespace))/\(resource)", label: "")
   }

@@ -39,7 +39,7 @@ struct SidecarContainer {
       container.array("args") { $0.strings(settings.containerArguments) }
       container.array("env") { writeEnvironment(to: &$0) }
       if template.usesNativeSidecar { writeLifecycle(to: &container) }
-      if plan.standby == .unready { writeReadinessProbe(to: &container) }
+      if plan.standby == .unready || plan.awaitsStore { writeReadinessProbe(to: &container) }
     }
   }
 
@@ -128,10 +128,12 @@ struct SidecarContainer {
     container.object("readinessProbe") { probe in
       // An exec probe starts a process each time.
       let seconds = port == nil ? 2 : 1
-      writeProbe("/held", query: plan.awaitsApplication ? "?running" : "", to: &probe)
-      if plan.awaitsApplication { probe.field("successThreshold", 2) }
+      let containers = plan.awaitedContainers.joined(separator: ",")
+      let path = plan.awaitsStore ? "/connected" : "/held"
+      writeProbe(path, query: containers.isEmpty ? "" : "?\(containers)", to: &probe)
       probe.field("periodSeconds", seconds)
-      probe.field("timeoutSeconds", seconds)
+      // These two checks can take two seconds.
+      probe.field("timeoutSeconds", seconds + (plan.awaitsStore || !containers.isEmpty ? 3 : 0))
       probe.field("failureThreshold", 3)
     }
   }

@@ -45,7 +45,7 @@ package struct SidecarInjection {
   package init(identity: HookIdentity, template: SidecarTemplate, pod: PodManifest, plan: PodPlan) {
     self.identity = identity
     self.template = template
-    self.pod = pod
+    self.pod = plan.placeholder?.manifest ?? pod
     self.plan = plan
   }
 
@@ -55,7 +55,7 @@ package struct SidecarInjection {
 
   /// Whether this hook added the existing sidecar earlier in the same request. Otherwise it may be
   /// copied or forged.
-  package var hasOwnSidecar: Bool { existingSidecar != nil && isSidecarFromClient == false }
+  package var hasOwnSidecar: Bool { pod.hasInjectedSidecar(of: identity) }
 
   private var isSidecarFromClient: Bool? { pod.isFromClient(identity.containerName) }
 
@@ -75,6 +75,7 @@ package struct SidecarInjection {
   /// - Throws: If a field that is read appears twice.
   package func inject(_ grant: Grant) throws(JSONError) -> JSONPatch {
     var patch = JSONPatch()
+    plan.placeholder?.write(to: &patch)
     try CopiedMarks(of: identity).removeState(from: pod, in: &patch)
     try writeSidecar(grant, to: &patch)
     return patch
@@ -97,12 +98,12 @@ package struct SidecarInjection {
   }
 
   private func sidecar(_ grant: Grant, port: Int?) throws(JSONError) -> SidecarContainer {
+    let guarded = plan.containers.filter(\.isSupervised).map(\.container)
+    // In a Pod that runs on, a native sidecar can be the application.
+    let hasMain = try pod.restartPolicy() != "Always" || guarded.contains { $0.list == .containers }
     var helpers: [String] = []
-    for each in plan.containers where each.isSupervised && each.container.list == .initContainers {
-      guard try pod.restartPolicy() != "Always", try !each.container.runsToCompletion() else {
-        continue
-      }
-      helpers.append(each.container.name)
+    for each in guarded where hasMain && each.list == .initContainers {
+      if try !each.runsToCompletion() { helpers.append(each.name) }
     }
     return SidecarContainer(
       identity: identity, template: template, plan: plan, grant: grant,
@@ -119,6 +120,7 @@ package struct SidecarInjection {
   /// - Throws: If a field that is read appears twice.
   package func reinject(_ grant: Grant) throws(JSONError) -> JSONPatch {
     var patch = JSONPatch()
+    plan.placeholder?.write(to: &patch)
     if !hasOwnSidecar { try CopiedMarks(of: identity).removeState(from: pod, in: &patch) }
     guard let existing = existingSidecar, isSidecarFromClient != true, fitsPlan(existing) else {
       try writeSidecar(grant, to: &patch)
@@ -230,6 +232,8 @@ package struct SidecarInjection {
     try writeAnnotation(
       identity.resolvedCommandsAnnotation, resolved.isEmpty ? nil : ImageCommands.encode(resolved),
       to: &patch)
+    try writeAnnotation(
+      identity.placeholderAnnotation, plan.placeholder == nil ? nil : "true", to: &patch)
     try writeAnnotation(identity.resolverAnnotation, plan.resolverConfiguration, to: &patch)
     if let probePort { try MeshBypass(pod: pod, port: probePort).write(to: &patch) }
     let proxies = ServiceMesh.all.filter { $0.includes(pod) }.map(\.proxy).joined(separator: ",")

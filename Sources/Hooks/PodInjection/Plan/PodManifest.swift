@@ -136,6 +136,12 @@ package struct PodManifest {
     } == true
   }
 
+  /// Whether the hook has added its sidecar earlier in the same request.
+  package func hasInjectedSidecar(of identity: HookIdentity) -> Bool {
+    containers(named: identity.containerName).count == 1
+      && isFromClient(identity.containerName) == false
+  }
+
   func restartPolicy() throws(JSONError) -> String {
     try spec?.field("restartPolicy")?.string ?? "Always"
   }

@@ -23,9 +23,16 @@ package struct PodPlan {
   package internal(set) var rolloutObstacle: String?
   /// Whether the Pod waits beside one of another revision, and requests its key once it is prepared.
   package internal(set) var isSuccessor = false
-  /// Whether the sidecar is ready only once the application has run for a second. A container without a
-  /// readiness probe counts as ready while its supervisor waits, and until the kubelet has noticed a crash.
-  var awaitsApplication = false
+  /// The containers whose applications must have run for a second before the sidecar is ready.
+  var awaitedContainers: [String] = []
+  /// Whether the sidecar of a standby is ready only once it has reached the store.
+  var awaitsStore = false
+  /// What has made the Pod a ``Placeholder``; nil if it is none. The rest of the plan is for the result.
+  var placeholder: Placeholder?
+  /// The warnings about the time for which nothing serves after a handover.
+  package internal(set) var downtimeWarnings: [String] = []
+  /// The warning that the namespace has no room for the sidecar, if it has none.
+  package var resourceShortage: String? { resources.warnings.first }
   /// The containers that get an *image pre-pull container*: an init container with their image and their variables.
   var prepared: [ContainerPlan] = []
   /// How many of the other init containers come before the sidecar.

@@ -8,6 +8,19 @@ package struct PodPlanner {
   /// Finds out what images run, given the names in the Pod's `imagePullSecrets`.
   package typealias LookUp = (_ images: Set<String>, _ pullSecrets: [String]) async -> ImageResults
 
+  /// What the other Pods of its Deployment make of a new Pod.
+  package enum Role: Sendable {
+    case ordinary
+    /// Another revision has a Pod with the key.
+    case successor
+    /// An older revision wants Pods without the key, and those leave room for this one.
+    case adopter
+    /// They leave none. See ``Placeholder``.
+    case placeholder
+  }
+
+  /// A readiness probe's initial delay, in seconds, that is no longer than a usual start.
+  private static let harmlessDelay = 5
   /// The patch grows with each container, and Kubernetes does not limit their number.
   private static let maximumContainers = 256
 
@@ -33,12 +46,12 @@ package struct PodPlanner {
   /// Plans the Pod.
   ///
   /// - Parameters:
-  ///   - hasOtherRevision: Whether another revision of the Pod's Deployment has a Pod with its key.
+  ///   - role: The Pod's part in a rollout.
   ///   - lookUp: Called at most once, and only for containers whose command is in neither the Pod nor
   ///     its annotations.
   /// - Throws: ``PodRefusal`` if the Pod cannot be supervised, or `JSONError` if a field appears
   ///   twice.
-  package func plan(hasOtherRevision: Bool = false, lookUp: LookUp) async throws -> PodPlan {
+  package func plan(as role: Role = .ordinary, lookUp: LookUp) async throws -> PodPlan {
     if try pod.spec?.field("os", "name")?.string == "windows" {
       throw PodRefusal(.windows, "windows pods are not supported")
     }
@@ -73,23 +86,17 @@ package struct PodPlanner {
       plan.warnings += try postStartWarnings(plan)
     }
     try await resolveCommands(&plan, lookUp: lookUp)
+    if role == .placeholder { return try await placeholder(for: plan) }
     orderSidecars(&plan)
     if identity.guardsLocks {
       let guarded = plan.containers.filter(\.isSupervised).map(\.container)
       plan.keptData = try KeptData(of: pod, guarded: guarded)
       plan.warnings += try earlyDataWarnings(guarded: guarded)
     }
-    plan.rolloutObstacle = try rolloutObstacle(plan)
-    let mayWait = plan.rolloutObstacle == nil || annotations.policy == .wait
-    plan.isSuccessor = hasOtherRevision && mayWait && plan.standby == .unready
-    plan.awaitsApplication =
-      try plan.isSuccessor
-      && plan.containers.allSatisfy {
-        try !$0.isSupervised || $0.container.node.field("readinessProbe") == nil
-      }
-    if plan.isSuccessor, template.usesNativeSidecar { try planPrePullContainers(&plan) }
+    try planRollout(&plan, as: role)
+    plan.downtimeWarnings = try delayWarnings(plan)
     plan.warnings +=
-      try checkStaleDigests(plan) + capabilityWarnings(plan) + firstProcessWarnings(plan)
+      try staleDigestWarnings(plan) + capabilityWarnings(plan) + firstProcessWarnings(plan)
     try planDNS(&plan)
     try fitNamespace(&plan)
     return plan
@@ -149,18 +156,12 @@ package struct PodPlanner {
   }
 
   /// Returns a warning for each digest that the registry could not confirm.
-  private func checkStaleDigests(_ plan: PodPlan) throws -> [String] {
-    try plan.containers.compactMap { entry in
-      guard let reason = entry.command.source?.staleReason else { return nil }
-      let name = entry.container.name
-      guard try entry.container.node.field("imagePullPolicy")?.string != "Always" else {
-        throw PodRefusal(
-          .cannotFence,
-          "container \(name) has imagePullPolicy Always, but its registry is unavailable: wait, "
-            + "or use IfNotPresent to run the last known digest (\(reason))", isTemporary: true)
+  private func staleDigestWarnings(_ plan: PodPlan) -> [String] {
+    plan.containers.compactMap { entry in
+      entry.command.source?.staleReason.map {
+        "container \(entry.container.name) uses the last known digest of its image, which may be "
+          + "outdated: \($0)"
       }
-      return "container \(name) uses the last known digest of its image, which may be outdated: "
-        + reason
     }
   }
 
@@ -338,9 +339,31 @@ package struct PodPlanner {
 
   // MARK: - Rollouts
 
-  private func rolloutObstacle(_ plan: PodPlan) throws -> String? {
+  /// Plans a Pod without an application, now that the one with it is known to be admissible.
+  private func placeholder(for real: PodPlan) async throws -> PodPlan {
+    let placeholder = try Placeholder(of: pod, real, identity)
+    var plan = try await PodPlanner(
+      identity: identity, template: template, canLabelHolders: canLabelHolders,
+      pod: placeholder.manifest, annotations: annotations
+    ).plan(as: .adopter) { _, _ in [:] }
+    plan.placeholder = placeholder
+    return plan
+  }
+
+  private func planRollout(_ plan: inout PodPlan, as role: Role) throws {
+    let obstacle = waitingObstacle(plan)
+    plan.rolloutObstacle = try obstacle ?? (pod.usesHostPort() ? "has a hostPort" : nil)
+    plan.awaitsStore = role == .adopter && plan.standby == .ready
+    let mayWait = obstacle == nil || annotations.policy == .wait || role == .adopter
+    plan.isSuccessor = role != .ordinary && mayWait && plan.standby == .unready
+    guard plan.isSuccessor else { return }
+    plan.awaitedContainers = try plan.containers.filter(\.isSupervised).map(\.container)
+      .filter { try $0.list == .containers && $0.node.field("readinessProbe") == nil }.map(\.name)
+    if template.usesNativeSidecar { try planPrePullContainers(&plan) }
+  }
+
+  private func waitingObstacle(_ plan: PodPlan) -> String? {
     if annotations.forbidsWaiting { return "has policy: deny" }
-    if try pod.usesHostPort() { return "has a hostPort" }
     if !canLabelHolders { return "needs a webhook with --enable-controller" }
     if !template.usesNativeSidecar, unansweredRequest(plan) != nil {
       return "needs a native sidecar for its probes or hooks"
@@ -372,6 +395,21 @@ package struct PodPlanner {
   }
 
   // MARK: - Warnings
+
+  /// The old Pod has ended when the new application starts, so nothing serves until its probes have passed.
+  private func delayWarnings(_ plan: PodPlan) throws -> [String] {
+    var warnings: [String] = []
+    for container in plan.containers.filter(\.isSupervised).map(\.container) {
+      for probe in ["startupProbe", "readinessProbe"] {
+        let delay = try container.node.field(probe, "initialDelaySeconds")?.integer ?? 0
+        guard delay > Self.harmlessDelay else { continue }
+        warnings.append(
+          "the \(probe) of container \(container.name) has initialDelaySeconds: \(delay), which will "
+            + "be downtime in each release: use a startup probe with a short period and no delay")
+      }
+    }
+    return Array(warnings.prefix(3))
+  }
 
   /// With `no_new_privs`, a program cannot gain capabilities that the supervisor does not have.
   private func capabilityWarnings(_ plan: PodPlan) throws -> [String] {

@@ -149,6 +149,9 @@ spec:
       expression: >-
         '{{ .name }}.kaidotio.github.io/queue' in variables.gates[1] &&
         variables.gates[0] == variables.gates[1].filter(name, name != '{{ .name }}.kaidotio.github.io/queue')
+    # The API server lets only a gated Pod's node affinity change, and only so that fewer nodes match.
+    - name: placesPod
+      expression: variables.removesGate && !('{{ .name }}.kaidotio.github.io/queue' in variables.oldLabels)
     # Only the kubelet can report that the sidecar has found its Pod outdated.
     - name: isOutdatedOfJob
       expression: >-
@@ -162,6 +165,7 @@ spec:
     - expression: >-
         (object.spec == oldObject.spec || variables.specs.all(fields, fields.all(name,
         (name == 'schedulingGates' && variables.removesGate) || (name == 'activeDeadlineSeconds' && variables.isOutdatedOfJob) ||
+        (name == 'affinity' && variables.placesPod) ||
         (name in variables.specs[0] && name in variables.specs[1] &&
         variables.specs[0][name] == variables.specs[1][name])))) &&
         [variables.metadata, variables.oldMetadata].all(fields, fields.all(name,
@@ -174,9 +178,10 @@ spec:
         (name in variables.labels && name in variables.oldLabels &&
         variables.labels[name] == variables.oldLabels[name]))) &&
         variables.annotations.all(fields, fields.all(name, name in {{ include "hippocampus.queueTimes" . }} ||
+        (name == 'hippocampus.kaidotio.github.io/volume-node' && variables.placesPod) ||
         (name in variables.annotations[0] && name in variables.annotations[1] &&
         variables.annotations[0][name] == variables.annotations[1][name])))
-      message: {{ .name }} may change only the labels holder and condition of {{ .name }}.kaidotio.github.io, note the queue's times, remove its own scheduling gate, and fail an outdated Pod of a Job
+      message: {{ .name }} may change only the labels holder and condition of {{ .name }}.kaidotio.github.io, note the queue's times, remove its own scheduling gate, choose that Pod's node, and fail an outdated Pod of a Job
       reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1

@@ -1,37 +1,47 @@
 {{- include "hippocampus.forEachHook" (list . "hippocampus.removal_policy") }}
 {{- define "hippocampus.removal_policy" -}}
 {{- $domain := print .name ".kaidotio.github.io" }}
-# The webhook makes an update that removes or changes a Deployment's key stop the holders first. The API server
-# ignores a failure of that call.
+# Warns about an update that removes the guard, also while the webhook is down. It refuses nothing.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
   name: {{ .name }}-removal
   labels: {{- include "hippocampus.labels" . | nindent 4 }}
 spec:
-  failurePolicy: Fail
+  failurePolicy: Ignore
   matchConstraints:
     resourceRules:
-      - apiGroups: [apps]
+      - apiGroups: [apps, batch]
         apiVersions: [v1]
         operations: [UPDATE]
-        resources: [deployments]
+        resources: [cronjobs, daemonsets, deployments, statefulsets]
         scope: "*"
   variables:
-    - name: wasGuarded
+    - name: isGuarded
       expression: >-
-        !(request.namespace in ['kube-system', '{{ .name }}']) &&
-        oldObject.spec.template.?metadata.?annotations[?'{{ $domain }}/{{ .guard }}'].orValue('') == 'true'
+        [dyn(oldObject), dyn(object)].map(each, (has(each.spec.jobTemplate) ? each.spec.jobTemplate : each)
+        .spec.template.?metadata.?annotations[?'{{ $domain }}/{{ .guard }}'].orValue('') == 'true')
+    - name: removesGuard
+      expression: >-
+        variables.isGuarded[0] && !variables.isGuarded[1] && !(request.namespace in ['kube-system', '{{ .name }}'])
+    - name: replicas
+      expression: dyn(object).spec.?replicas.orValue(1)
   validations:
     - expression: >-
-        !variables.wasGuarded ||
-        object.spec.strategy.type == 'Recreate' || oldObject.status.?replicas.orValue(0) == 0 ||
-        ['{{ $domain }}/{{ .guard }}', '{{ $domain }}/key'].all(name,
-        object.spec.template.?metadata.?annotations[?name] == oldObject.spec.template.metadata.annotations[?name])
+        !variables.removesGuard || request.kind.kind != 'Deployment' || variables.replicas == 0 ||
+        dyn(oldObject).spec.replicas == 0 || dyn(object).spec.strategy.type == 'Recreate'
       message: >-
-        {{ .name }} did not respond, so the new Pod would start beside the holder: to remove or change the key
-        now, set spec.strategy to type Recreate in the same update
-      reason: Forbidden
+        this removes the guard, so this rollout can overlap as any unguarded one does: to avoid that, set
+        spec.strategy to type Recreate in the same update, or scale to zero first
+    - expression: >-
+        !variables.removesGuard || request.kind.kind != 'CronJob' || dyn(object).spec.concurrencyPolicy != 'Allow'
+      message: >-
+        this removes the guard, so the next Job can overlap with one that runs: to avoid that, set
+        concurrencyPolicy to Forbid
+    - expression: "!variables.removesGuard || (request.kind.kind != 'DaemonSet' && variables.replicas <= 1)"
+      message: >-
+        without the guard, all replicas run their application at once and overlap, and no Pod gets the holder label: to
+        run one unguarded Pod instead, undo this and use the script `guard off`
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
@@ -40,5 +50,5 @@ metadata:
   labels: {{- include "hippocampus.labels" . | nindent 4 }}
 spec:
   policyName: {{ .name }}-removal
-  validationActions: [Deny]
+  validationActions: [Warn]
 {{- end }}

@@ -73,32 +73,23 @@ spec:
       expression: >-
         ['hippocampus.kaidotio.github.io/woken-at'] + (request.resource.resource == 'jobs' && variables.oldState != ''
         ? {{ include "hippocampus.queueTimes" . }} : [])
-    # The Deployment controller restores the replicas of a current revision, so this lasts only for an older one.
-    - name: endsOldPod
-      expression: >-
-        request.resource.resource == 'replicasets' && variables.specs[0].replicas == variables.specs[1].replicas - 1 &&
-        variables.metadata[1].?ownerReferences.orValue([]).exists(owner, owner.kind == 'Deployment') &&
-        variables.specs.all(fields, fields.all(name, name == 'replicas' ||
-        (name in variables.specs[0] && name in variables.specs[1] &&
-        variables.specs[0][name] == variables.specs[1][name])))
   validations:
     - expression: >-
         oldObject.spec.template.?metadata.?annotations[?'{{ .name }}.kaidotio.github.io/{{ .guard }}'].orValue('') == 'true'
       message: {{ .name }} may wake only the controllers of guarded Pods
       reason: Forbidden
     - expression: >-
-        (object.spec == oldObject.spec || variables.movesJob || variables.endsOldPod) &&
+        (object.spec == oldObject.spec || variables.movesJob) &&
         variables.metadata.all(fields, fields.all(name, name in ['annotations', 'managedFields'] ||
-        (name in ['generation', 'labels'] && variables.movesJob) || (name == 'generation' && variables.endsOldPod) ||
+        (name in ['generation', 'labels'] && variables.movesJob) ||
         (name in variables.metadata[0] && name in variables.metadata[1] &&
         variables.metadata[0][name] == variables.metadata[1][name]))) &&
         variables.annotations.all(fields, fields.all(name, name in variables.ownAnnotations ||
         (name in variables.annotations[0] && name in variables.annotations[1] &&
         variables.annotations[0][name] == variables.annotations[1][name])))
       message: >-
-        {{ .name }} may change only the annotation hippocampus.kaidotio.github.io/woken-at, lower the replicas of a
-        Deployment's ReplicaSet by one, resume the Jobs that it has queued, note their times, leave them to Kueue, and
-        suspend them again until it has marked them as started
+        {{ .name }} may change only the annotation hippocampus.kaidotio.github.io/woken-at, resume the Jobs that it has
+        queued, note their times, leave them to Kueue, and suspend them again until it has marked them as started
       reason: Forbidden
     - expression: >-
         !variables.isStatus ||

@@ -7,7 +7,7 @@ package struct LockNoticeBoard: NoticeBoard {
   package func post(_ notice: Notice, deadline: Duration) async throws(StoreError) {
     let key = notice.storageKey
     let holder = Holder(pod: notice.kind.rawValue, since: 0)
-    let ttl = Notice.lifetime
+    let ttl = notice.kind.lifetime
     let result = try await store.acquire(key, as: holder, ttl: ttl, deadline: deadline)
     guard case .taken(let owner) = result else { return }
     let grant = LockGrant.Reference(token: owner.record.token)
@@ -17,7 +17,9 @@ package struct LockNoticeBoard: NoticeBoard {
   }
 
   package func isPosted(_ notice: Notice, deadline: Duration) async throws(StoreError) -> Bool {
-    guard notice.kind == .stranded else { return try await wasPosted(notice, deadline: deadline) }
+    guard notice.kind == .stranded || notice.kind == .failed else {
+      return try await wasPosted(notice, deadline: deadline)
+    }
     return try await store.inspect(notice.storageKey, deadline: deadline).owner != nil
   }
 

@@ -2,7 +2,7 @@ package import PodContract
 
 /// A fact that the webhook tells sidecars through the store, so that it needs no kubelet.
 ///
-/// A notice lasts for ``lifetime`` after it was last posted. It frees nothing: it only lets a holder
+/// A notice for sidecars lasts for ``lifetime`` after it was last posted. It frees nothing: it only lets a holder
 /// decide to stop and release.
 package struct Notice: Sendable, Hashable {
   /// What a notice says.
@@ -18,6 +18,11 @@ package struct Notice: Sendable, Hashable {
     case stranded
     /// The Pod is past its deletion deadline.
     case overdue
+    /// A revision of a Deployment has had its try. Only the next leader reads this.
+    case failed
+
+    /// How long a notice lasts after it was last posted.
+    var lifetime: Duration { self == .failed ? .seconds(3600) : Notice.lifetime }
   }
 
   package static let lifetime = Duration.seconds(20)
@@ -28,7 +33,8 @@ package struct Notice: Sendable, Hashable {
   package let key: NamespacedKey
   package let podUID: String
 
-  /// - Parameter podUID: The Pod that the notice is for. ``Kind/refused`` ignores it.
+  /// - Parameter podUID: The Pod that the notice is for. ``Kind/refused`` ignores it, and
+  ///   ``Kind/failed`` takes the UID of a ReplicaSet with its revision number.
   package init(_ kind: Kind, key: NamespacedKey, podUID: String = "") {
     self.kind = kind
     self.key = key

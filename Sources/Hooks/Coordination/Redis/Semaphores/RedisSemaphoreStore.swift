@@ -208,7 +208,7 @@ package final class RedisSemaphoreStore: SemaphoreStore, NoticeBoard {
 
   /// Notices are kept beside the permits, so that a sidecar needs no connection to the lock store.
   package func post(_ notice: Notice, deadline: Duration) async throws(StoreError) {
-    let lifetime = String(Notice.lifetime.inMilliseconds)
+    let lifetime = String(notice.kind.lifetime.inMilliseconds)
     _ = try await run(RedisSemaphoreScripts.postNotice, on: notice, [lifetime], deadline)
   }
 

@@ -25,13 +25,6 @@ struct AnnotationCheck {
     }
     let advice = "set \(identity.guardAnnotation): \"true\" on the Pod template"
     let oldKey = old.flatMap(guardedKey)
-    if oldKey != nil, guardedKey(of: workload) == nil,
-      kind == .daemonSet || replicas(of: workload) > 1
-    {
-      warnings.append(
-        "without the guard, all replicas run their application at once, and no Pod gets the holder "
-          + "label; to run one unguarded Pod instead, undo this and use the script `guard off`")
-    }
     switch value(identity.guardAnnotation, in: annotations) {
     case "false": break
     case "true":
@@ -48,7 +41,7 @@ struct AnnotationCheck {
       }
       // A workload's status omits terminating Pods, so it cannot show that none is left.
       if old != nil, oldKey != guardedKey(of: workload),
-        oldKey == nil ? !canDefer : kind != .deployment
+        !canDefer || oldKey != nil && kind != .deployment
       {
         warnings.append(
           "existing Pods are not guarded by this key, and can overlap with new Pods until they "
@@ -61,8 +54,7 @@ struct AnnotationCheck {
       ]
       if !own.isEmpty {
         warnings.append("the Pods will not be guarded: \(advice)")
-      } else if outer.flatMap(ownNames).contains(where: { $0 != identity.savedStrategyAnnotation })
-      {
+      } else if !outer.flatMap(ownNames).isEmpty {
         warnings.append(
           "the Pods will not be guarded: move the annotations of \(identity.hookName) "
             + "to the Pod template")
@@ -86,7 +78,7 @@ struct AnnotationCheck {
       + "them: keep replicas: \(before), and raise that once all Pods are guarded"
   }
 
-  private func replicas(of workload: JSONNode) -> Int {
+  func replicas(of workload: JSONNode) -> Int {
     (try? workload.field("spec", "replicas"))?.integer ?? 1
   }
 

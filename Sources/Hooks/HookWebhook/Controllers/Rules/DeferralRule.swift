@@ -3,7 +3,7 @@ import PodContract
 
 /// Lets the Pods with the condition `deferred` request their locks or permits.
 ///
-/// - A Pod is admitted with it while its workload has Pods without the sidecar. Each of those counts as a
+/// - A Pod is admitted with it while its workload has Pods without the key. Each of those counts as a
 ///   holder, so a rollout can replace them one by one.
 /// - So is a Pod while another revision of its Deployment has one. It keeps the condition until it is
 ///   prepared, so that a Pod that cannot start takes nothing from one that can.
@@ -12,48 +12,64 @@ import PodContract
 struct DeferralRule: KeyRule {
   private struct Progress {
     var unguarded = Lookup.UnguardedPods()
-    /// When ``unguarded`` last changed.
+    /// The UIDs of the Pods that lack nothing but room.
+    var candidates: [String] = []
+    /// When either last changed.
     var changedAt: Duration
     var dueAt = Duration.zero
   }
 
   /// A rollout that makes no progress is checked less and less often.
   private static let intervals = Duration.seconds(1)...Duration.seconds(15)
+  /// The same while a placeholder is Ready, and so gets requests that it cannot serve.
+  private static let placeholderInterval = Duration.milliseconds(250)
 
   private var workloads: [WorkloadReference?: Progress] = [:]
   /// The UIDs of Pods that may have lost the condition although the watch does not show it yet.
   private var chosen: Set<String> = []
 
-  /// Whether a deferred Pod's application still runs in an unguarded Pod.
+  /// Whether a deferred Pod's application still runs in a Pod without the key.
   var isServedUnguarded: Bool { workloads.values.contains(where: \.unguarded.isServing) }
 
   mutating func decide(_ view: KeyView) -> Decision {
     var decision = Decision()
     let controllers = Set(view.pods.filter { !$0.hasEnded }.compactMap(\.controller))
     let revisions = Dictionary(grouping: controllers, by: \.workload)
-    let pods = view.pods.filter { pod in
-      pod.condition == .deferred && !pod.isBeingDeleted && !pod.hasEnded
-        && (pod.isPrepared || pod.controller.flatMap { revisions[$0.workload]?.count } ?? 1 == 1)
+    func isCandidate(_ pod: ManagedPod) -> Bool {
+      let isAlone = pod.controller.flatMap { revisions[$0.workload]?.count } ?? 1 == 1
+      let isHeld = pod.isGated || view.holds.pods.contains(pod.reference.uid)
+      return pod.condition == .deferred && !isHeld
+        && (pod.isPrepared || isAlone && !pod.isPlaceholder)
     }
+    let pods = view.pods.filter { $0.isStaying && !$0.isLetThrough }
     chosen.formIntersection(pods.map(\.reference.uid))
-    let deferred = Dictionary(grouping: pods) { $0.controller?.workload }
     let known = exchange(&workloads, with: [:])
-    for (workload, waiting) in deferred {
-      var progress = known[workload] ?? Progress(changedAt: view.now)
+    for (owner, pending) in Dictionary(grouping: pods, by: \.controller) {
+      var progress = known[owner] ?? Progress(changedAt: view.now)
+      let waiting = pending.filter(isCandidate)
+      let uids = waiting.map(\.reference.uid).sorted()
+      if exchange(&progress.candidates, with: uids) != uids {
+        progress.changedAt = view.now
+        if !uids.isEmpty { progress.dueAt = view.now }
+      }
       let isDue = view.now >= progress.dueAt
-      if let owner = waiting.compactMap(\.controller).max(by: { $0.name < $1.name }) {
+      if let owner {
         if case .pods(let unguarded) = view.answers[.unguardedPods(owner)] {
-          decision.actions += advance(waiting, of: workload, beside: unguarded, &progress, view)
+          decision.actions += advance(
+            waiting, of: owner.workload, beside: unguarded, &progress, view)
         } else if isDue {
           decision.actions.append(.lookUp(.unguardedPods(owner)))
         }
       } else if isDue {
-        decision.actions += advance(waiting, of: workload, beside: .init(), &progress, view)
+        decision.actions += advance(waiting, of: nil, beside: .init(), &progress, view)
       }
-      let interval = (view.now - progress.changedAt) / 20
-      let next = view.now + min(max(interval, Self.intervals.lowerBound), Self.intervals.upperBound)
-      progress.dueAt = isDue ? next : min(progress.dueAt, next)
-      workloads[workload] = progress
+      var interval = (view.now - progress.changedAt) / 20
+      interval = min(max(interval, Self.intervals.lowerBound), Self.intervals.upperBound)
+      if pending.contains(where: { $0.isPlaceholder && $0.isReady }) {
+        interval = Self.placeholderInterval * (interval / Self.intervals.lowerBound)
+      }
+      progress.dueAt = isDue ? view.now + interval : min(progress.dueAt, view.now + interval)
+      workloads[owner] = progress
     }
     decision.decideAgain(at: workloads.values.map(\.dueAt).min())
     return decision
@@ -67,20 +83,24 @@ struct DeferralRule: KeyRule {
     if exchange(&progress.unguarded, with: unguarded) != unguarded { progress.changedAt = view.now }
     // The Jobs of one CronJob look unrelated. They take up no room of another workload, or a long queue
     // would keep its rollout from finishing.
+    let uids = Set(waiting.map(\.reference.uid))
     let guardedCount = view.pods.count { pod in
-      let isOwn = pod.controller?.workload == workload
-      let isRequesting = pod.condition != .deferred || !isOwn && chosen.contains(pod.reference.uid)
-      let isRelated = isOwn || pod.controller?.kind == "Job" && workload?.kind == "Job"
-      return isRequesting && !pod.hasEnded
+      let uid = pod.reference.uid
+      let isRequesting = pod.condition != .deferred || !uids.contains(uid) && chosen.contains(uid)
+      let isRelated =
+        pod.controller?.workload == workload
+        || pod.controller?.kind == "Job" && workload?.kind == "Job"
+      return isRequesting && !pod.hasEnded && !pod.isPlaceholder
         && (isRelated || pod.isPermanent && pod.stage == .started)
     }
     // Two leaders would choose the same Pods, and a patch that has failed is repeated.
-    func rank(_ pod: ManagedPod) -> (Int, String) {
-      (chosen.contains(pod.reference.uid) ? 0 : 1, pod.reference.name)
+    func rank(_ pod: ManagedPod) -> (Int, Int, String) {
+      (pod.isPlaceholder ? 1 : 0, chosen.contains(pod.reference.uid) ? 0 : 1, pod.reference.name)
     }
     var actions: [KeyAction] = []
     for (index, pod) in waiting.sorted(by: { rank($0) < rank($1) }).enumerated() {
-      guard unguarded.count == 0 || unguarded.count + guardedCount + index < pod.capacity else {
+      let hasRoom = unguarded.count == 0 || unguarded.count + guardedCount + index < pod.capacity
+      guard hasRoom || pod.isPlaceholder else {
         actions.append(.report(pod.reference, .deferred(behind: unguarded)))
         continue
       }

@@ -42,7 +42,8 @@ struct OutdatedPodRule: KeyRule {
       let dueAt = max(
         progress.retryAt, remedy == .delete ? deletionTime(of: pod, progress, view) : .zero)
       if remedy != .none, decision.hasReached(dueAt, now: view.now) {
-        decision.actions.append(remedy == .delete ? .delete(pod.reference) : .fail(pod.reference))
+        decision.actions.append(
+          remedy == .delete ? .delete(pod.reference, .outdated) : .fail(pod.reference))
         if remedy == .delete, pod.hasCrashed { countCrash(of: pod, now: view.now) }
         progress.retryAt = view.now + Self.retryInterval
         decision.decideAgain(at: progress.retryAt)

@@ -5,14 +5,16 @@ import PodContract
 
 /// Ends an old Pod of a Deployment when a new one lacks nothing but its lock or permit.
 ///
-/// The Deployment controller waits for the new Pod to be Ready, and that waits for the old Pod's key. So
-/// this lowers the replicas of an older ReplicaSet by one, as the controller would with `maxUnavailable: 1`.
-/// It counts what the ReplicaSets want, so neither a repeat nor a new leader ends a second Pod.
+/// The Deployment controller waits for the new Pod to be Ready, and that waits for the old Pod's key. So this
+/// deletes the old Pod, and leaves its ReplicaSet alone: see ``FallbackRule``. It always chooses the same Pod, and
+/// the next only once the last successor is available, so neither a repeat nor a new leader ends a second one.
 struct RolloutRule: KeyRule {
   private enum Step {
-    case scaleDown(GuardedWorkload)
+    case delete(ManagedPod)
     /// The note says what the owner can do.
     case blocked(String)
+    /// A successor has the key, and is not Ready.
+    case unready(ManagedPod)
     /// The new revision has no prepared Pod, and Kubernetes may know why.
     case explain(Lookup)
     case wait
@@ -50,28 +52,39 @@ struct RolloutRule: KeyRule {
       if exchange(&next.deployment, with: deployment) != deployment { next.changedAt = view.now }
       if let warning = next.lookup.flatMap({ view.answers[$0]?.message }) {
         let note =
-          "The new Pod cannot start: \(warning). Correct or undo the release. Only if the Pod needs what "
-          + "the old ones have, such as a ReadWriteOnce volume or their quota, \(Self.advice)."
+          "The old Pods keep running. The new Pod cannot start: \(warning). Correct or undo the release. "
+          + "Only if it cannot wait beside the old ones, as for lack of quota or of room on their "
+          + "volume's node, or with policy: deny, \(Self.advice)."
         decision.actions += Self.report(note, &next, view)
       }
       progress[deployment.reference.uid] = next
     }
     let ready = progress.isEmpty ? [] : view.pods.filter(\.isReady).map(\.reference.uid)
     readySince = Dictionary(ready.map { ($0, readySince[$0] ?? view.now) }) { $1 }
-    for (uid, var next) in progress where Self.dueAt(next, view) <= view.now {
+    for rollout in progress.isEmpty ? [] : Rollout.all(in: view) {
+      guard let uid = rollout.deployment?.reference.uid, var next = progress[uid],
+        Self.dueAt(next, view) <= view.now
+      else { continue }
       next.checkedAt = view.now
       next.lookup = nil
       let isOverdue = view.now - next.changedAt >= Self.reportDelay
-      switch try step(of: next.deployment, view) {
-      case .scaleDown(let revision):
+      switch try step(of: rollout, view) {
+      case .delete(let pod):
         // The Deployment's status shows this only later.
         next.changedAt = view.now
-        decision.actions.append(.scaleDown(revision))
-      case .blocked(let note) where isOverdue: decision.actions += Self.report(note, &next, view)
+        decision.actions.append(.delete(pod.reference, .handover))
+      case .blocked(let note) where isOverdue:
+        decision.actions += Self.report("The old Pods keep running. \(note)", &next, view)
+      case .unready(let pod) where next.deployment.isPastDeadline:
+        let note =
+          "The new Pod \(pod.reference.name) has the key, and is not Ready. The hook never stops a "
+          + "Pod in which a guarded container runs, because that may be migrating data: see its "
+          + "logs, and undo the release if it will not recover."
+        decision.actions += Self.report(note, &next, view)
       case .explain(let lookup) where isOverdue:
         next.lookup = lookup
         decision.actions.append(.lookUp(lookup))
-      case .blocked, .explain, .wait: break
+      case .blocked, .unready, .explain, .wait: break
       }
       progress[uid] = next
     }
@@ -96,66 +109,75 @@ struct RolloutRule: KeyRule {
     progress.reportedAt = view.now
     let event = PodEvent(
       progress.deployment.reference, kind: .deployment, reason: "RolloutBlocked", action: "Wait",
-      severity: .warning, note: "The old Pods keep running. \(note)")
+      severity: .warning, note: note)
     return [.publish(event)]
   }
 
-  private func step(of deployment: GuardedWorkload, _ view: KeyView) throws(KeyView.Query) -> Step {
-    let own = view.pods.filter { $0.controller?.workload == deployment.workload }
-    let prepared = own.filter {
-      $0.isPrepared && !$0.isReady && !$0.isBeingDeleted && !view.isStranded($0)
-    }
-    let revisions = view.workloads.filter {
-      $0.kind == .replicaSet && $0.owner == deployment.workload
-    }
-    // The two watches can disagree for a moment about which revision is the current one.
-    guard view.hasAllPods, view.hasAllWorkloads, deployment.isObserved,
-      let current = revisions.max(by: { $0.revision ?? 0 < $1.revision ?? 0 }),
-      current.revision == deployment.revision
+  private func step(of rollout: Rollout, _ view: KeyView) throws(KeyView.Query) -> Step {
+    if let reason = view.holds.reasons[rollout.workload] { return .blocked(reason) }
+    guard view.hasAllPods, view.hasAllWorkloads, let current = rollout.current,
+      !view.holds.revisions.contains(current.workload)
     else { return .wait }
-    let new = own.filter { $0.controller?.name == current.reference.name && !$0.isBeingDeleted }
-    let successors = prepared.filter { $0.controller?.name == current.reference.name }
-    guard let capacity = successors.first?.capacity else {
-      guard let pod = new.first(where: { !$0.isReady }) else {
-        return .explain(.warning(current.reference, filter: "reason=FailedCreate"))
-      }
-      return pod.application == .hasRun ? .wait : .explain(.warning(about: pod))
+    let new = rollout.pods(of: current.workload)
+    let unready = new.filter { !$0.isReady }
+    guard let first = unready.first(where: { !$0.isGated }) else {
+      return unready.isEmpty
+        ? .explain(.warning(current.reference, filter: "reason=FailedCreate")) : .wait
     }
-    let older = revisions.filter { $0 != current }
-    // As the Deployment controller does, this begins with Pods that are not available.
-    func rank(_ revision: GuardedWorkload) -> (Int, Int) {
-      (revision.availableCount < revision.replicas ? 0 : 1, revision.revision ?? 0)
+    let prepared = unready.filter { ($0.isPrepared || $0.hasCrashed) && !view.isStranded($0) }
+    if prepared.isEmpty || current.hasStandbys { return .explain(.warning(about: first)) }
+    guard let record = try view.record(allowsCached: false) else { return .wait }
+    let holders = new.filter { [.holder, .claimant].contains(record.role(of: $0)) }
+    if let pod = holders.first(where: { !$0.isReady }) { return .unready(pod) }
+    let waiting = prepared.filter { record.hasWaiter($0.reference.uid) }
+    guard let successor = waiting.first else { return .explain(.warning(about: prepared[0])) }
+    if successor.isPlaceholder {
+      let holders = PodEventReporter.describe(record.holders, of: view.key, to: successor.reference)
+      return .blocked("The new Pod waits for \(view.key).\(holders)")
     }
-    guard let oldest = older.min(by: { rank($0) < rank($1) }) else {
-      return .blocked(
-        "They are not guarded by this key, so the hook may not end them: \(Self.advice).")
-    }
-    let settledCount = new.count {
+    let isSettled = holders.allSatisfy {
       readySince[$0.reference.uid].map { view.now - $0 >= Self.settlingTime } ?? false
     }
-    let count =
-      older.map(\.replicas).reduce(0, +) + min(current.availableCount, settledCount)
-    guard count >= min(deployment.replicas, capacity),
-      let record = try view.record(allowsCached: false),
-      record.usedCount == record.length,
-      let position = record.waiters.firstIndex(where: { waiter in
-        successors.contains { $0.reference.uid == waiter.podUID }
-      })
+    let isHandingOver = rollout.pods.contains {
+      $0.isBeingDeleted && record.role(of: $0) == .holder
+    }
+    guard isSettled, current.availableCount >= holders.count, !isHandingOver,
+      !unready.contains(where: \.hasCrashed), record.usedCount == record.length
     else { return .wait }
-    // A sidecar that has ended during an outage is still in the wait queue, until a liveness check finds that out.
+    return handOver(to: waiting, from: rollout, current: current, record, view)
+  }
+
+  /// Chooses the old Pod whose end brings the key to one of `successors`.
+  private func handOver(
+    to successors: [ManagedPod], from rollout: Rollout, current: GuardedWorkload,
+    _ record: KeyRecord, _ view: KeyView
+  ) -> Step {
+    let uids = Set(successors.map(\.reference.uid))
+    let ahead = record.waiters.prefix { !uids.contains($0.podUID ?? "") }
     let pods = Dictionary(view.pods.map { ($0.reference.uid, $0) }) { $1 }
-    let hasRival = record.waiters[..<position].contains { waiter in
+    // A sidecar that has ended during an outage is still in the wait queue, until a liveness check finds that out.
+    let hasRival = ahead.contains { waiter in
       // The queue lets a successor go first.
       if view.queue?.entries[waiter.podUID ?? ""] != nil { return false }
       guard let pod = pods[waiter.podUID ?? ""] else {
         return view.issuer != nil && waiter.issuer != view.issuer
       }
-      return pod.controller?.workload != deployment.workload && !pod.isBeingDeleted
-        && !pod.hasEnded
+      return pod.deployment != rollout.workload && pod.isStaying
     }
-    guard hasRival else { return .scaleDown(oldest) }
-    return .blocked(
-      "Another workload waits for \(view.key) ahead of the new Pod, and would get it: stop that "
-        + "workload, or \(Self.advice).")
+    if hasRival {
+      return .blocked(
+        "Another workload waits for \(view.key) ahead of the new Pod, and would get it: stop that "
+          + "workload, or \(Self.advice).")
+    }
+    let old = rollout.revisions.dropLast().flatMap { rollout.pods(of: $0.workload) }
+    // An old Pod that waits ahead would get the key. Its replacement comes last.
+    let waiter = old.first { pod in ahead.contains { $0.podUID == pod.reference.uid } }
+    let holders = old.filter { record.role(of: $0) == .holder }
+    // As the Deployment controller does, this begins with Pods that are not Ready.
+    guard let pod = waiter ?? holders.first(where: { !$0.isReady }) ?? holders.first else {
+      let names = PodEventReporter.describe(record.holders, of: view.key, to: current.reference)
+      return .blocked("The new Pod waits for \(view.key).\(names)")
+    }
+    return .delete(pod)
   }
 }

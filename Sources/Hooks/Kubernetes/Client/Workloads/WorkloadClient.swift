@@ -1,5 +1,5 @@
 import Core
-import JSON
+package import JSON
 import NIOHTTP1
 
 /// Finds the Pods of built-in workloads, and wakes their controllers. Reads are consistent.
@@ -11,48 +11,97 @@ package struct WorkloadClient: Sendable {
 
   package init(_ client: KubernetesClient) { self.client = client }
 
-  /// Counts the unfinished Pods of a workload that lack a label. That includes
-  /// terminating Pods, and those of other revisions.
+  /// Returns a workload, or nil if it is gone or not built in.
+  ///
+  /// - Throws: `KubernetesError` if it cannot be read.
+  package func object(_ reference: WorkloadReference) async throws(KubernetesError) -> JSONNode? {
+    guard let path = reference.path else { return nil }
+    return try await client.object(at: path)
+  }
+
+  /// Passes each ReplicaSet of a Deployment to `receive`.
+  ///
+  /// - Parameters:
+  ///   - reference: The Deployment, or one of its ReplicaSets. Other kinds have none.
+  ///   - object: The object that `reference` names.
+  /// - Throws: `KubernetesError` if the ReplicaSets cannot be listed.
+  package func forEachReplicaSet(
+    of reference: WorkloadReference, _ object: JSONNode, _ receive: (JSONNode) -> Void
+  ) async throws(KubernetesError) {
+    guard reference.workload.kind == "Deployment" else { return }
+    let selector = ObjectSelector(
+      path: BuiltInKind.replicaSet.all(in: reference.namespace).path,
+      label: Self.requirements(of: object, kind: reference.kind).joined(separator: ","))
+    _ = try await client.list(selector) { node in
+      let owner = try? WorkloadReference(ownerIn: node.field("metadata"))
+      if owner == reference.workload { receive(node) }
+    }
+  }
+
+  /// Passes the metadata of each unfinished Pod of a workload to `receive`, with its controller. That includes
+  /// terminating Pods, and those of other revisions. A Job has only those of its CronJob.
   ///
   /// - Parameters:
   ///   - reference: The workload, or one of its ReplicaSets or Jobs.
+  ///   - object: The object that `reference` names.
   ///   - label: The label of the Pods to leave out.
-  ///   - jobLabel: The label of the Jobs whose Pods all have `label`.
-  /// - Returns: The number, and the first three in the order of their names, with terminating Pods
-  ///   last. There are none if the workload is gone or not built in, or for a Job without a CronJob.
-  /// - Throws: `KubernetesError` if the workload or the Pods cannot be read.
-  package func pods(
-    ofWorkload reference: WorkloadReference, lacking label: String, _ jobLabel: String
-  ) async throws(KubernetesError) -> (count: Int, first: [ObjectReference]) {
-    guard let path = reference.path, let object = try await client.object(at: path) else {
-      return (0, [])
-    }
+  ///   - jobLabel: The label of the Jobs to leave out.
+  /// - Throws: `KubernetesError` if the Pods cannot be listed.
+  package func forEachPod(
+    of reference: WorkloadReference, _ object: JSONNode, lacking label: String?, _ jobLabel: String,
+    _ receive: (KubernetesPod, WorkloadReference) -> Void
+  ) async throws(KubernetesError) {
     var jobs: Set<WorkloadReference> = []
     if reference.kind == "Job" {
       let owner = try? WorkloadReference(ownerIn: object.field("metadata"))
-      guard let owner, owner.kind == "CronJob" else { return (0, []) }
+      guard let owner, owner.kind == "CronJob" else { return }
       jobs = try await self.jobs(of: owner, lacking: jobLabel)
-      if jobs.isEmpty { return (0, []) }
+      if jobs.isEmpty { return }
     }
-    let requirements = Self.requirements(of: object, kind: reference.kind) + ["!\(label)"]
+    let requirements =
+      Self.requirements(of: object, kind: reference.kind) + (label.map { ["!\($0)"] } ?? [])
     let selector = requirements.joined(separator: ",")
-    var count = 0
-    var staying: [ObjectReference] = []
-    var leaving: [ObjectReference] = []
     _ = try await client.list(.unfinishedPods(namespace: reference.namespace, label: selector)) {
       node throws(KubernetesError) in
       let pod = try KubernetesPod(decoding: node)
       guard let owner = try? pod.controller(),
         owner.workload == reference.workload || jobs.contains(owner)
       else { return }
-      count += 1
-      if pod.isBeingDeleted {
-        leaving = Array((leaving + [pod.reference]).prefix(3))
-      } else {
-        staying = Array((staying + [pod.reference]).prefix(3))
-      }
+      receive(pod, owner)
     }
-    return (count, Array((staying + leaving).prefix(3)))
+  }
+
+  /// Returns the node on which another Pod of the same Deployment has one of a Pod's `ReadWriteOnce` volumes.
+  /// Only Pods on that node can share it
+  /// (https://kubernetes.io/docs/concepts/storage/persistent-volumes/#access-modes).
+  ///
+  /// - Returns: Nil if there is none, or if several nodes show that the storage does not enforce the mode.
+  /// - Throws: `KubernetesError` if a Pod, the ReplicaSet or a claim cannot be read.
+  package func volumeNode(of pod: ObjectReference) async throws(KubernetesError) -> String? {
+    guard let found = try await client.pod(pod), let owner = try? found.controller(),
+      let replicaSet = try await object(owner)
+    else { return nil }
+    var claims: Set<String> = []
+    for name in (try? found.claimNames()) ?? [] {
+      let path = KubernetesClient.path("persistentvolumeclaims", name, in: pod.namespace)
+      let claim = try await client.object(at: path)
+      let modes = try? claim?.field("spec", "accessModes")
+      if modes?.elements.compactMap(\.string) == ["ReadWriteOnce"] { claims.insert(name) }
+    }
+    if claims.isEmpty { return nil }
+    var selector = ObjectSelector.unfinishedPods(
+      namespace: pod.namespace,
+      label: Self.requirements(of: replicaSet, kind: owner.kind).joined(separator: ","))
+    selector.isMetadataOnly = false
+    var nodes: Set<String> = []
+    _ = try await client.list(selector) { node throws(KubernetesError) in
+      let other = try KubernetesPod(decoding: node)
+      guard let name = other.node, !other.hasNeverRun,
+        !claims.isDisjoint(with: (try? other.claimNames()) ?? [])
+      else { return }
+      nodes.insert(name)
+    }
+    return nodes.count == 1 ? nodes.first : nil
   }
 
   /// Returns label requirements that the Pods of all revisions of a workload meet.

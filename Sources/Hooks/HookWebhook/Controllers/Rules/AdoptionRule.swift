@@ -1,0 +1,158 @@
+import Kubernetes
+import PodContract
+
+/// Replaces a Deployment's Pods that lack the key, one by one, without ever leaving the application without a Pod.
+///
+/// The hook cannot end such a Pod, because its ReplicaSet would create another. So:
+///
+/// 1. While those Pods leave no room, admission turns a new Pod into a *placeholder*, which has no application.
+/// 2. One placeholder at a time takes the key, and is Ready. Kubernetes then ends an old Pod.
+/// 3. This rule deletes the placeholder. Its replacement is real, and ``DeferralRule`` lets it start once the old
+///    Pod has ended.
+///
+/// Nothing of this begins while other workloads fill the key. ``DeferralRule`` repeats the lookups.
+struct AdoptionRule: KeyRule {
+  /// How long the rule believes that another Deployment still has its Pods without the key.
+  private static let rivalLifetime = Duration.seconds(15)
+
+  private(set) var holds = RolloutHolds()
+  /// The last answers, by ReplicaSet or, for another workload, by Deployment.
+  private var unguarded: [WorkloadReference: (pods: Lookup.UnguardedPods, at: Duration)] = [:]
+  /// The Deployments whose adoptions have begun.
+  private var chosen: Set<WorkloadReference> = []
+
+  /// How many further real Pods of a Deployment could run once its terminating Pods have ended.
+  ///
+  /// - Parameter pods: Those of the key.
+  static func room(
+    for deployment: WorkloadReference, beside unguarded: Lookup.UnguardedPods, _ pods: [ManagedPod],
+    capacity: Int
+  ) -> Int {
+    let used = pods.count { pod in
+      let takesRoom = pod.deployment == deployment || pod.isPermanent && pod.stage == .started
+      return takesRoom && pod.isStaying && !pod.isPlaceholder
+    }
+    return capacity - unguarded.wantedCount - used
+  }
+
+  mutating func decide(_ view: KeyView) -> Decision {
+    var decision = Decision()
+    holds = RolloutHolds()
+    let pending = view.pods.filter { $0.deployment != nil && $0.isStaying && !$0.isLetThrough }
+    guard view.hasAllPods, view.hasAllWorkloads else {
+      holds.add(pending)
+      return decision
+    }
+    if pending.isEmpty, chosen.isEmpty {
+      unguarded = [:]
+      return decision
+    }
+    let rollouts = Rollout.all(in: view)
+    let controllers = Set(pending.compactMap(\.controller))
+    for case (.unguardedPods(let owner), .pods(let pods)) in view.answers {
+      unguarded[owner] = (pods, view.now)
+    }
+    let deployments = Set(rollouts.map(\.workload))
+    unguarded = unguarded.filter { controllers.contains($0.key) || deployments.contains($0.key) }
+    chosen.formIntersection(rollouts.filter { $0.deployment?.isRollingOut == true }.map(\.workload))
+    // A new leader goes on with the adoption that has come furthest.
+    let begun = rollouts.filter { $0.pods.contains { !$0.isGated } }
+    for rollout in begun + rollouts.filter({ $0.pods.allSatisfy(\.isGated) }) {
+      for controller in Set(rollout.pods.compactMap(\.controller)).intersection(controllers) {
+        let deleted = advance(controller, of: rollout, among: rollouts, view, &decision)
+        holds.add(deleted)
+        // Only a new answer deletes, which also spaces the repeats.
+        guard case .pods = view.answers[.unguardedPods(controller)] else { continue }
+        decision.actions += deleted.map { .delete($0.reference, .adoption) }
+      }
+    }
+    return decision
+  }
+
+  /// Holds back the Pods of one ReplicaSet that must not go on, and returns those to delete.
+  private mutating func advance(
+    _ controller: WorkloadReference, of rollout: Rollout, among rollouts: [Rollout],
+    _ view: KeyView, _ decision: inout Decision
+  ) -> [ManagedPod] {
+    let pods = rollout.pods(of: controller)
+    // The Pods that have come furthest are first.
+    let placeholders = pods.filter(\.isPlaceholder).sorted { Self.rank($0) < Self.rank($1) }
+    let deferred = pods.filter { !$0.isPlaceholder && $0.condition == .deferred }
+      .sorted { Self.rank($0) < Self.rank($1) }
+    let active = placeholders.filter { $0.condition != .deferred }
+    guard let old = unguarded[controller]?.pods, let capacity = pods.first?.capacity else {
+      holds.add(placeholders + deferred)
+      return []
+    }
+    if old.wantedCount == 0 { return placeholders }
+    holds.add(placeholders)
+    guard let deployment = rollout.deployment,
+      fits(deployment, capacity: capacity, among: rollouts, view, &decision)
+    else {
+      if holds.reasons[rollout.workload] != nil { chosen.remove(rollout.workload) }
+      holds.add(deferred)
+      return active
+    }
+    chosen.insert(rollout.workload)
+    if deployment.hasStandbys { return [] }
+    // Admission decides by its own cache, and the key's other Pods come and go.
+    let room = Self.room(for: rollout.workload, beside: old, view.pods, capacity: capacity)
+    if room > 0, !placeholders.isEmpty { return Array(placeholders.prefix(room)) }
+    if room < 0, !deferred.isEmpty { return deferred.suffix(-room) }
+    let isLastStepOver =
+      old.count == old.wantedCount
+      && rollout.pods.allSatisfy { $0.isPlaceholder ? !$0.isBeingDeleted : $0.isReady }
+    guard isLastStepOver, deployment.isRollingOut, rollout.current?.workload == controller,
+      let next = placeholders.first
+    else { return active }
+    holds.pods.remove(next.reference.uid)
+    return Array(active.dropFirst())
+  }
+
+  /// Whether the key has room for all Pods of a Deployment. Otherwise this notes why not.
+  private mutating func fits(
+    _ deployment: GuardedWorkload, capacity: Int, among rollouts: [Rollout], _ view: KeyView,
+    _ decision: inout Decision
+  ) -> Bool {
+    var room = capacity - (deployment.hasStandbys ? 1 : deployment.replicas)
+    guard room >= 0 else {
+      holds.reasons[deployment.workload] =
+        "Only \(capacity) of \(deployment.replicas) replicas could run with \(view.key): lower "
+        + "replicas, or use standby: ready."
+      return false
+    }
+    let others = view.workloads.filter {
+      $0 != deployment && ($0.kind == .deployment || $0.kind == .statefulSet)
+    }
+    for other in others.sorted(by: { $0.reference.name < $1.reference.name }) {
+      let rollout = rollouts.first { $0.workload == other.workload }
+      guard let usesKey = rollout.map({ usesKey($0, view, &decision) }) ?? true else {
+        return false
+      }
+      if usesKey { room -= other.replicas }
+      guard room < 0 else { continue }
+      let isVisible = other.reference.namespace == deployment.reference.namespace
+      let name = isVisible ? "\(other.kind.rawValue) \(other.reference.name)" : "Another workload"
+      holds.reasons[deployment.workload] =
+        "\(name) has the key \(view.key), which leaves no room: give each workload its own key."
+      return false
+    }
+    return true
+  }
+
+  /// Whether another Deployment depends on the key, even if it has no Pod now. Nil until that is known.
+  private func usesKey(_ rollout: Rollout, _ view: KeyView, _ decision: inout Decision) -> Bool? {
+    if chosen.contains(rollout.workload) || rollout.pods.contains(where: \.isLetThrough) {
+      return true
+    }
+    let known = unguarded[rollout.workload]
+    let isStale = known.map { view.now - $0.at >= Self.rivalLifetime } ?? true
+    let lookup = Lookup.unguardedPods(rollout.workload)
+    if isStale, view.answers[lookup] == nil { decision.actions.append(.lookUp(lookup)) }
+    return known.map { $0.pods.wantedCount == 0 }
+  }
+
+  private static func rank(_ pod: ManagedPod) -> (Int, Int, String) {
+    (pod.condition == .deferred ? 1 : 0, pod.isGated ? 1 : 0, pod.reference.name)
+  }
+}

@@ -1,0 +1,219 @@
+import Coordination
+import Core
+import Kubernetes
+import PodContract
+
+/// Lets the old revision of a Deployment run again if the new one fails after a handover.
+///
+/// The old ReplicaSet replaces the Pod that ``RolloutRule`` has deleted. That replacement stays gated while a new
+/// Pod is starting in its place, and Kubernetes removes it once that is available. If the new Pod keeps crashing,
+/// its revision has had its try: the store records that, and its Pods leave the key to older revisions.
+///
+/// The label `withdrawn` stops nothing. A sidecar obeys it only while its application does not run.
+struct FallbackRule: KeyRule {
+  /// What is known about one try of a ReplicaSet.
+  private struct Attempt {
+    var hasFailed: Bool
+    var recordAt = Duration.zero
+    var reportAt = Duration.zero
+  }
+
+  /// A Pod has failed if it is down this long after its first crash. The kubelet restarts it twice in that time.
+  private static let crashTime = Duration.seconds(15)
+  /// How long a successor may leave a free key untaken.
+  private static let handoverTime = Duration.seconds(2)
+  private static let interval = Duration.seconds(1)
+  private static let recordInterval = Duration.seconds(300)
+
+  private(set) var holds = RolloutHolds()
+  /// By ``GuardedWorkload/revisionID``.
+  private var attempts: [String: Attempt] = [:]
+  /// When each Pod that is not available was first seen to have crashed, by UID, here and below.
+  private var crashedAt: [String: Duration] = [:]
+  /// The Pods that have been available since they got the key.
+  private var available: Set<String> = []
+  /// When each Pod's label may be written again.
+  private var labelAt: [String: Duration] = [:]
+  private var freeSince: Duration?
+
+  mutating func decide(_ view: KeyView) throws(KeyView.Query) -> Decision {
+    var decision = Decision()
+    holds = RolloutHolds()
+    // `AdoptionRule` holds all Pods back meanwhile.
+    guard view.hasAllPods, view.hasAllWorkloads else { return decision }
+    let rollouts = Rollout.all(in: view).filter {
+      $0.revisions.count > 1 || $0.pods.contains { $0.condition == .withdrawn }
+    }
+    if rollouts.isEmpty {
+      self = FallbackRule()
+      return decision
+    }
+    let ids = Set(rollouts.flatMap(\.revisions).map(\.revisionID))
+    let uids = Set(rollouts.flatMap(\.pods).map(\.reference.uid))
+    attempts = attempts.filter { ids.contains($0.key) }
+    crashedAt = crashedAt.filter { uids.contains($0.key) }
+    available.formIntersection(uids)
+    labelAt = labelAt.filter { view.now < $1 }
+    let wasFreeSince = freeSince.take()
+    for rollout in rollouts {
+      for index in rollout.revisions.indices {
+        try judge(rollout.revisions[index], of: rollout, after: index, view, &decision)
+      }
+      try holdReplacements(of: rollout, wasFreeSince: wasFreeSince, view, &decision)
+    }
+    return decision
+  }
+
+  mutating func didPerform(_ action: KeyAction, now: Duration) {
+    if case .post(let notice) = action {
+      attempts[notice.podUID]?.recordAt = now + Self.recordInterval
+    }
+  }
+
+  // MARK: Failures
+
+  /// Finds out whether a revision has failed, and keeps its Pods from the room of the `count` older ones if so.
+  private mutating func judge(
+    _ revision: GuardedWorkload, of rollout: Rollout, after count: Int, _ view: KeyView,
+    _ decision: inout Decision
+  ) throws(KeyView.Query) {
+    let pods = rollout.pods(of: revision.workload).filter { !$0.isPlaceholder }
+    guard count > 0 else { return label(pods, withdrawing: [], view, &decision) }
+    let id = revision.revisionID
+    if attempts[id] == nil { attempts[id] = try view.hasFailed(id).map { Attempt(hasFailed: $0) } }
+    guard var attempt = attempts[id] else {
+      holds.add(pods)
+      holds.revisions.insert(revision.workload)
+      return decision.decideAgain(at: view.now + Self.interval)
+    }
+    let others = view.pods.count {
+      $0.deployment != rollout.workload && $0.isPermanent && $0.stage == .started
+    }
+    let wanted = rollout.revisions.prefix(count).map(\.replicas).reduce(0, +)
+    let room = max((pods.first?.capacity ?? 1) - others - wanted, 0)
+    // A Pod that takes nothing from an old one restarts as it would without the guard.
+    if try hasFailedPod(among: pods, of: revision, view, &decision), pods.count > room {
+      attempt.hasFailed = true
+    }
+    var withdrawn: [ManagedPod] = []
+    if attempt.hasFailed {
+      withdrawn = Array(pods.sorted { Self.rank($0) < Self.rank($1) }.dropFirst(room))
+      holds.add(withdrawn)
+      holds.revisions.insert(revision.workload)
+      publish(&attempt, of: revision, rollout, view, &decision)
+    }
+    label(pods, withdrawing: withdrawn, view, &decision)
+    attempts[id] = attempt
+  }
+
+  /// Whether a Pod keeps crashing that has not been available.
+  private mutating func hasFailedPod(
+    among pods: [ManagedPod], of revision: GuardedWorkload, _ view: KeyView,
+    _ decision: inout Decision
+  ) throws(KeyView.Query) -> Bool {
+    let ready = pods.filter(\.isReady).map(\.reference.uid)
+    if revision.availableCount >= ready.count { available.formUnion(ready) }
+    var hasFailed = false
+    for pod in pods where !pod.isReady && pod.condition != .deferred && !view.isStranded(pod) {
+      let uid = pod.reference.uid
+      guard pod.hasCrashed || pod.isFailing else { continue }
+      let since = crashedAt[uid] ?? view.now
+      crashedAt[uid] = since
+      guard decision.hasReached(since + Self.crashTime, now: view.now),
+        let record = try view.record(allowsCached: true)
+      else { continue }
+      // A Pod that has given way by itself would need another handover.
+      if record.role(of: pod) != .holder || pod.isFailing && !available.contains(uid) {
+        hasFailed = true
+      }
+    }
+    return hasFailed
+  }
+
+  private func publish(
+    _ attempt: inout Attempt, of revision: GuardedWorkload, _ rollout: Rollout, _ view: KeyView,
+    _ decision: inout Decision
+  ) {
+    if decision.hasReached(attempt.recordAt, now: view.now) {
+      decision.actions.append(.post(Notice(.failed, key: view.key, podUID: revision.revisionID)))
+      attempt.recordAt = view.now + Self.interval
+      decision.decideAgain(at: attempt.recordAt)
+    }
+    guard let deployment = rollout.deployment, rollout.current == revision,
+      decision.hasReached(attempt.reportAt, now: view.now)
+    else { return }
+    attempt.reportAt = view.now + PodEventReporter.repeatInterval
+    decision.decideAgain(at: attempt.reportAt)
+    let pod = rollout.pods(of: revision.workload).first { $0.hasCrashed || $0.isFailing }
+    let note =
+      "Revision \(revision.revision ?? 0) kept crashing before it was available, so the previous "
+      + "revision runs again. "
+      + (pod.map { "See why with: kubectl logs --previous \($0.reference.name). " } ?? "")
+      + "Correct or undo the release, or give it another try with kubectl rollout restart."
+    decision.actions.append(
+      .publish(
+        PodEvent(
+          deployment.reference, kind: .deployment, reason: "RevisionFailed", action: "FallBack",
+          severity: .warning, note: note)))
+  }
+
+  /// Makes `withdrawn` the only Pods with that label. A deferred Pod needs none.
+  private mutating func label(
+    _ pods: [ManagedPod], withdrawing withdrawn: [ManagedPod], _ view: KeyView,
+    _ decision: inout Decision
+  ) {
+    let uids = Set(withdrawn.map(\.reference.uid))
+    for pod in pods where pod.condition != .deferred && !view.isOnDeadNode(pod) {
+      let uid = pod.reference.uid
+      guard uids.contains(uid) != (pod.condition == .withdrawn) else { continue }
+      decision.decideAgain(at: labelAt[uid] ?? view.now + Self.interval)
+      guard labelAt[uid] == nil else { continue }
+      labelAt[uid] = view.now + Self.interval
+      decision.actions.append(.setCondition(pod.reference, uids.contains(uid) ? .withdrawn : nil))
+    }
+  }
+
+  /// The Pods that deserve what room there is come first.
+  private static func rank(_ pod: ManagedPod) -> (Int, Int, Int) {
+    (pod.isReady ? 0 : 1, pod.condition == .withdrawn ? 1 : 0, pod.hasCrashed ? 1 : 0)
+  }
+
+  // MARK: Replacements
+
+  /// Keeps one Pod of an older revision gated for each new Pod that is starting in its place.
+  private mutating func holdReplacements(
+    of rollout: Rollout, wasFreeSince: Duration?, _ view: KeyView, _ decision: inout Decision
+  ) throws(KeyView.Query) {
+    guard let newest = rollout.revisions.last else { return }
+    let old = rollout.revisions.dropLast().flatMap { rollout.pods(of: $0.workload) }
+      .filter { !holds.pods.contains($0.reference.uid) }
+    let gated = old.filter(\.isGated)
+    guard let capacity = gated.first?.capacity else { return }
+    let record = try view.record(allowsCached: true)
+    var successors = rollout.pods(of: newest.workload).filter {
+      let isSound = $0.isReady || !$0.hasCrashed && !$0.isFailing
+      return isSound && $0.isLetThrough && $0.condition != .withdrawn && !view.isStranded($0)
+    }
+    var freeCount = 0
+    if let record {
+      if record.usedCount < capacity {
+        let since = wasFreeSince ?? view.now
+        freeSince = since
+        let isOverdue = decision.hasReached(since + Self.handoverTime, now: view.now)
+        if isOverdue { freeCount = capacity - record.usedCount }
+      }
+      for pod in successors where record.role(of: pod) != .holder {
+        let isSilent = freeCount > 0 || record.role(of: pod) == .absent
+        if isSilent, let node = pod.node { holds.silentNodes.insert(node) }
+      }
+      successors.removeAll { record.role(of: $0) == .absent }
+    }
+    let replicas = min(rollout.deployment?.replicas ?? .max, capacity)
+    let lacking = replicas - successors.count - (old.count - gated.count)
+    let starting = old.count { !$0.isGated && record?.role(of: $0) != .holder }
+    let held = gated.dropFirst(max(lacking, freeCount - starting, 0))
+    holds.add(held)
+    // No watch reports that a grant has expired.
+    if !held.isEmpty { decision.decideAgain(at: view.now + Self.interval) }
+  }
+}

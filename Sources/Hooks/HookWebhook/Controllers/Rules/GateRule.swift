@@ -1,0 +1,66 @@
+import Kubernetes
+import PodContract
+
+/// Lets the Pods of a rollout be scheduled once nothing holds them back, on the node that has their
+/// `ReadWriteOnce` volume. It has those replaced that cannot start where it or the scheduler has put them.
+struct GateRule: KeyRule {
+  private struct Progress {
+    let since: Duration
+    var dueAt = Duration.zero
+  }
+
+  private static let intervals = Duration.seconds(1)...Duration.seconds(15)
+  /// After this time, a Pod is scheduled although its volumes cannot be looked up.
+  private static let lookupTimeout = Duration.seconds(15)
+
+  /// By UID.
+  private var pods: [String: Progress] = [:]
+
+  mutating func decide(_ view: KeyView) -> Decision {
+    var decision = Decision()
+    let known = exchange(&pods, with: [:])
+    for pod in view.pods where pod.isStaying && pod.controller?.kind == "ReplicaSet" {
+      let uid = pod.reference.uid
+      // Such a Pod holds nothing, and its node may have been dead when the scheduler chose it.
+      let isStranded = pod.condition == .deferred && !pod.isStandbyReady && view.isStranded(pod)
+      let isDue = pod.isGated && !view.holds.pods.contains(uid)
+      guard isDue || isStranded || pod.isUnschedulable && pod.volumeNode != nil else { continue }
+      var progress = known[uid] ?? Progress(since: view.now)
+      let lookup = Lookup.volumeNode(pod.reference)
+      if let answer = view.answers[lookup] {
+        decision.actions += Self.place(pod, by: answer, progress, view)
+      } else if view.now >= progress.dueAt {
+        let pause = (view.now - progress.since) / 10
+        progress.dueAt =
+          view.now + min(max(pause, Self.intervals.lowerBound), Self.intervals.upperBound)
+        if isStranded {
+          decision.actions.append(.delete(pod.reference, .misplaced))
+        } else {
+          decision.actions +=
+            pod.hasVolumeClaim ? [.lookUp(lookup)] : Self.place(pod, by: .no, progress, view)
+        }
+      }
+      decision.decideAgain(at: max(progress.dueAt, view.now + Self.intervals.lowerBound / 10))
+      pods[uid] = progress
+    }
+    return decision
+  }
+
+  private static func place(
+    _ pod: ManagedPod, by answer: Lookup.Answer, _ progress: Progress, _ view: KeyView
+  ) -> [KeyAction] {
+    let isOverdue = pod.isGated && view.now - progress.since >= lookupTimeout
+    guard answer != .unknown || isOverdue else { return [] }
+    let node = answer.message.flatMap { view.unreadyNodes.contains($0) ? nil : $0 }
+    guard pod.isGated else {
+      return pod.isUnschedulable && node != pod.volumeNode
+        ? [.delete(pod.reference, .misplaced)] : []
+    }
+    let silent = view.holds.silentNodes
+    let placement: Placement =
+      if let node { .on(node: node) } else if silent.isEmpty { .anywhere } else {
+        .avoiding(nodes: silent)
+      }
+    return [.removeGate(pod.reference, placement)]
+  }
+}
