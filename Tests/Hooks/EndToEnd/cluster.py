@@ -48,6 +48,8 @@ class Cluster(abc.ABC):
     nodes: tuple[str, ...]
     #: The names of further nodes, which join the cluster with `start_node`.
     spare_nodes: tuple[str, ...] = ()
+    #: The source of a PersistentVolume that every node can mount. It is attached to a node if the backend has a driver.
+    disk = {"hostPath": {"path": "/var/lib/disk", "type": "DirectoryOrCreate"}}
     #: The host:port of the registry, which nodes and webhooks use as a mirror of all others. It has no TLS.
     registry: str
     #: The `installation.Installation` of both hooks.

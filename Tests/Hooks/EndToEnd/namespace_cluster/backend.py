@@ -22,6 +22,7 @@ class NamespaceCluster(Cluster):
     nodes = tuple(name for name in NODES if name not in SPARE_NODES)
     spare_nodes = SPARE_NODES
     registry = f"{CONTROL_PLANE}:{REGISTRY_PORT}"
+    disk = {"flexVolume": {"driver": "test/disk"}}
 
     @contextlib.contextmanager
     def running(self):

@@ -44,8 +44,9 @@ class ControlPlane:
         wait_until("the API server", lambda: self.get("/api/v1/namespaces/default/services/kubernetes"))
         common = [f"--kubeconfig={self.kubeconfig}", "--leader-elect=false", "--secure-port=0"]
         daemons.start(self.folder, "kube-scheduler", *common)
+        daemons.install_disk_driver(self.folder / "plugins")
         daemons.start(self.folder, "kube-controller-manager", *common, f"--root-ca-file={self.certificate}",
-                      f"--service-account-private-key-file={self.key}", "--flex-volume-plugin-dir=/run/volume-plugins")
+                      f"--service-account-private-key-file={self.key}", f"--flex-volume-plugin-dir={self.folder}/plugins")
 
     @staticmethod
     def _run_server(switch, start):

@@ -1,5 +1,7 @@
 """Starts the cluster's long-running programs, and lets other processes switch some of them off and on."""
 
+import pathlib
+import shutil
 import subprocess
 
 from commands import wait_until
@@ -9,6 +11,13 @@ def start(folder, program, *arguments):
     """Starts a program that logs to PROGRAM.log in `folder`."""
     with open(folder / f"{program}.log", "ab") as log:
         return subprocess.Popen([program, *map(str, arguments)], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+
+
+def install_disk_driver(plugins):
+    """Puts the FlexVolume driver `test/disk` into a folder of plugins."""
+    folder = pathlib.Path(plugins) / "test~disk"
+    folder.mkdir(parents=True, exist_ok=True)
+    shutil.copy(pathlib.Path(__file__).with_name("disk.sh"), folder / "disk")
 
 
 class Switch:

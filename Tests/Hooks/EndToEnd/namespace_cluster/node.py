@@ -128,6 +128,7 @@ def main(state, name):
     isolation.hide_machine()
     isolation.enter_system_slice()
     mount_files(folder)
+    daemons.install_disk_driver(KUBELET_CONFIGURATION["volumePluginDir"])
     join_network(name)
     start_containerd(folder, name)
     # With other values, kube-proxy would change the machine's connection tracking.

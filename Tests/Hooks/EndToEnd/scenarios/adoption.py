@@ -3,9 +3,10 @@
 import json
 import time
 
-from case import require, scenario
+from case import is_running, require, scenario
 from workloads import (
     LOCK_DOMAIN,
+    LOCK_SIDECAR,
     application,
     beat_arguments,
     beat_script,
@@ -13,12 +14,14 @@ from workloads import (
     cron_job,
     deployment,
     lock,
+    permit,
     shell,
     stateful_set,
 )
 
 from .documents import run_command
-from .rollouts import wait_for_rollout
+from .releases import MISSING_IMAGE, MISSING_SECRET, expect_successor, replace, wait_until_blocked
+from .rollouts import start, wait_for_rollout
 
 PAGE = "docs/how-to/adopt.md"
 # Seconds that an unguarded application needs to stop.
@@ -102,7 +105,7 @@ def command_that_cannot_be_looked_up(case):
     case.apply(deployment(case.template(app, annotations={}, node=case.holder_node), replicas=1))
     first = case.wait_for_heartbeat().pod
     done = run_command(case, PAGE, "kubectl patch deployment/writer", {"deployment/writer": "deployment/workload"})
-    require("would stop the application" in done.stderr, f"it was not refused: {done.stderr}")
+    require("would be refused" in done.stderr, f"it was not refused: {done.stderr}")
     case.require_undisturbed(first)
     return "refused"
 
@@ -120,3 +123,114 @@ def running_cron_job(case):
     require(f"{LOCK_DOMAIN}/managed" in case.pod(case.history().pods[1])["metadata"]["labels"], "the next Job is not guarded")
     case.history().require_no_overlap(pods=2)
     return f"overlap 0, gap {max(case.history().gaps()):.1f} s"
+
+
+def guarded(case, *containers, terms=None, replicas=1, **spec):
+    terms = terms or lock(policy=None, expiration=60)
+    return deployment(case.template(*containers, annotations=terms, **spec), replicas=replicas)
+
+
+@scenario(limit=420)
+def obstacles(case):
+    """Each leaves the unguarded Pod running, with an Event."""
+    old = start(case, deployment(unguarded(case), replicas=1))
+    replace(case, guarded(case, application(image=MISSING_IMAGE)), "adopt with a wrong image")
+    wait_until_blocked(case, "pull")
+    case.kubectl("create", "quota", "pods", "--hard=pods=1")
+    case.wait("the quota's status", lambda: case.get("quota", "pods")["status"])
+    changed = replace(case, guarded(case, initContainers=[application("--lifetime 1", name="init")]), "correct it")
+    wait_until_blocked(case, "exceeded quota")
+    case.kubectl("patch", "deployment/workload", "--patch", json.dumps({"spec": {"paused": True}}))
+    case.kubectl("delete", "quota", "pods")
+    case.create("other", application(key="other"))
+    case.wait_for_heartbeat(key="other")
+    case.kubectl("rollout", "resume", "deployment/workload")
+    wait_until_blocked(case, "held by pod other")
+    case.require_undisturbed(old)
+    case.delete("other")
+    gap = expect_successor(case, changed)
+    return f"the old Pod outlasted a wrong image, a quota and a taken key; then overlap 0, gap {gap:.1f} s"
+
+
+@scenario(limit=300)
+def policy_refuses_the_sidecar(case):
+    name = case.namespace
+    common = {"apiVersion": "admissionregistration.k8s.io/v1", "metadata": {"name": name}}
+    case.cleanup.callback(case.cluster.kubectl, "delete", "validatingadmissionpolicy,validatingadmissionpolicybinding", name)
+    case.apply(
+        common | {"kind": "ValidatingAdmissionPolicy", "spec": {
+            "matchConstraints": {"namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": name}}, "resourceRules": [
+                {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["pods"]}]},
+            "validations": [{"message": "only our registry", "expression":
+                             "object.spec.?initContainers.orValue([]).all(each, each.image.startsWith('images.test/'))"}]}},
+        common | {"kind": "ValidatingAdmissionPolicyBinding", "spec": {"policyName": name, "validationActions": ["Deny"]}})
+    old = start(case, deployment(unguarded(case), replicas=1))
+    replace(case, guarded(case), "adopt")
+    wait_until_blocked(case, "only our registry")
+    case.require_undisturbed(old)
+    return "the old Pod ran on, and an Event said why"
+
+
+def adopt_without_egress(case, terms):
+    """A missing Secret keeps the new Pod from being prepared until it is cut off."""
+    old = start(case, deployment(unguarded(case), replicas=1))
+    changed = replace(case, guarded(case, application(env=MISSING_SECRET), terms=terms), "adopt")
+    new, = case.wait("the sidecar to run", lambda: [pod for pod in case.list("pods") if is_running(pod, LOCK_SIDECAR)])
+    with case.partitioned(new["metadata"]["name"]):
+        case.kill_sidecar(new["metadata"]["name"])
+        case.wait_for_restart(new["metadata"]["name"], LOCK_SIDECAR)
+        case.kubectl("create", "secret", "generic", "missing", "--from-literal=token=1")
+        wait_until_blocked(case, "cannot reach the store")
+        case.require_undisturbed(old)
+    return f"the old Pod ran on, and an Event said why; then overlap 0, gap {expect_successor(case, changed):.1f} s"
+
+
+@scenario(limit=360)
+def blocked_egress(case):
+    return adopt_without_egress(case, lock(policy=None, expiration=60))
+
+
+@scenario(limit=360)
+def blocked_egress_of_a_standby(case):
+    return adopt_without_egress(case, lock(policy=None, expiration=60, standby="ready"))
+
+
+@scenario(limit=300)
+def key_is_changed(case):
+    start(case, guarded(case, application(f"--linger {LINGER}")))
+    old = case.wait_for_heartbeat().pod
+    terms = lock("other", policy=None, expiration=60)
+    replace(case, guarded(case, application(image=MISSING_IMAGE), terms=terms), "change the key, with a wrong image")
+    wait_until_blocked(case, "pull")
+    case.require_undisturbed(old)
+    expect_successor(case, replace(case, guarded(case, application(f"--linger {LINGER}"), terms=terms), "correct it"))
+    changed = case.note("undo")
+    case.kubectl("rollout", "undo", "deployment/workload", "--to-revision=1")
+    return f"there and back, overlap 0, longest gap {expect_successor(case, changed):.1f} s"
+
+
+@scenario(limit=360)
+def both_hooks_at_once(case):
+    start(case, deployment(unguarded(case), replicas=1))
+    init = [application("--lifetime 1", name="init")]
+    changed = replace(case, guarded(case, terms=lock(expiration=60) | permit(1), initContainers=init), "adopt")
+    return f"overlap 0, gap {expect_successor(case, changed):.1f} s"
+
+
+@scenario(limit=360)
+def second_hook_is_added(case):
+    start(case, guarded(case, application(f"--linger {LINGER}")))
+    changed = replace(case, guarded(case, terms=lock(expiration=60) | permit(1)), "add a permit")
+    return f"overlap 0, gap {expect_successor(case, changed):.1f} s"
+
+
+@scenario(limit=360)
+def more_replicas_than_permits(case):
+    case.apply(deployment(unguarded(case), replicas=3))
+    case.wait("all replicas to run", lambda: len(case.history().pods) == 3)
+    replace(case, guarded(case, terms=permit(2, policy=None), replicas=3), "adopt")
+    wait_until_blocked(case, "only 2 of 3 replicas")
+    require(len(case.history().since(time.time() - 1)) == len(case.history().runs) == 3, "the application was disturbed")
+    case.kubectl("scale", "deployment/workload", "--replicas=2")
+    case.kubectl("rollout", "status", "deployment/workload", "--timeout=110s")
+    return "an Event said to lower replicas, and the adoption then finished"

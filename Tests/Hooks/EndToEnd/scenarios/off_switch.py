@@ -122,6 +122,7 @@ def helm_release(case):
     for count, position in enumerate(("off", "on"), start=2):
         guard(case, position, "deployment")
         case.wait("the next Pod to run", lambda: len(case.history().pods) == count)
+    workload["spec"]["strategy"] = {"type": "Recreate", "rollingUpdate": None}
     workload["spec"]["template"]["metadata"]["annotations"] = {}
     done = helm(case, workload, "upgrade", "--wait")
     require(done.returncode == 0, done.stderr)
@@ -131,6 +132,31 @@ def helm_release(case):
     require(done.returncode == 0, done.stderr)
     case.history().require_no_overlap(pods=4)
     return "off, on and two upgrades, overlap 0"
+
+
+@scenario(limit=300)
+def workload_changes_meanwhile(case):
+    """Nothing that is meant to stop the application leaves it running in silence, and a wrong image does not stop it."""
+    case.apply(deployment(case.template(annotations=lock(policy=None, expiration=60)), replicas=1))
+    wait_for_rollout(case, "deployment")
+    guard(case, "off", "deployment")
+    case.wait("the copy to run", lambda: len(case.history().pods) == 2)
+    for words in (["scale", "--replicas=0"], ["patch", '--patch={"spec": {"replicas": 0}}'], ["delete"]):
+        done = case.kubectl(*words, "deployment/workload", check=False)
+        require(done.returncode and "guard on" in done.stderr, f"{words[0]} was not refused: {done.stderr}")
+    copy, = (each["metadata"]["name"] for each in case.list("deployments") if each["metadata"]["name"] != "workload")
+    done = case.kubectl("set", "image", f"deployment/{copy}", "app=images.test/missing:1", check=False)
+    require("a wrong image would stop" in done.stderr, f"the copy's image was changed: {done.stderr}")
+    case.kubectl("set", "image", "deployment/workload", "app=images.test/missing:1")
+    guard(case, "off", "deployment", refusal="cannot be pulled")
+    require(case.wait_for_heartbeat().pod == case.history().pods[1], "the copy was stopped")
+    case.kubectl("set", "image", "deployment/workload", f"app={case.cluster.images.publish(case.namespace)}")
+    guard(case, "off", "deployment")
+    case.wait("the copy to run the new image", lambda: len(case.history().pods) == 3)
+    guard(case, "on", "deployment")
+    case.kubectl("scale", "deployment/workload", "--replicas=0")
+    case.history().require_no_overlap(pods=3)
+    return "3 requests were refused, and the copy outlasted a wrong image; overlap 0"
 
 
 @scenario(limit=300)

@@ -3,14 +3,15 @@
 import contextlib
 import json
 import secrets
+import statistics
 import time
 
 from case import require, scenario
 from commands import run
-from workloads import application, container, deployment, exec_action, lock, permit, probe
+from workloads import LABELS, SELECTOR, application, beat_script, container, deployment, exec_action, lock, probe
 
 from .availability import without_webhooks
-from .rollouts import helm, start, wait_for_rollout
+from .rollouts import start, wait_for_rollout
 
 MISSING_IMAGE = "images.test/missing:1"
 MISSING_SECRET = [{"name": "TOKEN", "valueFrom": {"secretKeyRef": {"name": "missing", "key": "token"}}}]
@@ -133,33 +134,6 @@ def running(case):
     return {each.pod for each in case.history().since(time.time() - 1, "app")}
 
 
-def survive_a_crash(case, terms, replicas):
-    def release(app):
-        return deployment(case.template(app, annotations=terms), replicas=replicas)
-
-    done = helm(case, release(application()), "install", "--wait")
-    require(done.returncode == 0, done.stderr)
-    case.wait("all Pods to run", lambda: len(running(case)) == replicas)
-    old = running(case)
-    done = helm(case, release(container(command=["sh", "-c", "exit 1"])), "upgrade", "--rollback-on-failure", "--timeout=60s")
-    require(done.returncode and "rolled back" in done.stderr, f"the release was not rolled back: {done.stdout}{done.stderr}")
-    wait_for_rollout(case, "deployment")
-    case.wait("all Pods to run again", lambda: len(running(case)) == replicas)
-    require(len(old - running(case)) == 1, f"of {old}, these are left: {running(case)}")
-    case.history().require_no_overlap(pods=replicas + 1, limit=replicas)
-    return f"it cost 1 Pod of {replicas}, and Helm brought the old revision back"
-
-
-@scenario(limit=360)
-def crash_with_three_permits(case):
-    return survive_a_crash(case, permit(3, policy=None), replicas=3)
-
-
-@scenario(limit=360)
-def crash_with_a_lock(case):
-    return survive_a_crash(case, annotations(), replicas=1)
-
-
 def expect_advice(case, workload, reason):
     """The release stands still until its owner does what the Event says."""
     old = start(case, workload)
@@ -179,27 +153,69 @@ def quota_without_room(case):
     return expect_advice(case, web(case), "exceeded quota")
 
 
-def with_volume(case, mode):
+def create_disk(case, mode="ReadWriteOnce"):
+    """Creates the claim `data` for a volume that Kubernetes attaches, and returns it as a Pod's volume."""
     name, size = case.namespace, {"storage": "1Mi"}
     case.cleanup.callback(case.cluster.kubectl, "delete", "persistentvolume", name, "--wait=false")
     case.apply(
-        {"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": name}, "spec": {
-            "accessModes": [mode], "capacity": size, "hostPath": {"path": str(case.folder)},
-            "nodeAffinity": {"required": {"nodeSelectorTerms": [{"matchExpressions": [
-                {"key": "kubernetes.io/hostname", "operator": "In", "values": [case.holder_node]}]}]}}}},
+        {"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": name},
+         "spec": {"accessModes": [mode], "capacity": size, **case.cluster.disk}},
         {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "data"}, "spec": {
             "accessModes": [mode], "resources": {"requests": size}, "volumeName": name, "storageClassName": ""}})
-    app = application()
-    app["volumeMounts"].append({"name": "data", "mountPath": "/data"})
-    return web(case, app, volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}])
+    return {"name": "data", "persistentVolumeClaim": {"claimName": "data"}}
+
+
+def mounting(app):
+    return app | {"volumeMounts": [*app["volumeMounts"], {"name": "data", "mountPath": "/data"}]}
+
+
+def with_volume(case, mode, **spec):
+    return web(case, mounting(application()), volumes=[create_disk(case, mode)], **spec)
+
+
+# As in many charts, this sends a new Pod to the other node.
+SPREAD = {"podAntiAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": [{"weight": 100, "podAffinityTerm": {
+    "labelSelector": {"matchLabels": LABELS}, "topologyKey": "kubernetes.io/hostname"}}]}}
 
 
 @scenario(limit=240)
 def volume_for_one_node(case):
-    start(case, with_volume(case, "ReadWriteOnce"))
+    start(case, with_volume(case, "ReadWriteOnce", affinity=SPREAD))
     changed = case.note("restart")
     case.kubectl("rollout", "restart", "deployment/workload")
     return f"rolled out on the volume's node, overlap 0, gap {expect_successor(case, changed):.2f} s"
+
+
+@scenario(limit=360)
+def volume_without_the_guard(case):
+    """This shows that the volume of the other scenarios is really attached."""
+    workload = with_volume(case, "ReadWriteOnce", affinity=SPREAD)
+    workload["spec"]["template"]["metadata"]["annotations"] = {}
+    start(case, workload)
+    case.kubectl("rollout", "restart", "deployment/workload")
+    case.wait("a Multi-Attach error", lambda: any("Multi-Attach" in event["message"] for event in case.list("events")))
+    return "an unguarded release hangs on it"
+
+
+@scenario(limit=300, alone=True)
+def volume_on_a_drained_node(case):
+    """The new Pod cannot join the old one on a cordoned node, and follows the volume when that is free."""
+    old = start(case, with_volume(case, "ReadWriteOnce"))
+    node = case.pod(old)["spec"]["nodeName"]
+    case.cleanup.callback(case.cluster.kubectl, "uncordon", node)
+    case.cluster.kubectl("cordon", node)
+    changed = case.note("restart")
+    case.kubectl("rollout", "restart", "deployment/workload")
+    wait_until_blocked(case, "unschedulable", "recreate")
+    case.require_undisturbed(old)
+    case.cluster.kubectl("drain", node, f"--pod-selector={SELECTOR}", "--delete-emptydir-data", "--timeout=60s")
+    return f"an Event said what to set; after a drain overlap 0, gap {expect_successor(case, changed):.1f} s"
+
+
+@scenario(limit=240)
+def pod_that_may_not_wait(case):
+    workload = deployment(case.template(annotations=lock(policy="deny", expiration=60)), replicas=1)
+    return expect_advice(case, workload, "lock already taken")
 
 
 @scenario(limit=240)
@@ -209,11 +225,30 @@ def volume_for_one_pod(case):
 
 @scenario(limit=240)
 def guard_is_removed(case):
+    """The warning's advice avoids the overlap."""
     workload = web(case, application("--linger 5"))
     start(case, workload)
     workload["spec"]["template"]["metadata"]["annotations"] = {}
-    gap = expect_successor(case, replace(case, workload, "remove the annotations"))
-    case.kubectl("patch", "deployment/workload", "--patch", json.dumps({"spec": {"minReadySeconds": 1}}))
-    found = case.get("deployment", "workload")
-    require(found["spec"]["strategy"]["type"] == "RollingUpdate", f"the strategy was not restored: {found['spec']['strategy']}")
-    return f"overlap 0, gap {gap:.1f} s; the next update restored the strategy"
+    done = case.kubectl("apply", "--dry-run=server", "--filename=-", stdin=json.dumps(workload))
+    require("can overlap" in done.stderr and "Recreate" in done.stderr, f"no warning: {done.stderr}")
+    workload["spec"]["strategy"] = {"type": "Recreate", "rollingUpdate": None}
+    changed = case.note("remove the annotations")
+    require(not (warnings := case.apply(workload)), f"it still warns: {warnings}")
+    return f"a warning; with its advice overlap 0, gap {expect_successor(case, changed):.1f} s"
+
+
+@scenario(limit=420)
+def ten_good_releases(case):
+    """Each old Pod runs its preStop hook."""
+    hook = {"preStop": exec_action(beat_script("stop", "--lifetime 0.2"))}
+    pods = [start(case, web(case, application(lifecycle=hook)))]
+    for _ in range(10):
+        case.kubectl("rollout", "restart", "deployment/workload")
+        wait_for_rollout(case, "deployment")
+        pods.append(case.wait_for_heartbeat(source="app").pod)
+    history = case.history()
+    history.require_no_overlap(pods=11)
+    require(all(history.of(pod, "stop") for pod in pods[:-1]), "a preStop hook did not run")
+    gaps = sorted(history.gaps())
+    case.measure(statistics.median(gaps))
+    return f"overlap 0, median gap {statistics.median(gaps):.2f} s, longest {gaps[-1]:.2f} s"

@@ -79,7 +79,8 @@ def default_deployment(case):
 
 @scenario()
 def deployment_that_may_not_wait(case):
-    return roll(case, deployment(case.template(application("--linger 1"), annotations=lock(policy="deny")), replicas=1))
+    template = case.template(application("--linger 1"), annotations=lock(policy="deny"))
+    return roll(case, deployment(template, replicas=1, strategy={"type": "Recreate"}))
 
 
 @scenario()
@@ -169,7 +170,7 @@ def warnings(case):
         found = warnings_for(workload)
         require("standby" in found, f"a {workload['kind']} that can never roll got no advice: {found!r}")
     found = warnings_for(deployment(case.template(annotations=lock(policy="deny")), replicas=1))
-    require("Recreate" in found, f"no warning says that the strategy was changed: {found!r}")
+    require("Recreate" in found, f"no warning says to set Recreate: {found!r}")
     # With Leases, a shorter expiration can cause a warning of its own.
     waiting, ready = lock(expiration=60), lock(policy=None, expiration=60, standby="ready")
     for workload in [deployment(case.template(annotations=waiting), replicas=1),

@@ -9,7 +9,8 @@ metadata:
     app.kubernetes.io/part-of: hippocampus
 rules:
   # The controller watches Pods that have the sidecar. A policy limits `patch` to its own labels and
-  # scheduling gate, to removing a terminating Pod from its ReplicaSet, and to failing an outdated Pod of a Job.
+  # scheduling gate, to placing a gated Pod, to removing a terminating Pod
+  # from its ReplicaSet, and to failing an outdated Pod of a Job.
   - apiGroups: [""]
     resources: [pods]
     verbs: [get, list, watch, patch]
@@ -21,8 +22,7 @@ rules:
   - apiGroups: [""]
     resources: [nodes]
     verbs: [get, list, watch]
-  # Wakes workloads that are missing Pods. A policy limits `patch` to one annotation of guarded ones,
-  # and to lowering the replicas of a guarded ReplicaSet by one, which ends an old Pod in a rollout.
+  # Wakes workloads that are missing Pods. A policy limits `patch` to one annotation of guarded ones.
   - apiGroups: [apps]
     resources: [daemonsets, replicasets, statefulsets]
     verbs: [get, list, watch, patch]
@@ -38,6 +38,10 @@ rules:
   - apiGroups: [apps]
     resources: [deployments]
     verbs: [get, list, watch]
+  # A new Pod goes to the node that has its ReadWriteOnce volume.
+  - apiGroups: [""]
+    resources: [persistentvolumeclaims]
+    verbs: [get]
   # `helm uninstall` looks for guarded workloads with this account.
   - apiGroups: [batch]
     resources: [cronjobs]

@@ -53,9 +53,8 @@ webhooks:
     reinvocationPolicy: IfNeeded
     sideEffects: NoneOnDryRun
     timeoutSeconds: 5
-  # Queues Jobs, replaces a Deployment strategy that cannot work, and warns about workloads that cannot
-  # roll out or whose Pods will be refused. It rejects only a Job for which the queue has no room, and an
-  # adoption that would start unguarded Pods or stop the application for good.
+  # Queues Jobs, and warns about workloads that cannot roll out or whose Pods will be refused. It rejects only a
+  # Job for which the queue has no room, and a new Pod template that is known to get no running Pod.
   - name: workloads.at-least-semaphore-pod-hook.kaidotio.github.io
     admissionReviewVersions:
       - v1
@@ -91,13 +90,12 @@ webhooks:
     matchConditions:
       - name: not-an-excluded-namespace
         expression: "!(request.namespace in ['kube-system', 'at-least-semaphore-pod-hook'])"
-      # Also matches annotations that are misspelled or in the wrong place, to warn about them, and
-      # their removal. A new Job loses the hook's labels.
+      # Also matches annotations that are misspelled or in the wrong place, to warn about them.
+      # A new Job loses the hook's labels.
       - name: annotated
         expression: >-
           (has(object.spec.jobTemplate) ? [object, object.spec.jobTemplate, object.spec.jobTemplate.spec.template]
-          : oldObject == null ? [object, object.spec.template]
-          : [object, object.spec.template, oldObject.spec.template])
+          : [object, object.spec.template])
           .exists(t, has(t.metadata) && has(t.metadata.annotations) &&
           t.metadata.annotations.exists(name, name.startsWith('at-least-semaphore-pod-hook.'))) ||
           (oldObject == null && has(object.kind) && object.kind == 'Job' && has(object.metadata.labels) &&

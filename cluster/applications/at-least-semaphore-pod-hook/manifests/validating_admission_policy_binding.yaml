@@ -83,7 +83,7 @@ metadata:
     app.kubernetes.io/part-of: hippocampus
 spec:
   policyName: at-least-semaphore-pod-hook-removal
-  validationActions: [Deny]
+  validationActions: [Warn]
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

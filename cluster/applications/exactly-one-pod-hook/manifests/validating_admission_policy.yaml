@@ -489,6 +489,9 @@ spec:
       expression: >-
         'exactly-one-pod-hook.kaidotio.github.io/queue' in variables.gates[1] &&
         variables.gates[0] == variables.gates[1].filter(name, name != 'exactly-one-pod-hook.kaidotio.github.io/queue')
+    # The API server lets only a gated Pod's node affinity change, and only so that fewer nodes match.
+    - name: placesPod
+      expression: variables.removesGate && !('exactly-one-pod-hook.kaidotio.github.io/queue' in variables.oldLabels)
     # Only the kubelet can report that the sidecar has found its Pod outdated.
     - name: isOutdatedOfJob
       expression: >-
@@ -502,6 +505,7 @@ spec:
     - expression: >-
         (object.spec == oldObject.spec || variables.specs.all(fields, fields.all(name,
         (name == 'schedulingGates' && variables.removesGate) || (name == 'activeDeadlineSeconds' && variables.isOutdatedOfJob) ||
+        (name == 'affinity' && variables.placesPod) ||
         (name in variables.specs[0] && name in variables.specs[1] &&
         variables.specs[0][name] == variables.specs[1][name])))) &&
         [variables.metadata, variables.oldMetadata].all(fields, fields.all(name,
@@ -514,13 +518,13 @@ spec:
         (name in variables.labels && name in variables.oldLabels &&
         variables.labels[name] == variables.oldLabels[name]))) &&
         variables.annotations.all(fields, fields.all(name, name in ['exactly-one-pod-hook.kaidotio.github.io/idle-since', 'hippocampus.kaidotio.github.io/requeued-at'] ||
+        (name == 'hippocampus.kaidotio.github.io/volume-node' && variables.placesPod) ||
         (name in variables.annotations[0] && name in variables.annotations[1] &&
         variables.annotations[0][name] == variables.annotations[1][name])))
-      message: exactly-one-pod-hook may change only the labels holder and condition of exactly-one-pod-hook.kaidotio.github.io, note the queue's times, remove its own scheduling gate, and fail an outdated Pod of a Job
+      message: exactly-one-pod-hook may change only the labels holder and condition of exactly-one-pod-hook.kaidotio.github.io, note the queue's times, remove its own scheduling gate, choose that Pod's node, and fail an outdated Pod of a Job
       reason: Forbidden
 ---
-# The webhook makes an update that removes or changes a Deployment's key stop the holders first. The API server
-# ignores a failure of that call.
+# Warns about an update that removes the guard, also while the webhook is down. It refuses nothing.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -530,29 +534,40 @@ metadata:
     app.kubernetes.io/component: webhook
     app.kubernetes.io/part-of: hippocampus
 spec:
-  failurePolicy: Fail
+  failurePolicy: Ignore
   matchConstraints:
     resourceRules:
-      - apiGroups: [apps]
+      - apiGroups: [apps, batch]
         apiVersions: [v1]
         operations: [UPDATE]
-        resources: [deployments]
+        resources: [cronjobs, daemonsets, deployments, statefulsets]
         scope: "*"
   variables:
-    - name: wasGuarded
+    - name: isGuarded
       expression: >-
-        !(request.namespace in ['kube-system', 'exactly-one-pod-hook']) &&
-        oldObject.spec.template.?metadata.?annotations[?'exactly-one-pod-hook.kaidotio.github.io/exactly-one-pod'].orValue('') == 'true'
+        [dyn(oldObject), dyn(object)].map(each, (has(each.spec.jobTemplate) ? each.spec.jobTemplate : each)
+        .spec.template.?metadata.?annotations[?'exactly-one-pod-hook.kaidotio.github.io/exactly-one-pod'].orValue('') == 'true')
+    - name: removesGuard
+      expression: >-
+        variables.isGuarded[0] && !variables.isGuarded[1] && !(request.namespace in ['kube-system', 'exactly-one-pod-hook'])
+    - name: replicas
+      expression: dyn(object).spec.?replicas.orValue(1)
   validations:
     - expression: >-
-        !variables.wasGuarded ||
-        object.spec.strategy.type == 'Recreate' || oldObject.status.?replicas.orValue(0) == 0 ||
-        ['exactly-one-pod-hook.kaidotio.github.io/exactly-one-pod', 'exactly-one-pod-hook.kaidotio.github.io/key'].all(name,
-        object.spec.template.?metadata.?annotations[?name] == oldObject.spec.template.metadata.annotations[?name])
+        !variables.removesGuard || request.kind.kind != 'Deployment' || variables.replicas == 0 ||
+        dyn(oldObject).spec.replicas == 0 || dyn(object).spec.strategy.type == 'Recreate'
       message: >-
-        exactly-one-pod-hook did not respond, so the new Pod would start beside the holder: to remove or change the key
-        now, set spec.strategy to type Recreate in the same update
-      reason: Forbidden
+        this removes the guard, so this rollout can overlap as any unguarded one does: to avoid that, set
+        spec.strategy to type Recreate in the same update, or scale to zero first
+    - expression: >-
+        !variables.removesGuard || request.kind.kind != 'CronJob' || dyn(object).spec.concurrencyPolicy != 'Allow'
+      message: >-
+        this removes the guard, so the next Job can overlap with one that runs: to avoid that, set
+        concurrencyPolicy to Forbid
+    - expression: "!variables.removesGuard || (request.kind.kind != 'DaemonSet' && variables.replicas <= 1)"
+      message: >-
+        without the guard, all replicas run their application at once and overlap, and no Pod gets the holder label: to
+        run one unguarded Pod instead, undo this and use the script `guard off`
 ---
 # RBAC cannot limit `patch` to one annotation. Without this policy, the webhook's service account could
 # run anything in any namespace.
@@ -630,32 +645,23 @@ spec:
       expression: >-
         ['hippocampus.kaidotio.github.io/woken-at'] + (request.resource.resource == 'jobs' && variables.oldState != ''
         ? ['exactly-one-pod-hook.kaidotio.github.io/idle-since', 'hippocampus.kaidotio.github.io/requeued-at'] : [])
-    # The Deployment controller restores the replicas of a current revision, so this lasts only for an older one.
-    - name: endsOldPod
-      expression: >-
-        request.resource.resource == 'replicasets' && variables.specs[0].replicas == variables.specs[1].replicas - 1 &&
-        variables.metadata[1].?ownerReferences.orValue([]).exists(owner, owner.kind == 'Deployment') &&
-        variables.specs.all(fields, fields.all(name, name == 'replicas' ||
-        (name in variables.specs[0] && name in variables.specs[1] &&
-        variables.specs[0][name] == variables.specs[1][name])))
   validations:
     - expression: >-
         oldObject.spec.template.?metadata.?annotations[?'exactly-one-pod-hook.kaidotio.github.io/exactly-one-pod'].orValue('') == 'true'
       message: exactly-one-pod-hook may wake only the controllers of guarded Pods
       reason: Forbidden
     - expression: >-
-        (object.spec == oldObject.spec || variables.movesJob || variables.endsOldPod) &&
+        (object.spec == oldObject.spec || variables.movesJob) &&
         variables.metadata.all(fields, fields.all(name, name in ['annotations', 'managedFields'] ||
-        (name in ['generation', 'labels'] && variables.movesJob) || (name == 'generation' && variables.endsOldPod) ||
+        (name in ['generation', 'labels'] && variables.movesJob) ||
         (name in variables.metadata[0] && name in variables.metadata[1] &&
         variables.metadata[0][name] == variables.metadata[1][name]))) &&
         variables.annotations.all(fields, fields.all(name, name in variables.ownAnnotations ||
         (name in variables.annotations[0] && name in variables.annotations[1] &&
         variables.annotations[0][name] == variables.annotations[1][name])))
       message: >-
-        exactly-one-pod-hook may change only the annotation hippocampus.kaidotio.github.io/woken-at, lower the replicas of a
-        Deployment's ReplicaSet by one, resume the Jobs that it has queued, note their times, leave them to Kueue, and
-        suspend them again until it has marked them as started
+        exactly-one-pod-hook may change only the annotation hippocampus.kaidotio.github.io/woken-at, resume the Jobs that it has
+        queued, note their times, leave them to Kueue, and suspend them again until it has marked them as started
       reason: Forbidden
     - expression: >-
         !variables.isStatus ||

@@ -98,7 +98,7 @@ metadata:
     app.kubernetes.io/part-of: hippocampus
 spec:
   policyName: exactly-one-pod-hook-removal
-  validationActions: [Deny]
+  validationActions: [Warn]
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

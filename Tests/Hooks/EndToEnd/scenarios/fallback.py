@@ -1,0 +1,204 @@
+"""A release that fails after the handover gives the key back to the old revision, and gets no second try."""
+
+from case import has_condition, require, scenario
+from installation import LOCK
+from workloads import PORT, application, beat_script, container, deployment, lock, permit, probe, shell
+
+from .evictions import fault
+from .releases import SPREAD, annotations, create_disk, mounting, replace, running, wait_until_blocked
+from .rollouts import helm, start, wait_for_rollout
+
+# Longer than the kubelet's next restart delays, and than the pause of a Pod that has given way.
+WATCH_SECONDS = 70
+EXITS = container(command=shell("echo the reason; exit 1"))
+
+
+def release(case, *containers, terms=None, replicas=1, **spec):
+    return deployment(case.template(*containers, annotations=terms or annotations(), **spec), replicas=replicas)
+
+
+def revision_of(name):
+    return name.rpartition("-")[0]
+
+
+def failures(case):
+    return [event for event in case.list("events")
+            if event["reason"] == "RevisionFailed" and event["involvedObject"]["kind"] == "Deployment"]
+
+
+def wait_for_fallback(case, old):
+    """Returns the fresh Pod of the old revision that runs in place of one of `old`."""
+    revision = revision_of(min(old))
+    fresh, = case.wait("the old revision to run again", lambda: [
+        name for name in running(case) - old if revision_of(name) == revision], timeout=100, interval=0.2)
+    case.wait("the Event", lambda: failures(case))
+    return fresh
+
+
+def require_it_stays(case, seconds=WATCH_SECONDS):
+    before, runs = running(case), len(case.history().runs)
+    case.sleep(seconds)
+    require(running(case) == before and len(case.history().runs) == runs, f"{before} did not stay: {case.history().runs}")
+    done = case.kubectl("rollout", "status", "deployment/workload", "--timeout=1s", check=False)
+    require(done.returncode, "the rollout counts as finished")
+
+
+def fall_back(case, good, bad, limit=1):
+    """Returns the figures, and the Pod that has failed."""
+    start(case, good)
+    case.wait("all Pods to run", lambda: len(running(case)) == limit)
+    old = running(case)
+    replace(case, bad, "release")
+    fresh = wait_for_fallback(case, old)
+    lost, = old - running(case)
+    require_it_stays(case)
+    case.history().require_no_overlap(pods=limit + 1, limit=limit)
+    failed = [pod for pod in case.list("pods") if revision_of(pod["metadata"]["name"]) != revision_of(lost)]
+    require(len(failed) == 1, f"{len(failed)} Pods of the failed revision are left")
+    seconds = case.history().handover(lost, fresh)
+    case.measure(seconds)
+    return f"it cost 1 Pod of {limit} for {seconds:.0f} s, once; overlap 0", failed[0]["metadata"]["name"]
+
+
+@scenario(limit=300)
+def missing_program(case):
+    return fall_back(case, release(case), release(case, container(command=["/missing"])))[0]
+
+
+@scenario(limit=420)
+def command_exits(case):
+    """The failed Pod keeps its log, and a restart is the next try."""
+    figures, failed = fall_back(case, release(case), release(case, EXITS))
+    log = case.kubectl("logs", "--previous", failed).stdout
+    require("the reason" in log, f"the log of the crash is gone: {log}")
+    old = running(case)
+    case.kubectl("rollout", "restart", "deployment/workload")
+    wait_for_fallback(case, old)
+    replace(case, release(case, application(env=[{"name": "FIXED", "value": "1"}])), "correct it")
+    wait_for_rollout(case, "deployment")
+    case.history().require_no_overlap(pods=3)
+    return f"{figures}; a restart fell back again, and a correction rolled out"
+
+
+@scenario(limit=300)
+def init_container_fails(case):
+    return fall_back(case, release(case), release(case, initContainers=[container("migrate", command=["false"])]))[0]
+
+
+@scenario(limit=360)
+def crash_after_a_slow_init_container(case):
+    """Neither the init container nor a native sidecar that runs on makes the Pod Ready, or keeps the key."""
+    before = [container("helper", command=["/beat", "--file", "/dev/null"], restartPolicy="Always"),
+              container("migrate", command=["sleep", "4"])]
+    return fall_back(case, release(case), release(case, EXITS, initContainers=before))[0]
+
+
+@scenario(limit=360)
+def crash_before_a_probe_passes(case):
+    ready = probe({"httpGet": {"port": PORT}})
+    good = application(f"--listen {PORT}", startupProbe=ready, readinessProbe=ready)
+    bad = container(command=shell(f"{beat_script('app', '--lifetime 3')}; exit 1"), startupProbe=ready, readinessProbe=ready)
+    return fall_back(case, release(case, good), release(case, bad))[0]
+
+
+@scenario(limit=360)
+def three_permits(case):
+    terms = permit(3, policy=None)
+    return fall_back(case, release(case, terms=terms, replicas=3), release(case, EXITS, terms=terms, replicas=3), limit=3)[0]
+
+
+@scenario(limit=360)
+def both_hooks(case):
+    terms = lock(expiration=60) | permit(1)
+    return fall_back(case, release(case, terms=terms), release(case, EXITS, terms=terms))[0]
+
+
+@scenario(limit=360)
+def volume_for_one_node(case):
+    spec = {"volumes": [create_disk(case)], "affinity": SPREAD}
+    return fall_back(case, release(case, mounting(application()), **spec), release(case, mounting(EXITS), **spec))[0]
+
+
+@scenario(limit=360)
+def helm_rolls_back(case):
+    """The old revision runs long before Helm's timeout, and the rollback leaves it alone."""
+    require(helm(case, release(case), "install", "--wait").returncode == 0, "the installation failed")
+    done = helm(case, release(case, EXITS), "upgrade", "--rollback-on-failure", "--timeout=75s")
+    require(done.returncode and "rolled back" in done.stderr, f"the release was not rolled back: {done.stdout}{done.stderr}")
+    wait_for_rollout(case, "deployment")
+    case.wait_for_heartbeat()
+    case.history().require_no_overlap(pods=2)
+    require(len(case.history().runs) == 2, f"the rollback restarted the application: {case.history().runs}")
+    return f"down for {max(case.history().gaps()):.0f} s, and Helm rolled back"
+
+
+@scenario(limit=360)
+def running_pod_is_never_stopped(case):
+    workload = release(case)
+    workload["spec"]["progressDeadlineSeconds"] = 40
+    old = start(case, workload)
+    replace(case, release(case, application(readinessProbe=probe({"httpGet": {"port": PORT}}))), "release")
+    wait_until_blocked(case, "is not ready")
+    require(running(case) != {old} and len(case.history().runs) == 2, f"it did not run on: {case.history().runs}")
+    require(not failures(case), "it counts as failed")
+    return "it ran on, and an Event said so"
+
+
+@scenario(limit=420, alone=True)
+def new_leader_and_new_pod(case):
+    """Only the store remembers the failure."""
+    old = {start(case, release(case))}
+    replace(case, release(case, EXITS), "release")
+    fresh = wait_for_fallback(case, old)
+    case.cluster.hooks.restart(LOCK)
+    failed, = (pod["metadata"]["name"] for pod in case.list("pods") if pod["metadata"]["name"] != fresh)
+    case.delete(failed)
+    case.cluster.hooks.restart(LOCK)
+    require_it_stays(case, 45)
+    require(running(case) == {fresh}, "the revision got another try")
+    return "no second try"
+
+
+def lose_the_successor(case, terms):
+    """The successor's node dies while the old application shuts down."""
+    def preferring(node):
+        term = {"matchFields": [{"key": "metadata.name", "operator": "In", "values": [node]}]}
+        return {"nodeAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": [{"weight": 10, "preference": term}]}}
+
+    case.cluster.kubectl("cordon", case.holder_node)
+    try:
+        old = start(case, release(case, application("--linger 8"), terms=terms, affinity=preferring(case.holder_node)))
+    finally:
+        case.cluster.kubectl("uncordon", case.holder_node)
+    replace(case, release(case, terms=terms, node=case.holder_node), "release")
+    case.wait_for_pod(old, "to terminate", lambda pod: "deletionTimestamp" in pod["metadata"])
+    with fault(case, "kill the successor's node", case.cluster.kill_node, case.cluster.start_node):
+        fresh = case.wait("the old revision to run again", lambda: running(case) - {old}, timeout=100, interval=0.2).pop()
+        require(revision_of(fresh) == revision_of(old), f"{fresh} is not of the old revision")
+        seconds = case.history().handover(old, fresh)
+    case.kubectl("rollout", "status", "deployment/workload", "--timeout=180s")
+    case.history().require_no_overlap(pods=2)
+    return f"the old revision ran after {seconds:.0f} s, and the rollout finished when the node was back; overlap 0"
+
+
+@scenario(limit=480, alone=True)
+def node_dies_with_a_permit(case):
+    return lose_the_successor(case, permit(1, policy=None))
+
+
+@scenario(limit=480, alone=True)
+def node_dies_with_a_lock(case):
+    return lose_the_successor(case, annotations())
+
+
+@scenario(limit=420)
+def crash_never_counts_as_available(case):
+    """Without a readiness probe, the kubelet counts each short run as ready."""
+    start(case, release(case))
+    for number in range(8):
+        old = running(case)
+        replace(case, release(case, container(command=["false", str(number)])), "release")
+        fresh = wait_for_fallback(case, old)
+        case.wait_for_pod(fresh, "to be Ready", lambda pod: has_condition(pod, "Ready"))
+        case.sleep(1)
+    return "8 of 8 releases fell back"
