@@ -4,6 +4,7 @@ The API server, etcd, the controllers, Helm, the webhooks, the sidecars and the 
 locks are Leases. Only the nodes are simulated: Tests/Support/python/local_cluster runs containers as processes.
 """
 
+import json
 import pathlib
 import re
 import signal
@@ -68,7 +69,7 @@ class Demo:
         self.kubectl("delete", "deployment", "blue", "green")
 
     def release(self):
-        title('The Deployment blue, with the key "release", gets a wrong image and then a good one')
+        title('The Deployment blue, with the key "release", gets a wrong image, a good one, and then a command that crashes')
         self.apply(LOCK, "deployment", "blue", {"key: writer": "key: release"})
         old = self.next_holder("gets the lock and runs")
         self.kubectl("set", "image", "deployment/blue", "*=busybox:missing")
@@ -77,7 +78,16 @@ class Demo:
         time.sleep(2)
         self.check(old.containers[-1].runs_application, f"{broken.name} cannot pull its image, so {old.name} runs on")
         self.kubectl("set", "image", "deployment/blue", "*=busybox:1.38")
-        self.next_holder(f"has its image, so {old.name} is ended, and the new Pod runs")
+        good = self.next_holder(f"has its image, so {old.name} is ended, and the new Pod runs")
+        self.kubectl("rollout", "status", "deployment/blue")
+        command = [{"op": "replace", "path": "/spec/template/spec/containers/0/command", "value": ["false"]}]
+        self.kubectl("patch", "deployment/blue", "--type=json", f"--patch={json.dumps(command)}",
+                     shown="patch deployment/blue …  # command: [false]")
+        good.wait_until_ended()
+        ended = self.say(f"{good.name} is ended for a Pod that keeps crashing, and the Deployment gets an Event:")
+        quote(eventually(lambda: self.event("RevisionFailed", "blue"), "the revision has failed"))
+        fresh = self.next_holder("runs the previous revision again", since=ended)
+        self.check(fresh.labels["pod-template-hash"] == good.labels["pod-template-hash"], "the release has fallen back")
         time.sleep(1)
         self.kubectl("delete", "deployment", "blue")
 
@@ -187,15 +197,15 @@ class Demo:
         self.say(f"{run.pod.name} {text}" + (f" ({', '.join(details)})" if details else ""))
         return run.pod
 
-    def show_refusal(self, workload):
-        def message():
-            events = self.cluster.api.request("GET", "/api/v1/namespaces/default/events")[1]["items"]
-            return next((event["message"].partition("denied the request: ")[2] for event in events
-                         if event["reason"] == "FailedCreate" and event["involvedObject"]["name"].startswith(workload)), None)
+    def event(self, reason, workload):
+        events = self.cluster.api.request("GET", "/api/v1/namespaces/default/events")[1]["items"]
+        return next((event["message"] for event in events
+                     if event["reason"] == reason and event["involvedObject"]["name"].startswith(workload)), None)
 
-        refusal = eventually(message, f"a Pod of {workload} is refused")
+    def show_refusal(self, workload):
+        refusal = eventually(lambda: self.event("FailedCreate", workload), f"a Pod of {workload} is refused")
         self.say(f"a Pod of {workload} is refused:")
-        quote(refusal)
+        quote(refusal.partition("denied the request: ")[2])
 
     def show_fencing(self, pod, text):
         (end,) = pod.wait_until(lambda: pod.containers[-1].exits, "its application is stopped")

@@ -132,26 +132,6 @@ class Installation(unittest.TestCase):
         self.succeed("scripts/deploy/hooks", "uninstall")
         self.read(f"{LEASES}/a")
 
-    def test_uninstalling_restores_the_strategies_that_the_webhook_has_saved(self):
-        path, annotation = "/apis/apps/v1/namespaces/default/deployments", f"{HOOK}.kaidotio.github.io/saved-strategy"
-        own = {"type": "RollingUpdate", "rollingUpdate": {"maxSurge": 2, "maxUnavailable": 0}}
-        edited, recreate = own | {"rollingUpdate": {"maxSurge": 3, "maxUnavailable": 0}}, {"type": "Recreate"}
-        for name, text, strategy in (("restored", json.dumps(own), recreate), ("edited", json.dumps(own), edited),
-                                     ("damaged", "{", recreate)):
-            self.api.create(path, {"metadata": {"name": name, "annotations": {annotation: text}}, "spec": {
-                "replicas": 0, "strategy": strategy, "selector": {"matchLabels": {"app": name}},
-                "template": {"metadata": {"labels": {"app": name}}, "spec": POD["spec"]}}})
-            self.addCleanup(self.api.request, "DELETE", f"{path}/{name}")
-        # `helm uninstall` leaves this behind too.
-        self.api.create("/api/v1/namespaces", {"metadata": {"name": HOOK, "labels": {chart.LABEL: HOOK}}})
-
-        self.assertIn("Deployment default/damaged keeps the webhook's strategy", self.succeed("make", "uninstall"))
-        for name, strategy in {"restored": own, "edited": edited}.items():
-            found = self.read(f"{path}/{name}")
-            self.assertEqual(found["spec"]["strategy"], strategy)
-            self.assertNotIn(annotation, found["metadata"].get("annotations", {}))
-        self.assert_removed()
-
     def test_helm(self):
         self.cluster.install_chart("--set=replicas=1")
         annotations = POD["metadata"]["annotations"] | readiness.annotations(SEMAPHORE, "writer")

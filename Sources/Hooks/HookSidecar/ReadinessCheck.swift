@@ -24,8 +24,10 @@ struct ReadinessCheck: Sendable {
     hasSettled.update { $0 = false }
     do {
       let start = time.now
-      try await time.withDeadline(start + Self.startTimeout) {
-        try await status.waitForGrant(validAt: start, after: nil)
+      if status.grant(at: start) == nil {
+        try await time.withDeadline(start + Self.startTimeout) {
+          try await status.waitForGrant(validAt: start, after: nil)
+        }
       }
       while !isRunning() {
         guard time.now < start + Self.startTimeout else { return false }

@@ -87,17 +87,14 @@ class LabelPolicy(ChartCase):
                            {"metadata": {"labels": {"a": "b"}}}, {"metadata": {"finalizers": ["example.test/keep"]}}):
                 self.assertIn("may change only the annotation", patch(guarded, change).text, change)
 
-    def test_it_can_lower_only_a_guarded_replica_set_of_a_deployment_and_only_by_one(self):
+    def test_it_cannot_scale_a_replica_set(self):
         for hook in self.hooks.values():
-            def status(annotations, spec, owner="Deployment"):
-                content = workload("ReplicaSet", self.unique("web"), annotations, replicas=2)
-                content["metadata"]["ownerReferences"] = [
-                    {"apiVersion": "example.test/v1", "kind": owner, "name": "web", "uid": "1"}]
-                target = path("replicasets", self.namespace_a, self.create(content)["metadata"]["name"])
-                return self.api.send("PATCH", target, {"spec": spec}, self.cluster.token(hook.name, hook.name)).status
-
-            guarded = guards([hook.name], self.unique("key"))
-            self.assertEqual([status(guarded, {"replicas": count}) for count in (1, 0, 3)], [200, 403, 403])
-            self.assertEqual(status(guarded, {"replicas": 1, "minReadySeconds": 9}), 403)
-            self.assertEqual(status(guarded, {"replicas": 1}, owner="Rollout"), 403)
-            self.assertEqual(status({}, {"replicas": 1}), 403)
+            content = workload("ReplicaSet", self.unique("web"), guards([hook.name], self.unique("key")), replicas=2)
+            content["metadata"]["ownerReferences"] = [
+                {"apiVersion": "example.test/v1", "kind": "Deployment", "name": "web", "uid": "1"}]
+            target = path("replicasets", self.namespace_a, self.create(content)["metadata"]["name"])
+            for suffix in ("", "/scale"):
+                for count in (0, 1, 3):
+                    response = self.api.send("PATCH", target + suffix, {"spec": {"replicas": count}},
+                                             self.cluster.token(hook.name, hook.name))
+                    self.assertEqual(response.status, 403)

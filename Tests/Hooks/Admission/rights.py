@@ -333,11 +333,11 @@ class Evictions(RightsCase):
             self.assertEqual((status, f"{LOCK} may" in message), (403, True), f"{variant}: {message}")
 
     def test_on_a_healthy_node_a_webhook_can_delete_only_guarded_pods_that_are_replaced(self):
-        def delete(hook, owner, options=None, is_guarded=True):
+        def delete(hook, owner, options=None, is_guarded=True, node="healthy"):
             labels = {f"{DOMAIN}/managed": None, f"{DOMAIN}/condition": None}
             labels[f"{hook}.kaidotio.github.io/managed"] = "true" if is_guarded else None
             group, _, kind = owner.partition("/")
-            target = self.stranded_pod("healthy", labels, owner=kind, group=group)
+            target = self.stranded_pod(node, labels, owner=kind, group=group)
             return self.status(self.cluster.token(hook, hook), "DELETE", target, options or {})
 
         allowed = ("apps/ReplicaSet", "apps/StatefulSet", "apps/DaemonSet")
@@ -345,6 +345,8 @@ class Evictions(RightsCase):
             for owner in (*allowed, "batch/Job", "example.test/ReplicaSet", ""):
                 self.assertEqual(delete(hook, owner), 200 if owner in allowed else 403, (hook, owner))
             self.assertEqual(delete(hook, allowed[0], is_guarded=False), 403, hook)
+            self.assertEqual(delete(hook, allowed[0], node=""), 200, hook)
+            self.assertEqual(delete(hook, allowed[0], is_guarded=False, node=""), 403, hook)
             for options in ({"gracePeriodSeconds": 0}, {"gracePeriodSeconds": 1}, {"gracePeriodSeconds": 99_999},
                             {"propagationPolicy": "Foreground"}, {"propagationPolicy": "Orphan"}, {"orphanDependents": True}):
                 self.assertEqual(delete(hook, allowed[0], options), 403, (hook, options))

@@ -1,4 +1,4 @@
-"""Admission of the workloads themselves: the change of strategy, and warnings."""
+"""Admission of the workloads themselves: refusals and warnings."""
 
 import json
 import pathlib
@@ -10,9 +10,7 @@ from fixture import ChartCase
 from manifests import LOCK, SEMAPHORE, cron_job, guards, hook_annotations, job, pod, workload
 from testbed import ROOT, TIMEOUT
 
-STOP_FIRST = {"maxSurge": 0, "maxUnavailable": 1}
 RECREATE = {"type": "Recreate"}
-CHANGED = "changed spec.strategy to type: Recreate"
 # Such a Pod cannot wait beside the old one.
 DENY = {"policy": "deny"}
 
@@ -45,54 +43,31 @@ class WorkloadCase(ChartCase):
 
 
 class Rollouts(WorkloadCase):
-    def test_a_single_replica_that_cannot_wait_rolls_out_and_back(self):
-        content = self.guarded(annotations=DENY)
-        name = content["metadata"]["name"]
-        self.assertIn(CHANGED, self.apply(content))
-        running = self.run_pod(self.pods(f"app={name}")[0])
-        for command, image in ((("set", "image", f"deployment/{name}", "app=example.test/app:2"), "example.test/app:2"),
-                               (("rollout", "undo", f"deployment/{name}"), "example.test/app:1"),
-                               (("rollout", "restart", f"deployment/{name}"), "example.test/app:1")):
-            self.assertNotIn(CHANGED, self.kubectl(*command))
-            running.wait_until_ended()
-            found = self.pods(f"app={name}")[0]
-            self.assertEqual(found["spec"]["containers"][0]["image"], image)
-            running = self.run_pod(found)
-            poll(lambda: self.stored(content)["status"].get("availableReplicas"), "the rollout is complete")
-
-    def test_applying_again_changes_nothing(self):
-        explicit = {"strategy": {"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}}
-        for flags in ((), ("--server-side",)):
-            for spec in ({}, explicit):
-                with self.subTest(flags=flags, spec=spec):
-                    content = self.guarded(annotations=DENY, **spec)
-                    self.assertIn(CHANGED, self.apply(content, *flags))
-                    first = poll(lambda: (found := self.stored(content))["status"].get("observedGeneration") and found,
-                                 "the controller has seen the Deployment")
-                    self.assertEqual(first["spec"]["strategy"], RECREATE)
-                    self.assertEqual(CHANGED in self.apply(content, *flags), spec is explicit)
-                    self.assertEqual(self.stored(content)["metadata"]["generation"], first["metadata"]["generation"])
-                    # It fails if there is a difference.
-                    self.kubectl("diff", *flags, "-f", "-", content=content)
-
-    def test_a_deployment_that_was_scaled_up_is_changed_when_its_rollout_begins(self):
-        content = self.guarded(replicas=0, annotations=DENY)
-        self.assertEqual(self.dry_run(content)[1], "")
-        self.create(content)
-        self.patch(content, {"spec": {"replicas": 1}}, "scale")
-        # An update of the metadata starts no rollout.
-        self.assertEqual(self.patch(content, {"metadata": {"labels": {"team": "a"}}}), "")
-        self.assertEqual(self.stored(content)["spec"]["strategy"]["rollingUpdate"]["maxSurge"], "25%")
-        self.assertIn(CHANGED, self.kubectl("rollout", "restart", "deployment", content["metadata"]["name"]))
-        self.assertEqual(self.stored(content)["spec"]["strategy"], RECREATE)
-
-    def test_a_semaphore_needs_the_change_only_if_all_permits_are_in_use(self):
-        for replicas, length, is_changed in ((2, 3, False), (3, 3, True), (4, 4, False)):
+    def test_a_pod_that_cannot_wait_gets_a_warning_only_if_all_permits_are_in_use(self):
+        for replicas, length, is_warned in ((2, 3, False), (3, 3, True), (4, 4, False)):
             with self.subTest(replicas=replicas, length=length):
                 found, warnings = self.dry_run(
                     self.guarded(hook=SEMAPHORE, replicas=replicas, annotations={"length": str(length)} | DENY))
-                self.assertEqual(found["spec"]["strategy"]["rollingUpdate"] == STOP_FIRST, is_changed)
-                self.assertEqual(bool(warnings), is_changed, warnings)
+                self.assertEqual(found["spec"]["strategy"]["rollingUpdate"], {"maxSurge": "25%", "maxUnavailable": "25%"})
+                self.assertEqual("type: Recreate" in warnings, is_warned, warnings)
+
+    def test_an_update_that_would_leave_no_pod_is_refused_and_scaling_is_not(self):
+        key = self.unique("key")
+        first, second = (workload("Deployment", self.unique("web"), {}, strategy=RECREATE) for _ in range(2))
+        for content in (first, second):
+            self.apply(content)
+
+        def update(content, spec):
+            return self.api.send("PATCH", path("deployments", self.namespace_a, content["metadata"]["name"]), {"spec": spec})
+
+        def annotated(**values):
+            return {"template": {"metadata": {"annotations": hook_annotations(LOCK, key, **values)}}}
+
+        self.assertEqual(update(first, annotated()).status, 200)
+        self.assertIn("would be refused: valid expiration", update(first, annotated(expiration="soon")).text)
+        self.assertIn(f"the key is taken by Deployment {first['metadata']['name']}", update(second, annotated()).text)
+        self.assertEqual(update(second, annotated(policy="wait")).status, 200)
+        self.assertEqual(update(second, {"replicas": 2}).status, 200)
 
     def test_what_can_never_roll_gets_a_warning_unless_standbys_are_ready(self):
         for kind in ("Deployment", "StatefulSet", "DaemonSet"):
@@ -155,28 +130,17 @@ class Rollouts(WorkloadCase):
             warnings = self.kubectl("apply", "--dry-run=server", "-f", "-", content=workload(kind, name, {}, replicas=2))
             self.assertIn("without the guard, all replicas run", warnings)
 
-    def test_a_removal_of_the_lock_stops_the_holder_first_even_without_the_webhook(self):
+    def test_a_removal_of_the_lock_gets_a_warning_even_without_the_webhook(self):
         content = self.guarded()
         self.assertEqual(self.apply(content), "")
-        poll(lambda: self.stored(content)["status"].get("replicas"), "the Deployment has a Pod")
-        target = path("deployments", self.namespace_a, content["metadata"]["name"]) + "?dryRun=All"
-        removal = {"template": {"metadata": {"annotations": None}}}
-        self.assertEqual(self.api.request("PATCH", target, {"spec": removal})[1]["spec"]["strategy"], RECREATE)
         self.hooks[LOCK].stop()
         self.addCleanup(self.hooks[LOCK].restart)
-        self.assertIn("would start beside the holder", self.api.request("PATCH", target, {"spec": removal})[1]["message"])
-        for spec in (removal | {"strategy": RECREATE | {"rollingUpdate": None}}, {"minReadySeconds": 1}):
-            self.assertEqual(self.api.request("PATCH", target, {"spec": spec})[0], 200)
-
-    def test_a_paused_adoption_cannot_add_unguarded_pods_later(self):
-        guarded = self.guarded(annotations={"standby": "ready"}, paused=True)
-        content = workload("Deployment", guarded["metadata"]["name"], {})
-        self.apply(content)
-        poll(lambda: self.stored(content)["status"].get("replicas"), "the Deployment has a Pod")
-        self.apply(guarded)
-        _, refusal = self.api.request("PATCH", path("deployments", self.namespace_a, content["metadata"]["name"]),
-                                      {"spec": {"replicas": 2}})
-        self.assertIn("would scale the unguarded Pods from 1 to 2", refusal["message"])
+        removal = {"template": {"metadata": {"annotations": None}}}
+        for spec, is_warned in ((removal, True), (removal | {"strategy": RECREATE | {"rollingUpdate": None}}, False),
+                                (removal | {"replicas": 0}, False), ({"minReadySeconds": 1}, False)):
+            warnings = self.kubectl("patch", "deployment", content["metadata"]["name"], "--dry-run=server", "--type=merge",
+                                    f"--patch={json.dumps({'spec': spec})}")
+            self.assertEqual("this rollout can overlap" in warnings, is_warned, spec)
 
     def test_an_invalid_strategy_is_still_rejected(self):
         content = self.guarded(strategy={"rollingUpdate": {"maxSurge": 0, "maxUnavailable": 0}})
@@ -184,38 +148,6 @@ class Rollouts(WorkloadCase):
 
 
 class Releases(WorkloadCase):
-    def apply_on_the_server(self, content):
-        name = content["metadata"]["name"]
-        self.addCleanup(self.cluster.delete, "deployments", self.namespace_a, name)
-        response = self.api.send("PATCH", f"{path('deployments', self.namespace_a, name)}?fieldManager=test", content,
-                                 content_type="application/apply-patch+yaml")
-        self.assertIn(response.status, (200, 201), response.text)
-
-    def test_server_side_apply_changes_the_strategy_of_an_existing_deployment(self):
-        limits = {"maxSurge": 1, "maxUnavailable": 0}
-        for before, after in (({}, {}), ({}, {"strategy": RECREATE}), ({"strategy": {"rollingUpdate": limits}},) * 2):
-            with self.subTest(before=before, after=after):
-                guarded = self.guarded(**after)
-                content = workload("Deployment", guarded["metadata"]["name"], {}, **before)
-                self.apply_on_the_server(content)
-                old = self.pods(f"app={content['metadata']['name']}")[0]["metadata"]["name"]
-                self.apply_on_the_server(guarded)
-                self.assertEqual(self.stored(content)["spec"]["strategy"], RECREATE)
-                poll(lambda: "deletionTimestamp" in self.cluster.read("pods", self.namespace_a, old)["metadata"],
-                     "the old Pod ends")
-                self.cluster.delete("pods", self.namespace_a, old, force=True)
-                poll(lambda: self.has_rolled_out(content), "the rollout has replaced all Pods")
-                guarded["spec"]["template"]["metadata"]["annotations"]["revision"] = "2"
-                self.apply_on_the_server(guarded)
-                own = after.get("strategy", {"rollingUpdate": {"maxSurge": "25%", "maxUnavailable": "25%"}})
-                self.assertEqual(self.stored(content)["spec"]["strategy"], {"type": "RollingUpdate"} | own)
-
-    def has_rolled_out(self, content):
-        found = self.stored(content)
-        status = found["status"]
-        return (status.get("observedGeneration"), status.get("replicas"), status.get("updatedReplicas")) == (
-            found["metadata"]["generation"], 1, 1)
-
     def test_helm_rolls_back_a_release_whose_only_pod_does_not_run(self):
         chart = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         (chart / "Chart.yaml").write_text("apiVersion: v2\nname: web\nversion: 1.0.0\n")

@@ -36,18 +36,6 @@ import Testing
     #expect(try await fixture.lockDocument() == notHeldDocument)
   }
 
-  @Test func aSuccessorIsReadyOnlyWhileItsApplicationRuns() async throws {
-    let fixture = try await LockSidecarFixture.claimed()
-    let path = "/held/\(fixture.configuration.token.publicID)?running"
-    try await fixture.whileRunning { () async throws in
-      await fixture.time.settle()
-      for isRunning in [true, false] {
-        fixture.supervisors.hasRunningApplication = isRunning
-        #expect(await fixture.fetch(path).status == (isRunning ? 200 : 503))
-      }
-    }
-  }
-
   /// The kubelet probes by address, so another Pod's sidecar must not respond for this one.
   @Test func anotherLocksPathsAreNotFound() async throws {
     let fixture = try await LockSidecarFixture.claimed()

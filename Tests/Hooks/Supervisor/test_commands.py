@@ -170,7 +170,7 @@ class Usage(SupervisorTest):
         for arguments, message in [
                 ("", "pod-supervisor install DIR"),
                 ("run --help", "--stop-signal SIGNAL"),
-                ("start", "must be install, prepare, terminating, run or exec"),
+                ("start", "must be install, prepare, pause, terminating, run or exec"),
                 ("install", "one directory"),
                 (f"run {required}", "a command must follow --"),
                 (f"run {required} --", "a command must follow --"),

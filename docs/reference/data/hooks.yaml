@@ -11,14 +11,15 @@ tables:
     rows:
       managed: "`\"true\"` on every guarded Pod."
       lock-id: "The `ID` in the sidecar's probe paths."
-      queue: "`waiting` on a Job that the webhook has suspended or a Pod that it has gated, and `admitted` afterwards. A Job that has begun has `started`, and the webhook never suspends it again. The scheduling gate has the same name."
+      queue: "`waiting` on a Job that the webhook has suspended or a Pod that it has gated, and `admitted` afterwards. A Job that has begun has `started`, and the webhook never suspends it again. The scheduling gate has the same name, also in a rolling update."
       holder: "`\"true\"` on a holder with `standby: ready`. Use it only in Service selectors."
-      condition: "`deferred` while the Pod waits for its workload's unguarded Pods or is being prepared for a rolling update, `failing` while the application cannot run, `withdrawn` while the Pod or its Job has given way in the queue or its guarded containers have ended for good, or `unreachable` just before the Pod is evicted from a dead node."
+      condition: "`deferred` while the Pod waits for its workload's unguarded Pods or for its turn in a rolling update, `failing` while the application cannot run, `withdrawn` while the Pod or its Job has given way in the queue, its revision has failed or its guarded containers have ended for good, or `unreachable` just before the Pod is evicted from a dead node."
   Endpoints:
     columns: [Path, Served by, Response]
     rows:
       /lock: [sidecar, "JSON with `key`, `held`, `fencingToken` and `expiresAt`."]
-      /held/ID: [sidecar, "200 while the Pod is a holder, otherwise 503. With `?running`, its application must also run."]
+      /held/ID: [sidecar, "200 while the Pod is a holder, otherwise 503. With `?CONTAINER,…`, their applications must also have run for a second."]
+      /connected/ID: [sidecar, "200 once the sidecar has reached the store. A standby that replaces an unguarded Pod is Ready only then."]
       /startupz/ID: [sidecar, "200 once the application may start, otherwise 503."]
       /metrics: ["sidecar, and webhook on port 8080", "Prometheus metrics."]
       /healthz: ["webhook on port 8081", "200 while the process runs."]

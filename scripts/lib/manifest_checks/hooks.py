@@ -196,7 +196,7 @@ def _guarded(hooks: list, item: dict) -> list:
 def _can_roll_out(spec: dict, length: int) -> bool:
     """Returns whether a rollout can progress: enough old Pods may stop to free a permit.
 
-    Unless there are more replicas than permits, the webhook corrects the strategy.
+    Unless there are more replicas than permits, the webhook ends old Pods for their successors.
     """
     strategy, replicas = spec.get("strategy") or {}, spec.get("replicas", 1)
     if strategy.get("type") == "Recreate" or replicas <= length:

@@ -27,6 +27,8 @@ struct GuardedWorkload: Sendable, Equatable {
   let revision: Int?
   /// Whether it is a Deployment whose controller waits for new Pods to be Ready before it ends the old ones.
   let isRollingOut: Bool
+  /// How many new Pods of a Deployment must be available before Kubernetes ends the last old one.
+  private(set) var requiredCount = 0
   /// Whether its Pods are Ready without the key.
   let hasStandbys: Bool
   /// Whether it is a Deployment that has made no progress for `progressDeadlineSeconds`.
@@ -89,6 +91,9 @@ struct GuardedWorkload: Sendable, Equatable {
       try object.field("status", "conditions")?.containsElement {
         (try? $0.field("reason"))?.isString("ProgressDeadlineExceeded") == true
       } == true
+    guard kind == .deployment, let spec = try object.field("spec") else { return }
+    let check = RolloutCheck(kind: .deployment, spec: spec, capacity: replicas)
+    requiredCount = replicas - min(max(check.unavailableCount, 0), replicas)
   }
 
   /// Reads ``revision`` from the `metadata` of a Deployment or a ReplicaSet.

@@ -176,7 +176,7 @@ def lose_the_successor(case, terms):
         fresh = case.wait("the old revision to run again", lambda: running(case) - {old}, timeout=100, interval=0.2).pop()
         require(revision_of(fresh) == revision_of(old), f"{fresh} is not of the old revision")
         seconds = case.history().handover(old, fresh)
-    case.kubectl("rollout", "status", "deployment/workload", "--timeout=180s")
+    case.kubectl("rollout", "status", "deployment/workload", "--timeout=110s")
     case.history().require_no_overlap(pods=2)
     return f"the old revision ran after {seconds:.0f} s, and the rollout finished when the node was back; overlap 0"
 

@@ -122,7 +122,7 @@ def helm_release(case):
     for count, position in enumerate(("off", "on"), start=2):
         guard(case, position, "deployment")
         case.wait("the next Pod to run", lambda: len(case.history().pods) == count)
-    workload["spec"]["strategy"] = {"type": "Recreate", "rollingUpdate": None}
+    run_command(case, "docs/troubleshooting.md", "kubectl patch deployment/NAME", {"deployment/NAME": "deployment/workload"})
     workload["spec"]["template"]["metadata"]["annotations"] = {}
     done = helm(case, workload, "upgrade", "--wait")
     require(done.returncode == 0, done.stderr)

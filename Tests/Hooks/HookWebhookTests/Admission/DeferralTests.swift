@@ -15,7 +15,9 @@ struct DeferralTests {
     -> AdmissionFixture
   {
     var fixture = AdmissionFixture()
-    fixture.hook.hasUnguardedPods = { _, _ in try hasUnguardedPods() }
+    fixture.hook.searches = .init(
+      unguardedPods: { _, _ in .init(count: try hasUnguardedPods() ? 1 : 0) },
+      replicas: { _, _, _ in [:] })
     return fixture
   }
 

@@ -45,8 +45,18 @@ struct SuccessorTests {
   func withoutAReadinessProbeTheSidecarWaitsForTheApplication(hasProbe: Bool) async throws {
     let pod = successor(hasProbe ? ["readinessProbe": Self.startupProbe] : [:])
     let probe = try await fixture().admit(pod).sidecar["readinessProbe"]
-    #expect(probe?["httpGet"]?["path"]?.string?.hasSuffix("?running") == !hasProbe)
-    #expect(probe?["successThreshold"]?.integer == (hasProbe ? nil : 2))
+    #expect(probe?["httpGet"]?["path"]?.string?.hasSuffix("?app") == !hasProbe)
+  }
+
+  @Test(arguments: [nil, "node-1"])
+  func aSuccessorIsGatedUnlessItNamesItsNode(node: String?) async throws {
+    let pod = try await fixture().admit(
+      successor(
+        ["ports": [["containerPort": 80, "hostPort": 80]]],
+        spec: node.map { ["nodeName": .string($0)] } ?? [:])
+    ).pod
+    #expect(isDeferred(pod))
+    #expect(pod["spec"]?["schedulingGates"]?.array?.count == (node == nil ? 1 : nil))
   }
 
   @Test func otherPodsAreNoSuccessors() async throws {
@@ -54,8 +64,6 @@ struct SuccessorTests {
       successor(owner: "web-1"), successor(owner: "api-2"),
       successor(annotations: ["policy": "deny"]),
       successor(annotations: ["standby": "ready"]),
-      successor(["ports": [["containerPort": 80, "hostPort": 80]]]),
-      successor(["ports": [["containerPort": 80]]], spec: ["hostNetwork": true]),
       Pods.pod(owner: "web-2"),
     ]
     for pod in pods { #expect(try await fixture().admit(pod).verdict.outcome == .granted) }

@@ -123,15 +123,14 @@ import Testing
     #expect(try await fixture.warnings(forTemplate: pod).first?.contains("may refuse") == true)
   }
 
-  @Test func staleDigestWarnsUnlessTheImageIsAlwaysPulled() async throws {
+  @Test(arguments: ["Always", "IfNotPresent"] as [JSONValue])
+  func staleDigestGetsAWarning(policy: JSONValue) async throws {
     let fixture = AdmissionFixture(
       images:
         StubImages(["nginx": (["/ep"], [])], staleReason: "status 503")
     )
-    try await fixture.expectRefusal(
-      of: Pods.withoutCommand(["imagePullPolicy": "Always"]), .cannotFence, mentioning: "Always",
-      "status 503")
-    let warnings = try await fixture.admit(Pods.withoutCommand()).verdict.response.warnings
+    let pod = Pods.withoutCommand(["imagePullPolicy": policy])
+    let warnings = try await fixture.admit(pod).verdict.response.warnings
     #expect(warnings.map { $0.contains("last known digest") && $0.hasSuffix("503") } == [true])
   }
 

@@ -114,6 +114,9 @@ import Testing
       &expected, after.token, resolved: ["mesh": "example.test/mesh:1", "web": "nginx:1.27"])
     for name in ["migrate", "mesh", "web"] { Self.supervise(name, in: &expected) }
     var sidecar = try Self.sidecar(after.token, key: "demo/singleton-web", grace: 45)
+    var arguments = sidecar["args"]?.words ?? []
+    arguments.insert(contentsOf: ["--helper-container", "mesh"], at: arguments.count - 2)
+    sidecar["args"] = .words(arguments)
     sidecar["resources"] = [
       "requests": ["cpu": "10m", "memory": "32Mi"], "limits": ["memory": "32Mi"],
     ]

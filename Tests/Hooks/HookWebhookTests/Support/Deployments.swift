@@ -19,21 +19,22 @@ enum Deployments {
   /// - Parameter current: The Deployment's revision; by default the last one.
   static func rollout(
     replicas: Int, pods: Int, _ revisions: [Revision] = [], current: Int? = nil,
-    isPaused: Bool = false
+    isPaused: Bool = false, name: String = "web", edit: (inout JSONValue) -> Void = { _ in }
   ) throws -> [GuardedWorkload] {
     func number(_ revision: Int) -> JSONValue {
       ["deployment.kubernetes.io/revision": .string(String(revision))]
     }
-    let deployment = try workload(.deployment, "web", replicas: replicas, pods: pods) {
+    let deployment = try workload(.deployment, name, replicas: replicas, pods: pods) {
       $0["metadata"]?["annotations"] = number(current ?? revisions.last?.number ?? 0)
       $0["spec"]?["strategy"] = ["type": "RollingUpdate"]
       $0["spec"]?["paused"] = .bool(isPaused)
+      edit(&$0)
     }
     let replicaSets = try revisions.map { revision in
-      try workload(.replicaSet, "web-\(revision.number)", replicas: revision.replicas) {
+      try workload(.replicaSet, "\(name)-\(revision.number)", replicas: revision.replicas) {
         $0["metadata"]?["annotations"] = number(revision.number)
         $0["metadata"]?["ownerReferences"] = [
-          ["kind": "Deployment", "name": "web", "controller": true]
+          ["kind": "Deployment", "name": .string(name), "controller": true]
         ]
         $0["status"]?["availableReplicas"] = .number(String(revision.available))
       }

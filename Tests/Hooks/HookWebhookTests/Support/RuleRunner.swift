@@ -19,6 +19,11 @@ struct RuleRunner<Rule: KeyRule> {
   var hasObsoleteCA: Bool? = false
   var unguardedPods: Lookup.UnguardedPods? = .init()
   var warning: String?
+  var volumeNode: Lookup.Answer = .no
+  /// The unguarded Pods of the workloads with these names, in place of ``unguardedPods``.
+  var unguardedPodsOf: [String: Lookup.UnguardedPods] = [:]
+  /// The revisions that the store has recorded as failed.
+  var failures: Set<String> = []
   /// Whether the store has the notice `refused`.
   var wasRefused = false
   /// Whether the API server never responds to a lookup.
@@ -52,6 +57,9 @@ struct RuleRunner<Rule: KeyRule> {
           continue
         }
         if !failing.contains(action.summary) { rule.didPerform(action, now: view.now) }
+        if case .post(let notice) = action, notice.kind == .failed {
+          failures.insert(notice.podUID)
+        }
         log.append(action.summary)
       }
     } while !view.answers.isEmpty
@@ -89,6 +97,8 @@ struct RuleRunner<Rule: KeyRule> {
     switch query {
     case .record(let allowsCached): view.reads.records.updateValue(record, forKey: allowsCached)
     case .wasRefused: view.reads.wasRefused = wasRefused
+    case .hasFailed(let id):
+      view.reads.failures.updateValue(record == nil ? nil : failures.contains(id), forKey: id)
     }
   }
 
@@ -96,7 +106,9 @@ struct RuleRunner<Rule: KeyRule> {
     switch lookup {
     case .isGone: isGone.map { $0 ? .yes : .no } ?? .unknown
     case .hasObsoleteCA: hasObsoleteCA.map { $0 ? .yes : .no } ?? .unknown
-    case .unguardedPods: unguardedPods.map(Lookup.Answer.pods) ?? .unknown
+    case .unguardedPods(let workload):
+      (unguardedPodsOf[workload.name] ?? unguardedPods).map(Lookup.Answer.pods) ?? .unknown
+    case .volumeNode: volumeNode
     case .warning: warning.map(Lookup.Answer.message) ?? .no
     }
   }
@@ -152,24 +164,37 @@ extension ManagedPod {
   /// A Pod of the ReplicaSet `web-REVISION` whose application is guarded.
   static func ofRevision(
     _ revision: Int, _ name: String, isReady: Bool = false, capacity: Int = 1,
-    application: WatchedPods.Report = .running, condition: PodCondition? = nil
+    application: WatchedPods.Report = .running, condition: PodCondition? = nil,
+    of deployment: String = "web", isGated: Bool = false, isPlaceholder: Bool = false,
+    hasCrashed: Bool = false, isBeingDeleted: Bool = false,
+    edit: (inout JSONValue) -> Void = { _ in }
   ) throws -> ManagedPod {
     let identity = WatchedPods.identity
     let settings = SidecarSettings(
       key: NamespacedKey(namespace: "demo", key: "k"), token: Token(name),
       terms: .permit(PermitTerms(length: capacity)))
     return try running(
-      name, owner: "ReplicaSet/web-\(revision)", holds: isReady, condition: condition
+      name, owner: "ReplicaSet/\(deployment)-\(revision)", holds: isReady,
+      isBeingDeleted: isBeingDeleted, condition: isGated ? .deferred : condition
     ) {
       $0["spec"]?["initContainers"] = [
         ["name": .string(identity.containerName), "args": .words(settings.containerArguments)]
       ]
       $0["spec"]?["containers"] = [["name": "app", "command": [.string(identity.supervisorPath)]]]
-      $0["status"]?["containerStatuses"] = [application.status("app")]
+      var status = application.status("app")
+      if hasCrashed { status["lastState"] = ["terminated": ["exitCode": 1]] }
+      $0["status"]?["containerStatuses"] = [status]
       $0["status"]?["conditions"] = [
         ["type": "Initialized", "status": "True"],
         ["type": "Ready", "status": isReady ? "True" : "False"],
       ]
+      if isPlaceholder { $0["metadata"]?["annotations"]?[identity.placeholderAnnotation] = "true" }
+      if isGated {
+        $0["spec"]?["schedulingGates"] = [["name": .string(identity.queueLabel)]]
+        $0["spec"]?["nodeName"] = nil
+        $0["status"] = ["phase": "Pending"]
+      }
+      edit(&$0)
     }
   }
 }
@@ -185,10 +210,10 @@ extension KeyAction {
     case .setHolderLabel(let pod, let isHolder): (isHolder ? "+" : "-") + pod.name
     case .setCondition(let pod, let condition): "\(pod.name) is \(condition?.rawValue ?? "normal")"
     case .evict(let pod, let isForced): (isForced ? "force out " : "evict ") + pod.name
-    case .delete(let pod): "delete \(pod.name)"
+    case .delete(let pod, _): "delete \(pod.name)"
     case .fail(let pod): "fail \(pod.name)"
     case .orphan(let pod): "orphan \(pod.name)"
-    case .scaleDown(let revision): "lower \(revision.reference.name)"
+    case .removeGate(let pod, let placement): "schedule \(pod.name) \(placement)"
     case .wake(let controller): "wake \(controller.name)"
     case .lookUp: "look up"
     case .report(let pod, let kind): "\(pod.name) \("\(kind)".prefix { $0 != "(" })"

@@ -32,9 +32,10 @@ spec:
   variables:
     - name: isGuarded
       expression: oldObject.metadata.?labels[?'{{ $domain }}/managed'].hasValue()
+    # The API server shortens that of a Pod without a node to 0.
     - name: hasFullGracePeriod
       expression: >-
-        !has(request.options.gracePeriodSeconds) ||
+        !has(request.options.gracePeriodSeconds) || oldObject.spec.?nodeName.orValue('') == '' ||
         request.options.gracePeriodSeconds == oldObject.spec.terminationGracePeriodSeconds
     # The Pod stops as in a rolling update, and its workload replaces it.
     - name: isReplacement

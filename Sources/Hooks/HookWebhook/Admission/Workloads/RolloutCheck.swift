@@ -43,7 +43,7 @@ struct RolloutCheck {
   }
 
   /// How many old Pods end before a new one is Ready, as in the Deployment controller's `ResolveFenceposts`.
-  private var unavailableCount: Int {
+  var unavailableCount: Int {
     switch kind {
     case .deployment:
       guard (try? spec.field("strategy", "type"))?.string != "Recreate" else { return replicas }

@@ -99,9 +99,10 @@ struct AdoptionRule: KeyRule {
     let room = Self.room(for: rollout.workload, beside: old, view.pods, capacity: capacity)
     if room > 0, !placeholders.isEmpty { return Array(placeholders.prefix(room)) }
     if room < 0, !deferred.isEmpty { return deferred.suffix(-room) }
-    let isLastStepOver =
-      old.count == old.wantedCount
-      && rollout.pods.allSatisfy { $0.isPlaceholder ? !$0.isBeingDeleted : $0.isReady }
+    // One that has its turn keeps it, even if an old Pod ends for another reason.
+    let isEnding = old.count > old.wantedCount || rollout.pods.contains(where: \.isBeingDeleted)
+    let isServing = rollout.pods.allSatisfy { $0.isReady || !$0.isLetThrough || $0.isBeingDeleted }
+    let isLastStepOver = isServing && deferred.isEmpty && (!isEnding || !active.isEmpty)
     guard isLastStepOver, deployment.isRollingOut, rollout.current?.workload == controller,
       let next = placeholders.first
     else { return active }
@@ -114,13 +115,13 @@ struct AdoptionRule: KeyRule {
     _ deployment: GuardedWorkload, capacity: Int, among rollouts: [Rollout], _ view: KeyView,
     _ decision: inout Decision
   ) -> Bool {
-    var room = capacity - (deployment.hasStandbys ? 1 : deployment.replicas)
-    guard room >= 0 else {
+    guard deployment.hasStandbys || deployment.requiredCount <= capacity else {
       holds.reasons[deployment.workload] =
         "Only \(capacity) of \(deployment.replicas) replicas could run with \(view.key): lower "
         + "replicas, or use standby: ready."
       return false
     }
+    var room = capacity - (deployment.hasStandbys ? 1 : min(deployment.replicas, capacity))
     let others = view.workloads.filter {
       $0 != deployment && ($0.kind == .deployment || $0.kind == .statefulSet)
     }

@@ -119,7 +119,8 @@ struct EventRule: KeyRule {
     if mayGiveWay, history.loss == .possible { history.loss = .none }
     if hasAcquired, history.loss == .none { history.loss = .possible }
     // A Pod that has finished stops its guarded native sidecars in the same way.
-    return (isNewLoss && !pod.hasFinished ? [.lost] : []) + (hasAcquired ? [.acquired] : [])
+    return (isNewLoss && !pod.hasFinished ? [.lost] : [])
+      + (hasAcquired && !pod.isPlaceholder ? [.acquired] : [])
   }
 
   private static func explainWait(

@@ -28,9 +28,9 @@ struct FallbackRule: KeyRule {
   private(set) var holds = RolloutHolds()
   /// By ``GuardedWorkload/revisionID``.
   private var attempts: [String: Attempt] = [:]
-  /// When each Pod that is not available was first seen to have crashed, by UID, here and below.
+  /// When each Pod was first seen to have crashed as a holder, until it is available. By UID, here and below.
   private var crashedAt: [String: Duration] = [:]
-  /// The Pods that have been available since they got the key.
+  /// The Pods that have been available.
   private var available: Set<String> = []
   /// When each Pod's label may be written again.
   private var labelAt: [String: Duration] = [:]
@@ -112,20 +112,26 @@ struct FallbackRule: KeyRule {
     _ decision: inout Decision
   ) throws(KeyView.Query) -> Bool {
     let ready = pods.filter(\.isReady).map(\.reference.uid)
-    if revision.availableCount >= ready.count { available.formUnion(ready) }
+    if revision.availableCount >= ready.count {
+      available.formUnion(ready)
+      for uid in ready { crashedAt[uid] = nil }
+    }
     var hasFailed = false
     for pod in pods where !pod.isReady && pod.condition != .deferred && !view.isStranded(pod) {
       let uid = pod.reference.uid
       guard pod.hasCrashed || pod.isFailing else { continue }
-      let since = crashedAt[uid] ?? view.now
-      crashedAt[uid] = since
-      guard decision.hasReached(since + Self.crashTime, now: view.now),
-        let record = try view.record(allowsCached: true)
-      else { continue }
-      // A Pod that has given way by itself would need another handover.
-      if record.role(of: pod) != .holder || pod.isFailing && !available.contains(uid) {
-        hasFailed = true
+      guard let record = try view.record(allowsCached: true) else {
+        decision.decideAgain(at: view.now + Self.interval)
+        continue
       }
+      // A container can also end while it waits, which says nothing about the application.
+      let holdsKey = [.holder, .claimant].contains(record.role(of: pod))
+      if holdsKey { crashedAt[uid] = crashedAt[uid] ?? view.now }
+      guard let since = crashedAt[uid] else { continue }
+      // A Pod that has given way by itself would need another handover.
+      if !holdsKey { holds.revisions.insert(revision.workload) }
+      let isDown = !holdsKey || pod.isFailing && !available.contains(uid)
+      if decision.hasReached(since + Self.crashTime, now: view.now), isDown { hasFailed = true }
     }
     return hasFailed
   }
@@ -191,7 +197,7 @@ struct FallbackRule: KeyRule {
     guard let capacity = gated.first?.capacity else { return }
     let record = try view.record(allowsCached: true)
     var successors = rollout.pods(of: newest.workload).filter {
-      let isSound = $0.isReady || !$0.hasCrashed && !$0.isFailing
+      let isSound = $0.isReady || crashedAt[$0.reference.uid] == nil && !$0.isFailing
       return isSound && $0.isLetThrough && $0.condition != .withdrawn && !view.isStranded($0)
     }
     var freeCount = 0

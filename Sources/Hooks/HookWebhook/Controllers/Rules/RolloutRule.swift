@@ -25,7 +25,8 @@ struct RolloutRule: KeyRule {
     /// When the Deployment last changed.
     var changedAt: Duration
     var checkedAt: Duration?
-    var reportedAt: Duration?
+    /// The notes that were reported since the Deployment last changed, and when.
+    var reports: [String: Duration] = [:]
     /// What the last check has asked for.
     var lookup: Lookup?
   }
@@ -101,12 +102,15 @@ struct RolloutRule: KeyRule {
   private static func report(_ note: String, _ progress: inout Progress, _ view: KeyView)
     -> [KeyAction]
   {
-    if let last = progress.reportedAt, last > progress.changedAt,
-      view.now - last < PodEventReporter.repeatInterval
-    {
-      return []
+    progress.reports = progress.reports.filter { [changedAt = progress.changedAt] in
+      $1 >= changedAt && view.now - $1 < PodEventReporter.repeatInterval
     }
-    progress.reportedAt = view.now
+    // Some causes have another text each time.
+    let pause = reportDelay * (1 << min(progress.reports.count, 8) / 2)
+    guard progress.reports[note] == nil,
+      progress.reports.values.allSatisfy({ view.now >= $0 + pause })
+    else { return [] }
+    progress.reports[note] = view.now
     let event = PodEvent(
       progress.deployment.reference, kind: .deployment, reason: "RolloutBlocked", action: "Wait",
       severity: .warning, note: note)
@@ -125,11 +129,17 @@ struct RolloutRule: KeyRule {
         ? .explain(.warning(current.reference, filter: "reason=FailedCreate")) : .wait
     }
     let prepared = unready.filter { ($0.isPrepared || $0.hasCrashed) && !view.isStranded($0) }
-    if prepared.isEmpty || current.hasStandbys { return .explain(.warning(about: first)) }
+    if prepared.isEmpty { return .explain(.warning(about: first)) }
+    if current.hasStandbys {
+      guard let pod = prepared.first(where: { $0.condition == .deferred }) else { return .wait }
+      return .blocked(
+        "The containers of the new Pod \(pod.reference.name) run, but it is not Ready. If its sidecar "
+          + "cannot reach the store, allow that egress.")
+    }
     guard let record = try view.record(allowsCached: false) else { return .wait }
     let holders = new.filter { [.holder, .claimant].contains(record.role(of: $0)) }
     if let pod = holders.first(where: { !$0.isReady }) { return .unready(pod) }
-    let waiting = prepared.filter { record.hasWaiter($0.reference.uid) }
+    let waiting = prepared.filter { $0.isPrepared && record.hasWaiter($0.reference.uid) }
     guard let successor = waiting.first else { return .explain(.warning(about: prepared[0])) }
     if successor.isPlaceholder {
       let holders = PodEventReporter.describe(record.holders, of: view.key, to: successor.reference)
@@ -142,7 +152,7 @@ struct RolloutRule: KeyRule {
       $0.isBeingDeleted && record.role(of: $0) == .holder
     }
     guard isSettled, current.availableCount >= holders.count, !isHandingOver,
-      !unready.contains(where: \.hasCrashed), record.usedCount == record.length
+      record.usedCount == record.length
     else { return .wait }
     return handOver(to: waiting, from: rollout, current: current, record, view)
   }

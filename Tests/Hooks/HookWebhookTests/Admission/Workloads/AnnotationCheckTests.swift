@@ -103,17 +103,6 @@ struct AnnotationCheckTests {
     }
   }
 
-  @Test(arguments: [[:], [optIn: "false"]], [WorkloadKind.deployment, .statefulSet, .daemonSet])
-  func removingTheGuardFromSeveralReplicasGetsAWarning(after: [String: String], kind: WorkloadKind)
-    throws
-  {
-    let old = Self.workload(Self.guarded, replicas: 2)
-    let found = try warnings(Self.workload(after, replicas: 2), old: old, kind: kind)
-    #expect(found.first?.hasPrefix("without the guard, all replicas run") == true)
-    let single = try warnings(Self.workload(after), old: old, kind: kind)
-    #expect(single.isEmpty == (kind != .daemonSet))
-  }
-
   @Test(arguments: [
     (1, 2, 1, true), (2, 4, 3, true), (2, 3, 3, false), (0, 2, 1, false), (2, 2, 1, false),
   ])

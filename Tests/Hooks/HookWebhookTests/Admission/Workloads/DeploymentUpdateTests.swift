@@ -1,179 +1,107 @@
 import Core
 import JSON
-import JSONPatchSupport
 import Kubernetes
 import PodContract
+import PodInjection
 import TestSupport
 import Testing
 
 @testable import HookWebhook
 
-@Suite("Rollouts: updates that add, remove or change the guard")
+@Suite("Rollouts: updates of a workload")
 struct DeploymentUpdateTests {
-  /// A stored Deployment, whose updates pass through the webhook.
-  private struct Stored {
-    var fixture = AdmissionFixture()
-    var object: JSONValue
-
-    init(_ template: JSONValue) {
-      let spec: JSONValue = ["replicas": 1, "strategy": rolling, "template": template]
-      object = ["metadata": [:], "spec": spec]
-      finishRollout()
-    }
-
-    var strategy: JSONValue? { object["spec"]?["strategy"] }
-    var saved: String? { object.annotation(fixture.identity.savedStrategyAnnotation) }
-
-    /// Returns the refusal, if there is one.
-    @discardableResult
-    mutating func update(
-      to template: JSONValue? = nil, kind: WorkloadKind = .deployment,
-      edit: (inout JSONValue) -> Void = { _ in }
-    ) async throws -> String? {
-      var new = object
-      if let template { new["spec"]?["template"] = template }
-      edit(&new)
-      let request = try Reviews.request(
-        Reviews.creation(
-          of: new, ["operation": "UPDATE", "oldObject": object, "options": ["fieldManager": "me"]]))
-      let response = await WorkloadAdmission(pods: fixture.hook)
-        .review(request, kind: kind, deadline: fixture.time.now + .seconds(4))
-      if let denial = response.denial { return denial.message }
-      object =
-        try response.patch.map { try JSONPatch.apply(JSONValue(parsing: $0), to: new) } ?? new
-      object["status"] = ["replicas": 1]
-      return nil
-    }
-
-    mutating func finishRollout() { object["status"] = ["replicas": 1, "updatedReplicas": 1] }
-  }
-
-  private static let rolling: JSONValue = [
-    "type": "RollingUpdate", "rollingUpdate": ["maxSurge": 2, "maxUnavailable": 0],
-  ]
-  private static let recreate = DeploymentStrategy.recreate
+  private static let rolling: JSONValue = ["type": "RollingUpdate"]
+  private static let recreate: JSONValue = ["type": "Recreate"]
   private static let guarded = Pods.pod()
   private static let unguarded = Pods.pod(annotations: ["exactly-one-pod": "false"])
-  private static let transitions = [
-    (unguarded, guarded), (guarded, unguarded), (guarded, Pods.pod(key: "other")),
-    (Pods.pod(annotations: ["standby": "ready"]), unguarded),
+  private static let refused = [
+    Pods.withoutCommand(), Pods.pod(expiration: "soon"), Pods.pod(annotations: ["key": nil]),
+  ]
+  /// Each workload, and whether it stops its old Pod first.
+  private static let shapes: [(WorkloadKind, JSONValue, Bool)] = [
+    (.deployment, rolling, false), (.deployment, recreate, true), (.statefulSet, [:], true),
+    (.deployment, ["rollingUpdate": ["maxSurge": 0, "maxUnavailable": 1]], true),
+    (.daemonSet, [:], true),
   ]
 
-  @Test(arguments: transitions)
-  func theStrategyIsReplacedUntilOneRolloutHasFinished(before: JSONValue, after: JSONValue)
-    async throws
-  {
-    var stored = Stored(before)
-    try await stored.update(to: after)
-    #expect(stored.strategy == Self.recreate)
-    try await stored.update { $0["spec"]?["paused"] = false }
-    #expect(stored.strategy == Self.recreate)
-    try await stored.update { $0["spec"]?["strategy"] = Self.rolling }
-    #expect(stored.strategy == Self.recreate)
-    stored.finishRollout()
-    try await stored.update()
-    #expect(stored.strategy == Self.rolling)
-    #expect(stored.saved == nil)
-  }
-
-  @Test(arguments: transitions)
-  func anOwnersRecreateIsLeftAlone(before: JSONValue, after: JSONValue) async throws {
-    var stored = Stored(before)
-    try await stored.update(to: after) { $0["spec"]?["strategy"] = Self.recreate }
-    stored.finishRollout()
-    try await stored.update()
-    #expect(stored.strategy == Self.recreate)
-    #expect(stored.saved == nil)
-  }
-
-  private static func applied(_ type: String) -> JSONValue {
-    let manifest = #"{"spec": {"strategy": {"type": "\#(type)"}}}"#
-    return ["annotations": ["kubectl.kubernetes.io/last-applied-configuration": .string(manifest)]]
-  }
-
-  private static func owned(by manager: JSONValue) -> JSONValue {
-    let fields: JSONValue = ["f:spec": ["f:strategy": ["f:type": [:]]]]
-    return ["managedFields": [["manager": manager, "operation": "Apply", "fieldsV1": fields]]]
-  }
-
-  /// The last has no annotations, as after `kubectl rollout undo`.
-  private static let manifests: [(JSONValue, Bool)] = [
-    (applied("Recreate"), true), (applied("RollingUpdate"), false), (owned(by: "me"), true),
-    (owned(by: "helm"), false), ([:], false),
-  ]
-
-  @Test(arguments: manifests)
-  func theReplacementStaysOnlyIfTheManifestNowStatesIt(metadata: JSONValue, stays: Bool)
-    async throws
-  {
-    var stored = Stored(Self.guarded)
-    try await stored.update(to: Self.unguarded)
-    stored.finishRollout()
-    try await stored.update { $0["metadata"] = metadata }
-    #expect(stored.strategy == (stays ? Self.recreate : Self.rolling))
-    #expect(stored.saved == nil)
-  }
-
-  /// The manifest sets one limit again, and the other still has the webhook's value.
-  @Test(arguments: ["maxSurge", "maxUnavailable"])
-  func eachLimitIsRestoredOnItsOwn(stated: String) async throws {
-    var stored = Stored(Self.guarded)
-    stored.object["spec"]?["strategy"] = DeploymentStrategy.stopFirst
-    let saved = String(decoding: Self.rolling.encoded, as: UTF8.self)
-    stored.object["metadata"] = [
-      "annotations": [stored.fixture.identity.savedStrategyAnnotation: .string(saved)]
-    ]
-    try await stored.update {
-      $0["spec"]?["strategy"]?["rollingUpdate"]?[stated] = Self.rolling["rollingUpdate"]?[stated]
+  private func update(
+    from before: JSONValue, to after: JSONValue, _ kind: WorkloadKind = .deployment,
+    strategy: JSONValue = rolling, replicas: JSONValue = 1, fixture: AdmissionFixture = .init()
+  ) async throws -> AdmissionResponse {
+    func object(_ template: JSONValue, replicas: JSONValue) -> JSONValue {
+      let spec: JSONValue = ["replicas": replicas, "strategy": strategy, "template": template]
+      return ["metadata": [:], "spec": kind == .cronJob ? ["jobTemplate": ["spec": spec]] : spec]
     }
-    #expect(stored.strategy == Self.rolling)
-  }
-
-  @Test func aRemovalWithoutReplicasStillStopsTheHolderFirst() async throws {
-    var stored = Stored(Self.guarded)
-    try await stored.update(to: Self.unguarded) { $0["spec"]?["replicas"] = 0 }
-    stored.object["status"] = [:]
-    try await stored.update { $0["spec"]?["replicas"] = 1 }
-    #expect(stored.strategy == Self.recreate)
-  }
-
-  @Test func theStrategyReturnsWithTheEndOfAnObstacle() async throws {
-    var stored = Stored(Self.guarded)
-    try await stored.update(to: Pods.pod(annotations: ["policy": "deny"]))
-    #expect(stored.strategy == Self.recreate)
-    stored.finishRollout()
-    try await stored.update(to: Self.guarded)
-    #expect(stored.strategy == Self.rolling)
+    let request = try Reviews.request(
+      Reviews.creation(
+        of: object(after, replicas: replicas),
+        ["operation": "UPDATE", "oldObject": object(before, replicas: 1)]))
+    return await WorkloadAdmission(pods: fixture.hook)
+      .review(request, kind: kind, deadline: fixture.time.now + .seconds(4))
   }
 
   @Test(
     arguments: [
-      Pods.withoutCommand(), Pods.pod(expiration: "soon"), Pods.pod(annotations: ["key": nil]),
-    ],
-    [WorkloadKind.deployment, .statefulSet, .daemonSet])
-  func anAdoptionWhosePodsWouldBeRefusedIsRefused(template: JSONValue, kind: WorkloadKind)
+      (unguarded, guarded), (guarded, unguarded), (guarded, Pods.pod(key: "other")),
+      (guarded, Pods.pod(annotations: ["policy": "deny"])),
+    ], [rolling, recreate])
+  func noUpdateIsChanged(templates: (JSONValue, JSONValue), strategy: JSONValue) async throws {
+    let response = try await update(from: templates.0, to: templates.1, strategy: strategy)
+    #expect(response.patch == nil)
+    #expect(response.denial == nil)
+  }
+
+  @Test(arguments: refused, [WorkloadKind.deployment, .statefulSet, .daemonSet, .cronJob, .job])
+  func aTemplateWhosePodsWouldBeRefusedIsRefused(template: JSONValue, kind: WorkloadKind)
     async throws
   {
-    var stored = Stored(Self.unguarded)
-    let refusal = try await stored.update(to: template, kind: kind)
-    #expect(refusal?.contains("will refuse the Pods") == true)
-    stored.object["spec"]?["replicas"] = 0
-    #expect(try await stored.update(to: template, kind: kind) == nil)
+    for before in [Self.unguarded, Self.guarded] {
+      let response = try await update(from: before, to: template, kind)
+      #expect(response.denial?.message.contains("would be refused") == true)
+    }
   }
 
-  @Test func aGuardedReleaseWhosePodsWillBeRefusedKeepsItsOldPod() async throws {
-    var stored = Stored(Self.guarded)
-    #expect(
-      try await stored.update(to: Pods.withoutCommand(annotations: ["policy": "deny"])) == nil)
-    #expect(stored.strategy == Self.rolling)
+  @Test(arguments: refused, [0, 2] as [JSONValue])
+  func scalingAlwaysPasses(template: JSONValue, replicas: JSONValue) async throws {
+    #expect(try await update(from: template, to: template, replicas: replicas).denial == nil)
   }
 
-  @Test(arguments: [true, false])
-  func replicasCannotGrowWhileUnguardedPodsExist(hasUnguardedPods: Bool) async throws {
-    var stored = Stored(Self.unguarded)
-    stored.fixture.hook.hasUnguardedPods = { _, _ in hasUnguardedPods }
-    try await stored.update(to: Pods.pod(annotations: ["standby": "ready"]))
-    let refusal = try await stored.update { $0["spec"]?["replicas"] = 2 }
-    #expect((refusal != nil) == hasUnguardedPods)
+  @Test(arguments: shapes, ["wait", nil] as [JSONValue?])
+  func aKeyThatIsTakenIsRefusedWhereThatStopsTheApplication(
+    shape: (WorkloadKind, JSONValue, Bool), policy: JSONValue?
+  ) async throws {
+    var fixture = AdmissionFixture()
+    fixture.hook.searches = .init(
+      unguardedPods: { _, _ in .init() },
+      replicas: { _, _, _ in [WorkloadReference("Deployment/api", in: "demo"): 1] })
+    let response = try await update(
+      from: Self.unguarded, to: Pods.pod(annotations: ["policy": policy]), shape.0,
+      strategy: shape.1,
+      fixture: fixture)
+    #expect((response.denial != nil) == (shape.2 && policy == nil))
+    let text: String = response.denial?.message ?? response.warnings.joined()
+    #expect(text.contains("Deployment api"))
+  }
+
+  @Test(arguments: shapes)
+  func aSidecarThatDoesNotFitIsRefusedWhereThatStopsTheApplication(
+    shape: (WorkloadKind, JSONValue, Bool)
+  ) async throws {
+    let quota: JSONValue = [
+      "metadata": ["name": "q"], "status": ["hard": ["limits.memory": "512Mi"]],
+    ]
+    let policy = try ResourcePolicy(quota: JSONDocument(parsing: quota.encoded).root)
+    var fixture = AdmissionFixture()
+    fixture.hook.resourcePolicies = { _ in [policy] }
+    let app = Pods.container("app", ["resources": ["limits": ["memory": "512Mi"]]])
+    let template = Pods.pod(spec: ["containers": [app]])
+    let response = try await update(
+      from: Self.unguarded, to: template, shape.0, strategy: shape.1, fixture: fixture)
+    #expect((response.denial != nil) == shape.2)
+  }
+
+  @Test func addingTheGuardCannotAddUnguardedPods() async throws {
+    let response = try await update(from: Self.unguarded, to: Self.guarded, replicas: 2)
+    #expect(response.denial?.message.contains("would scale the unguarded Pods") == true)
   }
 }

@@ -33,8 +33,8 @@ struct WorkloadAdmissionTests {
   private func problem(
     _ kind: WorkloadKind, _ spec: JSONValue, capacity: Int
   ) throws -> RolloutCheck.Problem? {
-    try RolloutCheck(capacity: capacity)
-      .problem(of: kind, spec: JSONDocument(parsing: spec.encoded).root, strategy: spec["strategy"])
+    try RolloutCheck(kind: kind, spec: JSONDocument(parsing: spec.encoded).root, capacity: capacity)
+      .problem
   }
 
   @Test("The owner's strategy stays, without a warning or the store")
@@ -49,7 +49,7 @@ struct WorkloadAdmissionTests {
     #expect(fixture.store.script.calls.isEmpty)
   }
 
-  @Test("A strategy is blocked if all permits are in use and maxUnavailable resolves to 0")
+  @Test("A strategy needs a handover if all permits are in use and maxUnavailable resolves to 0")
   func strategies() throws {
     let cases: [(replicas: Int, capacity: Int, strategy: JSONValue, isBlocked: Bool)] = [
       (1, 1, Self.rolling(1, 0), true),
@@ -62,35 +62,44 @@ struct WorkloadAdmissionTests {
       (3, 3, Self.rolling("25%", "25%"), true),
       (4, 4, Self.rolling("25%", "25%"), false),
       (2, 3, Self.rolling(5, 0), false),
-      // The API server rejects these, which a change would hide.
-      (1, 1, Self.rolling(0, 0), false),
-      (1, 1, Self.rolling("many", 0), false),
-      (1, 1, Self.rolling(1, "-1%"), false),
-      (1, 1, Self.rolling(1, "9223372036854775807%"), false),
     ]
     for (replicas, capacity, strategy, isBlocked) in cases {
       let spec = Self.spec(replicas: replicas, strategy: strategy)
       #expect(
-        try problem(.deployment, spec, capacity: capacity) == (isBlocked ? .blockedStrategy : nil),
+        try problem(.deployment, spec, capacity: capacity) == (isBlocked ? .needsHandover : nil),
         "\(replicas) of \(capacity), \(strategy)")
     }
     #expect(try problem(.statefulSet, Self.spec(), capacity: 1) == nil)
   }
 
-  @Test(
-    "A single replica that cannot wait is recreated, or gets a warning if it may be unavailable")
-  func singleReplica() async throws {
-    let cases: [(strategy: JSONValue, isChanged: Bool)] = [
-      (Self.rolling(1, 0), true), (Self.rolling(0, 1), true), (Self.rolling(0, "25%"), true),
-      (Self.rolling(1, 1), false),
-      (Self.rolling(1, "100%"), false),
+  @Test("A Pod that cannot wait gets a warning only if the strategy needs that")
+  func podThatCannotWait() async throws {
+    let cases: [(strategy: JSONValue, isWarned: Bool)] = [
+      (Self.rolling(1, 0), true), (Self.rolling(0, 1), false), (Self.rolling(1, 1), false),
+      (["type": "Recreate"], false), (Self.rolling(1, "9223372036854775807%"), true),
     ]
-    for (strategy, isChanged) in cases {
+    for (strategy, isWarned) in cases {
       let response = try await review(
         .deployment, Self.spec(strategy: strategy, annotations: ["policy": "deny"]))
-      #expect((response.patch != nil) == isChanged, "\(strategy)")
-      #expect(response.warnings.map { $0.contains("type: Recreate") } == [true])
+      #expect(response.patch == nil)
+      #expect(response.warnings.count { $0.contains("type: Recreate") } == (isWarned ? 1 : 0))
     }
+  }
+
+  @Test(
+    "A probe's long initial delay gets a warning",
+    arguments: [
+      ("readinessProbe", 30, 1), ("startupProbe", 30, 1), ("readinessProbe", 5, 0),
+      ("livenessProbe", 30, 0),
+    ])
+  func initialDelay(probe: String, seconds: Int, count: Int) async throws {
+    var spec = Self.spec()
+    let fields: JSONValue = [
+      "tcpSocket": ["port": 80], "initialDelaySeconds": .number(String(seconds)),
+    ]
+    spec["template"]?["spec"]?["containers"] = [Pods.container("app", [probe: fields])]
+    let warnings = try await review(.deployment, spec).warnings
+    #expect(warnings.map { $0.contains("downtime") } == Array(repeating: true, count: count))
   }
 
   @Test("A DaemonSet surges only in a rolling update")

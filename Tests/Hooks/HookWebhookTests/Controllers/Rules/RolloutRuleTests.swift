@@ -49,7 +49,7 @@ import Testing
 
   @Test func aPreparedSuccessorEndsTheOldPod() throws {
     var runner = try single()
-    #expect(runner.decide() == ["lower web-1"])
+    #expect(runner.decide() == ["delete old"])
   }
 
   @Test(arguments: ["ErrImagePull", "CreateContainerConfigError", "ContainerCreating"])
@@ -59,14 +59,25 @@ import Testing
     #expect(runner.run(until: 600).map { $0.drop { $0 != " " } } == [" web RolloutBlocked"])
   }
 
+  @Test func anotherCauseIsReportedTooButEverLessOften() throws {
+    var runner = try single(.waiting("ErrImagePull"))
+    var counts: [Int] = []
+    for minute in 1...10 {
+      runner.warning = "cause \(minute)"
+      counts.append(runner.run(until: Double(minute * 60)).count)
+    }
+    #expect(counts.prefix(3) == [1, 1, 1])
+    #expect(counts.reduce(0, +) < 7)
+  }
+
   @Test func aSlowPullIsNotReported() throws {
     var runner = try single(.waiting("ContainerCreating"))
     #expect(runner.run(until: 600) == [])
   }
 
-  /// The store is down, does not know the successor, has a free lock, or is over its limit.
+  /// The store is down, has a free lock, or is over its limit.
   @Test(arguments: [
-    nil, KeyRecord(held: ["old"]), KeyRecord(held: [], waiting: ["new"]),
+    nil, KeyRecord(held: [], waiting: ["new"]),
     KeyRecord(held: ["old", "other"], waiting: ["new"]),
   ])
   func nothingEndsUnlessThatGivesTheSuccessorItsKey(record: KeyRecord?) throws {
@@ -76,8 +87,8 @@ import Testing
   }
 
   @Test(arguments: [
-    (["other", "new"], "web RolloutBlocked"), (["new", "other"], "lower web-1"),
-    (["gone", "new"], "lower web-1"),
+    (["other", "new"], "web RolloutBlocked"), (["new", "other"], "delete old"),
+    (["gone", "new"], "delete old"),
   ])
   func theKeyIsNotLostToAnotherWorkload(waiting: [String], expected: String) throws {
     var runner = try single()
@@ -112,16 +123,48 @@ import Testing
     #expect(runner.run(until: 60) == [])
   }
 
-  @Test func aRevisionThatIsNotAvailableGoesFirst() throws {
+  @Test func aSuccessorThatTheStoreDoesNotKnowEndsNothingAndIsReported() throws {
     var runner = try single()
-    runner.view.pods[1] = try .ofRevision(3, "new")
+    runner.record = KeyRecord(held: ["old"])
+    runner.warning = "The sidecar cannot reach the store"
+    #expect(runner.run(until: 60).map { $0.drop { $0 != " " } } == [" web RolloutBlocked"])
+  }
+
+  @Test func anOldPodThatWaitsAheadGoesBeforeTheHolder() throws {
+    var runner = try single()
+    runner.view.pods.append(try .ofRevision(1, "waiter"))
+    runner.record = KeyRecord(held: ["old"], waiting: ["waiter", "new"])
+    #expect(runner.decide() == ["delete waiter"])
+  }
+
+  @Test func aLateWatchEndsNoSecondPod() throws {
+    var runner = try triple(isFirstReady: true)
+    #expect(Set(runner.run(until: 20).map { $0.drop { $0 != " " } }) == [" delete a"])
+    runner.view.pods[0] = try .ofRevision(1, "a", capacity: 3, isBeingDeleted: true)
+    #expect(runner.run(until: 60) == [])
+  }
+
+  @Test func noPodEndsForAFailedRevision() throws {
+    var held = try single()
+    held.view.holds.revisions = [WorkloadReference("ReplicaSet/web-2", in: "demo")]
+    #expect(held.run(until: 60) == [])
+  }
+
+  @Test func noPodEndsForAPlaceholder() throws {
+    var runner = try single()
+    runner.view.pods[1] = try .ofRevision(2, "new", isPlaceholder: true)
+    #expect(runner.run(until: 60).map { $0.drop { $0 != " " } } == [" web RolloutBlocked"])
+  }
+
+  @Test(arguments: [true, false])
+  func aHolderThatIsNotReadyIsReportedAfterTheProgressDeadline(isPast: Bool) throws {
+    var runner = try single()
+    runner.view.pods[0] = try .ofRevision(1, "old", isGated: true)
+    runner.record = KeyRecord(held: ["new"])
     runner.view.workloads = try Deployments.rollout(
-      replicas: 1, pods: 2,
-      [
-        Revision(number: 1, replicas: 1, available: 1), Revision(number: 2, replicas: 1),
-        Revision(number: 3, replicas: 1),
-      ])
-    #expect(runner.decide() == ["lower web-2"])
+      replicas: 1, pods: 2, [Revision(number: 1, replicas: 1), Revision(number: 2, replicas: 1)]
+    ) { $0["status"]?["conditions"] = [["reason": isPast ? "ProgressDeadlineExceeded" : ""]] }
+    #expect(runner.run(until: 600) == (isPast ? ["0: web RolloutBlocked"] : []))
   }
 
   @Test func noSecondPodEndsWhileTheFirstSuccessorIsNotReady() throws {
@@ -137,7 +180,7 @@ import Testing
     runner.decide()
     runner.view.pods = ready
     #expect(runner.run(until: 8.9) == [])
-    #expect(runner.run(until: 10).first == "9: lower web-1")
+    #expect(runner.run(until: 10).first == "9: delete a")
   }
 
   @Test func nothingEndsWhileTheReplicaSetsAreListed() throws {

@@ -51,6 +51,7 @@ struct ModelLeader {
       } catch {
         switch error {
         case .wasRefused: view.reads.wasRefused = cluster.isPodRefused
+        case .hasFailed(let id): view.reads.failures[id] = false
         case .record(let allowsCached):
           view.reads.records[allowsCached] = try await hook.read(cluster.time)
         }

@@ -1,0 +1,68 @@
+import Coordination
+import Core
+import GrantFile
+import PodContract
+import TestSupport
+import Testing
+
+@testable import HookSidecar
+@testable import HookTestSupport
+
+@Suite struct ReadinessCheckTests {
+  /// Supervisors whose applications run for a part of the time.
+  private struct Runs: SupervisorLink {
+    let time: ManualTime
+    /// In milliseconds, by container.
+    let periods: [String: [Range<Int>]]
+    let grant: LocalGrant? = nil
+    let history = GrantHistory.initial
+    let hasRunningApplication = true
+    let hasWaitingApplication = false
+    let isTerminating = false
+    let hasPrerequisites = true
+    let firstTerm: UInt64? = nil
+    let isOutdated = false
+    let origin: Duration
+
+    func isRunning(container: String) -> Bool {
+      periods[container]?.contains { $0.contains(Int((time.now - origin).inMilliseconds)) } == true
+    }
+
+    func markOutdated() {}
+    func remember(_ record: LockRecord) {}
+    func publish(_ grant: LocalGrant) {}
+    func revoke() -> Bool { true }
+  }
+
+  private let time = ManualTime(.skipping())
+
+  private func check(_ periods: [String: [Range<Int>]]) -> ReadinessCheck {
+    let status = SidecarStatus()
+    status.hold(nil, .init())
+    return ReadinessCheck(
+      status: status, supervisors: Runs(time: time, periods: periods, origin: time.now),
+      store: SidecarLock(store: ScriptedStore(time: time), key: Example.key, ttl: .seconds(60)),
+      time: time)
+  }
+
+  @Test(arguments: [
+    ([0..<9999], true), ([500..<9999], true), ([], false), ([0..<900], false),
+    ([0..<10, 990..<1010], false), ([0..<400, 500..<9999], false),
+  ])
+  func anApplicationMustRunForASecondWithoutABreak(periods: [Range<Int>], isReady: Bool) async {
+    #expect(await check(["app": periods]).areRunning(["app"]) == isReady)
+  }
+
+  @Test func aContainerThatRunsDoesNotMakeUpForAnother() async {
+    #expect(await !check(["helper": [0..<9999]]).areRunning(["app", "helper"]))
+  }
+
+  @Test func aRestartBeginsTheSecondAgain() async {
+    let check = check(["app": [0..<2000, 3500..<4000]])
+    #expect(await check.areRunning(["app"]))
+    time.advance(by: .seconds(1))
+    #expect(await !check.areRunning(["app"]))
+    time.advance(by: .milliseconds(700))
+    #expect(await !check.areRunning(["app"]))
+  }
+}

@@ -1,0 +1,155 @@
+import Coordination
+import JSON
+import Kubernetes
+import PodContract
+import Testing
+
+@testable import HookWebhook
+
+@Suite struct FallbackRuleTests {
+  private typealias Revision = Deployments.Revision
+
+  /// `new` has taken the lock from a Pod of the first revision, whose replacement is `fresh`.
+  private func afterHandover(_ new: ManagedPod, capacity: Int = 1) throws -> RuleRunner<
+    FallbackRule
+  > {
+    var runner = RuleRunner(
+      FallbackRule(), [try .ofRevision(1, "fresh", capacity: capacity, isGated: true), new])
+    runner.view.workloads = try Deployments.rollout(
+      replicas: 1, pods: 2, [Revision(number: 1, replicas: 1), Revision(number: 2, replicas: 1)])
+    runner.record = KeyRecord(held: ["new"], length: capacity)
+    return runner
+  }
+
+  private func crashing(capacity: Int = 1, condition: PodCondition? = nil) throws -> ManagedPod {
+    try .ofRevision(
+      2, "new", capacity: capacity, application: .crashing, condition: condition, hasCrashed: true)
+  }
+
+  @Test func theReplacementStaysGatedWhileTheNewPodRuns() throws {
+    var runner = try afterHandover(.ofRevision(2, "new"))
+    #expect(runner.run(until: 3600) == [])
+    #expect(runner.rule.holds.pods == ["uid-fresh"])
+  }
+
+  @Test func theFirstCrashLetsTheReplacementPrepareAndALastingOneFailsTheRevision() throws {
+    var runner = try afterHandover(crashing())
+    #expect(runner.run(until: 14) == [])
+    #expect(runner.rule.holds.pods == [])
+    #expect(
+      runner.run(until: 15) == [
+        "15: post failed", "15: web RevisionFailed", "15: new is withdrawn",
+      ])
+  }
+
+  @Test func aPodThatRunsAgainAfterACrashHasNotFailed() throws {
+    var runner = try afterHandover(.ofRevision(2, "new", hasCrashed: true))
+    #expect(runner.run(until: 3600) == [])
+  }
+
+  @Test func aPodThatHasGivenWayByItselfHasFailed() throws {
+    var runner = try afterHandover(.ofRevision(2, "new", hasCrashed: true))
+    runner.decide()
+    runner.record = KeyRecord(held: ["fresh"], waiting: ["new"])
+    #expect(runner.run(until: 1) == [])
+    #expect(runner.rule.holds.revisions.map(\.name) == ["web-2"])
+    #expect(runner.run(until: 15).last == "15: new is withdrawn")
+  }
+
+  @Test func aContainerThatEndedWhileItWaitedIsNoFailure() throws {
+    var runner = try afterHandover(crashing())
+    runner.record = KeyRecord(held: ["fresh"], waiting: ["new"])
+    #expect(runner.run(until: 600) == [])
+  }
+
+  @Test(arguments: [("Unknown", false), ("ContainerStatusUnknown", false), ("OOMKilled", true)])
+  func aRebootIsNoCrash(reason: String, hasCrashed: Bool) throws {
+    var status = WatchedPods.Report.running.status("app")
+    status["lastState"] = ["terminated": ["exitCode": 137, "reason": .string(reason)]]
+    let pod = try ManagedPod.ofRevision(2, "new") { $0["status"]?["containerStatuses"] = [status] }
+    #expect(pod.hasCrashed == hasCrashed)
+  }
+
+  @Test func nothingFallsBackOnceThePodWasAvailable() throws {
+    var runner = try afterHandover(.ofRevision(2, "new", isReady: true))
+    runner.view.workloads = try Deployments.rollout(
+      replicas: 1, pods: 2,
+      [Revision(number: 1, replicas: 1), Revision(number: 2, replicas: 1, available: 1)])
+    runner.decide()
+    runner.view.pods[1] = try crashing()
+    #expect(runner.run(until: 600) == [])
+  }
+
+  @Test func aPodWithASparePermitKeepsRestarting() throws {
+    var runner = try afterHandover(crashing(capacity: 2), capacity: 2)
+    #expect(runner.run(until: 600) == [])
+  }
+
+  @Test func aNewLeaderKeepsANewPodOfAFailedRevisionGated() throws {
+    var runner = try afterHandover(.ofRevision(2, "new", isGated: true))
+    runner.failures = ["web-2/2"]
+    runner.decide()
+    #expect(runner.rule.holds.pods == ["uid-new"])
+  }
+
+  @Test func theRecordIsRenewedAndARefusedOneIsRepeated() throws {
+    var runner = try afterHandover(crashing(condition: .withdrawn))
+    runner.failures = ["web-2/2"]
+    runner.failing = ["post failed"]
+    #expect(runner.run(until: 2).count { $0.hasSuffix("post failed") } == 3)
+    runner.failing = []
+    #expect(runner.run(until: 700) == [3, 303, 603].map { "\($0): post failed" })
+  }
+
+  @Test func aNewRevisionNumberIsANewTry() throws {
+    var runner = try afterHandover(crashing(condition: .withdrawn))
+    runner.failures = ["web-2/1"]
+    #expect(runner.decide() == ["new is normal"])
+  }
+
+  @Test func aFailedPodMayRunOnceNoOlderRevisionWantsPods() throws {
+    var runner = try afterHandover(crashing(condition: .withdrawn))
+    runner.failures = ["web-2/2"]
+    runner.view.workloads.removeAll { $0.reference.name == "web-1" }
+    #expect(runner.decide() == ["new is normal"])
+  }
+
+  @Test func anUnavailableStoreChangesNoLabel() throws {
+    var runner = try afterHandover(crashing(condition: .withdrawn))
+    runner.record = nil
+    #expect(runner.run(until: 600) == [])
+    #expect(runner.rule.holds.revisions.map(\.name) == ["web-2"])
+  }
+
+  @Test(arguments: [KeyRecord(held: [], waiting: ["new"]), KeyRecord(held: ["other"])])
+  func theReplacementAvoidsTheNodeOfASuccessorThatDoesNotTakeTheKey(record: KeyRecord) throws {
+    var runner = try afterHandover(.ofRevision(2, "new"))
+    runner.record = record
+    #expect(runner.run(until: 3) == [])
+    #expect(runner.rule.holds.pods == [])
+    #expect(runner.rule.holds.silentNodes == ["node-1"])
+  }
+
+  @Test func theReplacementOfAnEvictedPodRunsBesideASuccessorThatCannotStart() throws {
+    var runner = try afterHandover(
+      .ofRevision(2, "new", application: .waiting("ErrImagePull"), condition: .deferred))
+    runner.record = KeyRecord(held: [])
+    runner.decide()
+    #expect(runner.rule.holds.pods == [])
+  }
+
+  @Test func onlyOneReplacementIsHeldForEachSuccessor() throws {
+    var runner = RuleRunner(
+      FallbackRule(),
+      try [
+        .ofRevision(1, "a", isReady: true, capacity: 3), .ofRevision(2, "new", capacity: 3),
+        .ofRevision(1, "b", capacity: 3, isGated: true),
+        .ofRevision(1, "c", capacity: 3, isGated: true),
+      ])
+    runner.view.workloads = try Deployments.rollout(
+      replicas: 3, pods: 4, [Revision(number: 1, replicas: 3), Revision(number: 2, replicas: 1)])
+    runner.record = KeyRecord(held: ["a", "new"], length: 3)
+    #expect(runner.run(until: 60) == [])
+    #expect(runner.rule.holds.pods == ["uid-c"])
+  }
+}

@@ -1,0 +1,64 @@
+import JSON
+import Kubernetes
+import PodContract
+import Testing
+
+@testable import HookWebhook
+
+@Suite struct GateRuleTests {
+  private static let volumes: JSONValue = [["persistentVolumeClaim": ["claimName": "data"]]]
+
+  private func withVolume() throws -> RuleRunner<GateRule> {
+    let pod = try ManagedPod.ofRevision(2, "new", isGated: true) {
+      $0["spec"]?["volumes"] = Self.volumes
+    }
+    return RuleRunner(GateRule(), [pod])
+  }
+
+  @Test func aPodIsScheduledUnlessItIsHeld() throws {
+    var runner = RuleRunner(GateRule(), [try .ofRevision(2, "new", isGated: true)])
+    runner.view.holds.pods = ["uid-new"]
+    #expect(runner.run(until: 60) == [])
+    runner.view.holds.pods = []
+    #expect(runner.decide() == ["schedule new anywhere"])
+    #expect(runner.lookups == [])
+  }
+
+  @Test(arguments: [true, false])
+  func aPodFollowsItsVolumeToAReadyNode(isReady: Bool) throws {
+    var runner = try withVolume()
+    runner.volumeNode = .message("node-2")
+    runner.view.unreadyNodes = isReady ? [] : ["node-2"]
+    #expect(
+      runner.decide() == [isReady ? #"schedule new on(node: "node-2")"# : "schedule new anywhere"])
+  }
+
+  @Test func aVolumeThatCannotBeLookedUpDelaysThePodOnlyForAWhile() throws {
+    var runner = try withVolume()
+    runner.volumeNode = .unknown
+    #expect(runner.run(until: 14) == [])
+    #expect(runner.run(until: 17).first?.hasSuffix("schedule new anywhere") == true)
+  }
+
+  @Test(arguments: [(Lookup.Answer.message("node-2"), false), (.unknown, false), (.no, true)])
+  func aPodThatDoesNotFitIsReplacedOnceTheVolumeIsFree(answer: Lookup.Answer, isReplaced: Bool)
+    throws
+  {
+    let pod = try ManagedPod.ofRevision(2, "new", condition: .deferred) {
+      $0["metadata"]?["annotations"]?[Placement.nodeAnnotation] = "node-2"
+      $0["spec"]?["volumes"] = Self.volumes
+      $0["spec"]?["nodeName"] = nil
+      $0["status"] = ["conditions": [["type": "PodScheduled", "reason": "Unschedulable"]]]
+    }
+    var runner = RuleRunner(GateRule(), [pod])
+    runner.volumeNode = answer
+    #expect(runner.decide() == (isReplaced ? ["delete new"] : []))
+  }
+
+  @Test(arguments: [PodCondition.deferred, nil])
+  func onlyAPodThatHasRequestedNothingLeavesAnUnreadyNode(condition: PodCondition?) throws {
+    var runner = RuleRunner(GateRule(), [try .ofRevision(2, "new", condition: condition)])
+    runner.view.unreadyNodes = ["node-1"]
+    #expect(runner.decide() == (condition == nil ? [] : ["delete new"]))
+  }
+}
