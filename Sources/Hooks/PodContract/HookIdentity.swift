@@ -181,6 +181,11 @@ package final class HookIdentity: Sendable {
     hooks.contains { name.hasSuffix($0.guardAnnotation) }
   }
 
+  /// Whether an annotation is the one that marks a placeholder of either hook, in any variant.
+  package static func isPlaceholderAnnotation(_ name: String) -> Bool {
+    hooks.contains { name.hasSuffix($0.placeholderAnnotation) }
+  }
+
   /// Whether a label or a scheduling gate is that of either hook's queue, in any variant.
   package static func isQueueLabel(_ name: String) -> Bool {
     hooks.contains { name.hasSuffix($0.queueLabel) }

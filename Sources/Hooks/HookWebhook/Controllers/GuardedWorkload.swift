@@ -26,7 +26,9 @@ struct GuardedWorkload: Sendable, Equatable {
   /// (https://kubernetes.io/docs/concepts/workloads/controllers/deployment/).
   let revision: Int?
   /// Whether it is a Deployment whose controller waits for new Pods to be Ready before it ends the old ones.
-  let isRollingOut: Bool
+  let isRolling: Bool
+  /// Whether it has Pods of an earlier template.
+  let hasOldPods: Bool
   /// How many new Pods of a Deployment must be available before Kubernetes ends the last old one.
   private(set) var requiredCount = 0
   /// Whether its Pods are Ready without the key.
@@ -39,6 +41,8 @@ struct GuardedWorkload: Sendable, Equatable {
   private let isOrdered: Bool
 
   var workload: WorkloadReference { WorkloadReference(kind, reference) }
+  /// Names one try of a ReplicaSet. An undo gives it a new revision number.
+  var revisionID: String { "\(reference.uid)/\(revision ?? 0)" }
 
   /// Returns nil if the workload has not opted in, wants no Pod, or is being deleted.
   ///
@@ -82,10 +86,9 @@ struct GuardedWorkload: Sendable, Equatable {
     isObserved =
       try object.field("status", "observedGeneration")?.integer
       == metadata.field("generation")?.integer
-    let isRolling = try object.field("spec", "strategy", "type")?.string == "RollingUpdate"
     let isPaused = try object.field("spec", "paused")?.bool == true
-    let hasOldPods = try podCount > count("updatedReplicas")
-    isRollingOut = isRolling && hasOldPods && !isPaused
+    hasOldPods = try podCount > count("updatedReplicas")
+    isRolling = try object.field("spec", "strategy", "type")?.string == "RollingUpdate" && !isPaused
     hasStandbys = valid?.standby == .ready
     isPastDeadline =
       try object.field("status", "conditions")?.containsElement {

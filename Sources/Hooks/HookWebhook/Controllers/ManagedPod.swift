@@ -95,6 +95,8 @@ struct ManagedPod: Sendable, Hashable {
   let condition: PodCondition?
   /// Whether it has no application. See ``AdoptionRule``.
   let isPlaceholder: Bool
+  /// Whether either hook has made it a placeholder.
+  let lacksApplication: Bool
   /// Whether a rollout keeps it from being scheduled. The Pods of the queue have the same gate.
   let isGated: Bool
   let hasVolumeClaim: Bool
@@ -178,6 +180,7 @@ struct ManagedPod: Sendable, Hashable {
     mayRunApplication = runs.isRunning && !lacksOtherKey && !isBarred
     isPlaceholder = try pod.annotation(identity.placeholderAnnotation) == "true"
     isGated = try pod.label(identity.queueLabel) == nil ? pod.hasGate(identity.queueLabel) : false
+    lacksApplication = try pod.hasAnnotation(where: HookIdentity.isPlaceholderAnnotation)
     hasVolumeClaim = try !pod.claimNames().isEmpty
     volumeNode = try pod.annotation(Placement.nodeAnnotation)?.truncated(toBytes: 253)
     eviction = try Self.eviction(of: pod, identity)

@@ -39,31 +39,3 @@ struct Rollout {
     return all.values.sorted { $0.workload.name < $1.workload.name }
   }
 }
-
-/// What keeps the Pods of a key's Deployments from going on.
-struct RolloutHolds: Sendable {
-  /// The UIDs of the Pods that stay gated and deferred.
-  var pods: Set<String> = []
-  /// The ReplicaSets for whose Pods no old Pod may end.
-  var revisions: Set<WorkloadReference> = []
-  /// Why a Deployment cannot end its Pods without the key, for an Event.
-  var reasons: [WorkloadReference: String] = [:]
-  /// The nodes of successors that have not taken their key, and may be dead.
-  var silentNodes: Set<String> = []
-
-  mutating func add(_ held: some Sequence<ManagedPod>) {
-    pods.formUnion(held.map(\.reference.uid))
-  }
-
-  mutating func formUnion(_ other: RolloutHolds) {
-    pods.formUnion(other.pods)
-    revisions.formUnion(other.revisions)
-    reasons.merge(other.reasons) { $1 }
-    silentNodes.formUnion(other.silentNodes)
-  }
-}
-
-extension GuardedWorkload {
-  /// Names one try of a ReplicaSet. An undo gives it a new revision number.
-  var revisionID: String { "\(reference.uid)/\(revision ?? 0)" }
-}

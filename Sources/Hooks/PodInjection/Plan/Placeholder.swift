@@ -18,15 +18,17 @@ struct Placeholder {
     "startupProbe", "livenessProbe", "readinessProbe", "lifecycle", "ports",
   ]
 
-  /// - Parameter plan: The plan for the real Pod.
+  /// - Parameter containers: The containers to empty, as planned for the real Pod.
   /// - Throws: If a field appears twice.
-  init(of pod: PodManifest, _ plan: PodPlan, _ identity: HookIdentity) throws(JSONError) {
+  init(of pod: PodManifest, emptying containers: [ContainerPlan], _ identity: HookIdentity)
+    throws(JSONError)
+  {
     var spec = try pod.spec.map(JSONValue.init) ?? [:]
     // A load balancer would wait for the application too.
     if spec["readinessGates"] != nil {
       changes.append((JSONPointer("spec", "readinessGates"), nil))
     }
-    for entry in plan.containers {
+    for entry in containers {
       let container = entry.container
       guard !container.isHookSidecar, !InjectedContainers.contains(container.name),
         var list = spec[container.list.rawValue]?.array
@@ -56,7 +58,6 @@ struct Placeholder {
   ) throws(JSONError) -> JSONValue {
     var container = original
     for field in removedFields { container[field] = nil }
-    guard entry.isSupervised else { return container }
     let subcommand = try entry.container.runsToCompletion() ? "prepare" : "pause"
     let words = entry.command.chain.words + entry.command.arguments
     let isEmpty =

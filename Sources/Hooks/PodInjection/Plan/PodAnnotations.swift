@@ -64,7 +64,7 @@ package struct PodAnnotations: Sendable, Hashable {
   let forbidsWaiting: Bool
   package let standby: Standby
   /// The containers that may run without the lock or permit.
-  let unguardedContainers: Set<String>
+  var unguardedContainers: Set<String>
   /// What images run, by container name. An entry replaces the registry look-up.
   let imageCommands: [String: ImageCommand]
 

@@ -341,7 +341,18 @@ package struct PodPlanner {
 
   /// Plans a Pod without an application, now that the one with it is known to be admissible.
   private func placeholder(for real: PodPlan) async throws -> PodPlan {
-    let placeholder = try Placeholder(of: pod, real, identity)
+    // The owner's unguarded containers may depend on the others. Without a supervisor, they could not pause.
+    var annotations = annotations
+    for container in real.containers.map(\.container)
+    where pod.isFromClient(container.name) != false {
+      let followsSidecar = template.usesNativeSidecar && !precedesSidecar(container)
+      if followsSidecar || container.list == .containers {
+        annotations.unguardedContainers.remove(container.name)
+      }
+    }
+    let added = self.annotations.unguardedContainers.subtracting(annotations.unguardedContainers)
+    let supervised = real.containers.filter { $0.isSupervised || added.contains($0.container.name) }
+    let placeholder = try Placeholder(of: pod, emptying: supervised, identity)
     var plan = try await PodPlanner(
       identity: identity, template: template, canLabelHolders: canLabelHolders,
       pod: placeholder.manifest, annotations: annotations

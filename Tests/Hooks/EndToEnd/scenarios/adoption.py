@@ -224,6 +224,38 @@ def second_hook_is_added(case):
     return f"overlap 0, gap {expect_successor(case, changed):.1f} s"
 
 
+def add_a_hook_whose_key_is_taken(case, first, second):
+    start(case, guarded(case, terms=first))
+    case.create("other", application(key="other"), annotations=second)
+    case.wait_for_heartbeat(key="other")
+    replace(case, guarded(case, terms=first | second), "add the other hook")
+    case.wait("an Event", lambda: case.events("workload").keys() & {"RolloutBlocked", "RevisionFailed"})
+    pod = case.wait_for_heartbeat().pod
+    case.sleep(30)
+    require(case.wait_for_heartbeat().pod == pod, "the application did not stay")
+    return f"the old revision runs, after a gap of {max(case.history().gaps(), default=0):.0f} s"
+
+
+@scenario(limit=360)
+def permit_is_added_and_taken(case):
+    return add_a_hook_whose_key_is_taken(case, lock(policy=None, expiration=60), permit(1, policy=None))
+
+
+@scenario(limit=360)
+def lock_is_added_and_taken(case):
+    return add_a_hook_whose_key_is_taken(case, permit(1, policy=None), lock(policy=None, expiration=60))
+
+
+@scenario(limit=360)
+def refused_deployment_gets_its_own_key(case):
+    case.create("other", application(key="other"))
+    case.wait_for_heartbeat(key="other")
+    case.apply(guarded(case))
+    case.wait("a refusal", lambda: any(event["reason"] == "FailedCreate" for event in case.list("events")))
+    changed = replace(case, guarded(case, terms=lock("own", policy=None, expiration=60)), "change the key")
+    return f"it ran after {case.wait_for_heartbeat().start - changed:.0f} s"
+
+
 @scenario(limit=360)
 def more_replicas_than_permits(case):
     case.apply(deployment(unguarded(case), replicas=3))

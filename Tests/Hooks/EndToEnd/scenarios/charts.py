@@ -13,8 +13,8 @@ CHART = pathlib.Path(__file__).parents[1] / "charts/application"
 
 
 def image(case, version):
-    """The chart has no `command`. The application takes three seconds to stop."""
-    script = f"exec /beat --file {FOLDER}/$COMPONENT --name $HOSTNAME/{version} --listen {PORT} --linger 3"
+    """The chart has no `command`. The application takes eight seconds to stop."""
+    script = f"exec /beat --file {FOLDER}/$COMPONENT --name $HOSTNAME/{version} --listen {PORT} --linger 8"
     return case.cluster.images.publish(f"{case.namespace}-{version}", entrypoint=["sh", "-c", script],
                                        files={"/etc/passwd": b"root:x:0:0::/:/bin/sh\n"})
 

@@ -212,6 +212,25 @@ def volume_on_a_drained_node(case):
     return f"an Event said what to set; after a drain overlap 0, gap {expect_successor(case, changed):.1f} s"
 
 
+@scenario(limit=300, alone=True)
+def volume_is_drained_during_a_bad_release(case):
+    """The Pod that cannot start must not take the volume to another node than the old revision's."""
+    workload = with_volume(case, "ReadWriteOnce", affinity=SPREAD)
+    start(case, workload)
+    workload["spec"]["template"]["spec"]["containers"][0]["image"] = MISSING_IMAGE
+    replace(case, workload, "release a wrong image")
+    wait_until_blocked(case, "pull")
+    for _ in range(2):
+        old = case.wait_for_heartbeat().pod
+        node = case.pod(old)["spec"]["nodeName"]
+        case.cleanup.callback(case.cluster.kubectl, "uncordon", node)
+        case.cluster.kubectl("drain", node, f"--pod-selector={SELECTOR}", "--delete-emptydir-data", "--timeout=60s")
+        case.wait_for_heartbeat()
+        case.cluster.kubectl("uncordon", node)
+    case.history().require_no_overlap(pods=3)
+    return f"the old revision ran after each of two drains, longest gap {max(case.history().gaps()):.0f} s"
+
+
 @scenario(limit=240)
 def pod_that_may_not_wait(case):
     workload = deployment(case.template(annotations=lock(policy="deny", expiration=60)), replicas=1)

@@ -58,6 +58,13 @@ struct PlaceholderTests {
     }
   }
 
+  @Test func theOwnersUnguardedContainersRunNothingEither() async throws {
+    let fixture = fixture(wanted: 1)
+    let admitted = try await fixture.admit(pod(annotations: ["unguarded-containers": "app"])).pod
+    #expect(admitted.container("app")?["command"]?.words?.last == "pause")
+    #expect(try await fixture.admit(admitted).pod == admitted)
+  }
+
   @Test func aPlaceholderNeedsWhatTheApplicationNeeds() async throws {
     let app = try await fixture(wanted: 1).admit(pod()).pod.container("app")
     #expect(app?["image"] == "example.test/app:1")

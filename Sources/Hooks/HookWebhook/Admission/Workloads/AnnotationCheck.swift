@@ -75,7 +75,7 @@ struct AnnotationCheck {
     else { return nil }
     return
       "Kubernetes would scale the unguarded Pods from \(before) to \(after) before it replaces "
-      + "them: keep replicas: \(before), and raise that once all Pods are guarded"
+      + "them: keep replicas: \(before), and raise that once all Pods have the key"
   }
 
   func replicas(of workload: JSONNode) -> Int {

@@ -18,12 +18,12 @@ struct AdoptionRule: KeyRule {
   private(set) var holds = RolloutHolds()
   /// The last answers, by ReplicaSet or, for another workload, by Deployment.
   private var unguarded: [WorkloadReference: (pods: Lookup.UnguardedPods, at: Duration)] = [:]
-  /// The Deployments whose adoptions have begun.
+  /// The Deployments whose adoptions have begun. They need the key even while they have no Pod that can run.
   private var chosen: Set<WorkloadReference> = []
 
   /// How many further real Pods of a Deployment could run once its terminating Pods have ended.
   ///
-  /// - Parameter pods: Those of the key.
+  /// - Parameter pods: The Pods of the key.
   static func room(
     for deployment: WorkloadReference, beside unguarded: Lookup.UnguardedPods, _ pods: [ManagedPod],
     capacity: Int
@@ -43,8 +43,8 @@ struct AdoptionRule: KeyRule {
       holds.add(pending)
       return decision
     }
-    if pending.isEmpty, chosen.isEmpty {
-      unguarded = [:]
+    if pending.isEmpty {
+      self = AdoptionRule()
       return decision
     }
     let rollouts = Rollout.all(in: view)
@@ -54,7 +54,7 @@ struct AdoptionRule: KeyRule {
     }
     let deployments = Set(rollouts.map(\.workload))
     unguarded = unguarded.filter { controllers.contains($0.key) || deployments.contains($0.key) }
-    chosen.formIntersection(rollouts.filter { $0.deployment?.isRollingOut == true }.map(\.workload))
+    chosen.formIntersection(rollouts.filter { $0.deployment != nil }.map(\.workload))
     // A new leader goes on with the adoption that has come furthest.
     let begun = rollouts.filter { $0.pods.contains { !$0.isGated } }
     for rollout in begun + rollouts.filter({ $0.pods.allSatisfy(\.isGated) }) {
@@ -86,6 +86,7 @@ struct AdoptionRule: KeyRule {
     }
     if old.wantedCount == 0 { return placeholders }
     holds.add(placeholders)
+    holds.adoptions.insert(rollout.workload)
     guard let deployment = rollout.deployment,
       fits(deployment, capacity: capacity, among: rollouts, view, &decision)
     else {
@@ -100,10 +101,12 @@ struct AdoptionRule: KeyRule {
     if room > 0, !placeholders.isEmpty { return Array(placeholders.prefix(room)) }
     if room < 0, !deferred.isEmpty { return deferred.suffix(-room) }
     // One that has its turn keeps it, even if an old Pod ends for another reason.
-    let isEnding = old.count > old.wantedCount || rollout.pods.contains(where: \.isBeingDeleted)
-    let isServing = rollout.pods.allSatisfy { $0.isReady || !$0.isLetThrough || $0.isBeingDeleted }
-    let isLastStepOver = isServing && deferred.isEmpty && (!isEnding || !active.isEmpty)
-    guard isLastStepOver, deployment.isRollingOut, rollout.current?.workload == controller,
+    let isEnding =
+      old.count > old.wantedCount
+      || rollout.pods.contains { $0.isBeingDeleted && !view.isStranded($0) }
+    let hasTurn = !isEnding || !active.isEmpty
+    let areRealPodsReady = pods.allSatisfy { $0.isReady || $0.isPlaceholder }
+    guard hasTurn, areRealPodsReady, deployment.isRolling, rollout.current?.workload == controller,
       let next = placeholders.first
     else { return active }
     holds.pods.remove(next.reference.uid)
@@ -122,10 +125,11 @@ struct AdoptionRule: KeyRule {
       return false
     }
     var room = capacity - (deployment.hasStandbys ? 1 : min(deployment.replicas, capacity))
-    let others = view.workloads.filter {
-      $0 != deployment && ($0.kind == .deployment || $0.kind == .statefulSet)
-    }
-    for other in others.sorted(by: { $0.reference.name < $1.reference.name }) {
+    // A Deployment whose template has lost the key can still have revisions with it.
+    let former = rollouts.filter { $0.deployment == nil }.flatMap(\.revisions)
+    let present = view.workloads.filter { [.deployment, .statefulSet].contains($0.kind) }
+    for other in (present + former).sorted(by: { $0.reference.name < $1.reference.name })
+    where other != deployment {
       let rollout = rollouts.first { $0.workload == other.workload }
       guard let usesKey = rollout.map({ usesKey($0, view, &decision) }) ?? true else {
         return false

@@ -21,7 +21,7 @@ struct DeferralRule: KeyRule {
 
   /// A rollout that makes no progress is checked less and less often.
   private static let intervals = Duration.seconds(1)...Duration.seconds(15)
-  /// The same while a placeholder is Ready, and so gets requests that it cannot serve.
+  /// The shortest interval while a placeholder is Ready, and so gets requests that it cannot serve.
   private static let placeholderInterval = Duration.milliseconds(250)
 
   private var workloads: [WorkloadReference?: Progress] = [:]

@@ -14,6 +14,10 @@ struct FallbackRule: KeyRule {
   /// What is known about one try of a ReplicaSet.
   private struct Attempt {
     var hasFailed: Bool
+    /// When each Pod was first seen to have crashed as a holder, by UID.
+    var crashedAt: [String: Duration] = [:]
+    /// The UIDs of the Pods that have been available since they got the key.
+    var available: Set<String> = []
     var recordAt = Duration.zero
     var reportAt = Duration.zero
   }
@@ -28,11 +32,7 @@ struct FallbackRule: KeyRule {
   private(set) var holds = RolloutHolds()
   /// By ``GuardedWorkload/revisionID``.
   private var attempts: [String: Attempt] = [:]
-  /// When each Pod was first seen to have crashed as a holder, until it is available. By UID, here and below.
-  private var crashedAt: [String: Duration] = [:]
-  /// The Pods that have been available.
-  private var available: Set<String> = []
-  /// When each Pod's label may be written again.
+  /// When each Pod's label may be written again, by UID.
   private var labelAt: [String: Duration] = [:]
   private var freeSince: Duration?
 
@@ -49,10 +49,7 @@ struct FallbackRule: KeyRule {
       return decision
     }
     let ids = Set(rollouts.flatMap(\.revisions).map(\.revisionID))
-    let uids = Set(rollouts.flatMap(\.pods).map(\.reference.uid))
     attempts = attempts.filter { ids.contains($0.key) }
-    crashedAt = crashedAt.filter { uids.contains($0.key) }
-    available.formIntersection(uids)
     labelAt = labelAt.filter { view.now < $1 }
     let wasFreeSince = freeSince.take()
     for rollout in rollouts {
@@ -92,7 +89,7 @@ struct FallbackRule: KeyRule {
     let wanted = rollout.revisions.prefix(count).map(\.replicas).reduce(0, +)
     let room = max((pods.first?.capacity ?? 1) - others - wanted, 0)
     // A Pod that takes nothing from an old one restarts as it would without the guard.
-    if try hasFailedPod(among: pods, of: revision, view, &decision), pods.count > room {
+    if try hasFailedPod(among: pods, of: revision, &attempt, view, &decision), pods.count > room {
       attempt.hasFailed = true
     }
     var withdrawn: [ManagedPod] = []
@@ -108,29 +105,37 @@ struct FallbackRule: KeyRule {
 
   /// Whether a Pod keeps crashing that has not been available.
   private mutating func hasFailedPod(
-    among pods: [ManagedPod], of revision: GuardedWorkload, _ view: KeyView,
-    _ decision: inout Decision
+    among pods: [ManagedPod], of revision: GuardedWorkload, _ attempt: inout Attempt,
+    _ view: KeyView, _ decision: inout Decision
   ) throws(KeyView.Query) -> Bool {
+    let uids = Set(pods.map(\.reference.uid))
     let ready = pods.filter(\.isReady).map(\.reference.uid)
-    if revision.availableCount >= ready.count {
-      available.formUnion(ready)
-      for uid in ready { crashedAt[uid] = nil }
+    if revision.availableCount >= ready.count { attempt.available.formUnion(ready) }
+    attempt.available.formIntersection(uids)
+    attempt.crashedAt = attempt.crashedAt.filter { [available = attempt.available] in
+      uids.contains($0.key) && !available.contains($0.key)
     }
     var hasFailed = false
     for pod in pods where !pod.isReady && pod.condition != .deferred && !view.isStranded(pod) {
       let uid = pod.reference.uid
-      guard pod.hasCrashed || pod.isFailing else { continue }
+      // The other hook's placeholder can have this key, and wait for its own for good.
+      let cannotRun = pod.isFailing || pod.lacksApplication
+      guard cannotRun || pod.hasCrashed else { continue }
       guard let record = try view.record(allowsCached: true) else {
         decision.decideAgain(at: view.now + Self.interval)
         continue
       }
       // A container can also end while it waits, which says nothing about the application.
       let holdsKey = [.holder, .claimant].contains(record.role(of: pod))
-      if holdsKey { crashedAt[uid] = crashedAt[uid] ?? view.now }
-      guard let since = crashedAt[uid] else { continue }
+      if !holdsKey { attempt.available.remove(uid) }
+      if pod.lacksApplication { decision.decideAgain(at: view.now + Self.interval) }
+      if holdsKey, !attempt.available.contains(uid), attempt.crashedAt[uid] == nil {
+        attempt.crashedAt[uid] = view.now
+      }
+      guard let since = attempt.crashedAt[uid] else { continue }
       // A Pod that has given way by itself would need another handover.
       if !holdsKey { holds.revisions.insert(revision.workload) }
-      let isDown = !holdsKey || pod.isFailing && !available.contains(uid)
+      let isDown = cannotRun || !holdsKey
       if decision.hasReached(since + Self.crashTime, now: view.now), isDown { hasFailed = true }
     }
     return hasFailed
@@ -150,10 +155,13 @@ struct FallbackRule: KeyRule {
     else { return }
     attempt.reportAt = view.now + PodEventReporter.repeatInterval
     decision.decideAgain(at: attempt.reportAt)
-    let pod = rollout.pods(of: revision.workload).first { $0.hasCrashed || $0.isFailing }
+    let pods = rollout.pods(of: revision.workload)
+    let pod = pods.first { $0.hasCrashed || $0.isFailing }
+    let cause =
+      pods.contains(where: \.lacksApplication)
+      ? "could not get the other hook's key" : "kept crashing before it was available"
     let note =
-      "Revision \(revision.revision ?? 0) kept crashing before it was available, so the previous "
-      + "revision runs again. "
+      "Revision \(revision.revision ?? 0) \(cause), so the previous revision runs again. "
       + (pod.map { "See why with: kubectl logs --previous \($0.reference.name). " } ?? "")
       + "Correct or undo the release, or give it another try with kubectl rollout restart."
     decision.actions.append(
@@ -175,7 +183,11 @@ struct FallbackRule: KeyRule {
       decision.decideAgain(at: labelAt[uid] ?? view.now + Self.interval)
       guard labelAt[uid] == nil else { continue }
       labelAt[uid] = view.now + Self.interval
-      decision.actions.append(.setCondition(pod.reference, uids.contains(uid) ? .withdrawn : nil))
+      // A sidecar could take the other hook's supervisor for an application that runs.
+      decision.actions.append(
+        pod.lacksApplication
+          ? .delete(pod.reference, .adoption)
+          : .setCondition(pod.reference, uids.contains(uid) ? .withdrawn : nil))
     }
   }
 
@@ -197,7 +209,9 @@ struct FallbackRule: KeyRule {
     guard let capacity = gated.first?.capacity else { return }
     let record = try view.record(allowsCached: true)
     var successors = rollout.pods(of: newest.workload).filter {
-      let isSound = $0.isReady || crashedAt[$0.reference.uid] == nil && !$0.isFailing
+      let hasCrashed =
+        $0.isFailing || attempts[newest.revisionID]?.crashedAt[$0.reference.uid] != nil
+      let isSound = $0.isReady || !hasCrashed
       return isSound && $0.isLetThrough && $0.condition != .withdrawn && !view.isStranded($0)
     }
     var freeCount = 0

@@ -19,12 +19,20 @@ struct GateRule: KeyRule {
   mutating func decide(_ view: KeyView) -> Decision {
     var decision = Decision()
     let known = exchange(&pods, with: [:])
-    for pod in view.pods where pod.isStaying && pod.controller?.kind == "ReplicaSet" {
+    let replicas = view.pods.filter { !$0.hasEnded && $0.controller?.kind == "ReplicaSet" }
+    let due = Self.nextToSchedule(among: replicas, view)
+    // A replacement that has gone to the same node would do so again.
+    let returned = Set(
+      replicas.filter { $0.isBeingDeleted && $0.condition == .deferred && view.isStranded($0) }.map(
+        \.controller))
+    for pod in replicas where !pod.isBeingDeleted {
       let uid = pod.reference.uid
       // Such a Pod holds nothing, and its node may have been dead when the scheduler chose it.
-      let isStranded = pod.condition == .deferred && !pod.isStandbyReady && view.isStranded(pod)
-      let isDue = pod.isGated && !view.holds.pods.contains(uid)
-      guard isDue || isStranded || pod.isUnschedulable && pod.volumeNode != nil else { continue }
+      let isStranded =
+        pod.condition == .deferred && !pod.isStandbyReady && view.isStranded(pod)
+        && !returned.contains(pod.controller)
+      let lacksRoom = pod.isUnschedulable && pod.volumeNode != nil
+      guard due.contains(uid) || isStranded || lacksRoom else { continue }
       var progress = known[uid] ?? Progress(since: view.now)
       let lookup = Lookup.volumeNode(pod.reference)
       if let answer = view.answers[lookup] {
@@ -44,6 +52,18 @@ struct GateRule: KeyRule {
       pods[uid] = progress
     }
     return decision
+  }
+
+  /// Returns the UIDs of the gated Pods that are not held back. A Deployment's Pods with volume claims go one at
+  /// a time, so that the second can follow the first.
+  private static func nextToSchedule(among pods: [ManagedPod], _ view: KeyView) -> Set<String> {
+    let staying = pods.filter { !$0.isBeingDeleted }
+    let unbound = staying.filter { $0.node == nil && !$0.isGated && !$0.isUnschedulable }
+    var busy = Set(unbound.filter(\.hasVolumeClaim).map(\.deployment))
+    let free = staying.filter { $0.isGated && !view.holds.pods.contains($0.reference.uid) }
+    return Set(
+      free.sorted { $0.reference.name < $1.reference.name }
+        .filter { !$0.hasVolumeClaim || busy.insert($0.deployment).inserted }.map(\.reference.uid))
   }
 
   private static func place(

@@ -47,7 +47,10 @@ struct RolloutRule: KeyRule {
   mutating func decide(_ view: KeyView) throws(KeyView.Query) -> Decision {
     var decision = Decision()
     let known = exchange(&progress, with: [:])
-    for deployment in view.workloads where deployment.isRollingOut && !view.isGuardOff {
+    for deployment in view.workloads where deployment.isRolling && !view.isGuardOff {
+      guard deployment.hasOldPods || view.holds.adoptions.contains(deployment.workload) else {
+        continue
+      }
       var next =
         known[deployment.reference.uid] ?? .init(deployment: deployment, changedAt: view.now)
       if exchange(&next.deployment, with: deployment) != deployment { next.changedAt = view.now }

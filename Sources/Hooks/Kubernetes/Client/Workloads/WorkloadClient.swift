@@ -6,6 +6,8 @@ import NIOHTTP1
 package struct WorkloadClient: Sendable {
   /// The only field that the chart's admission policy lets the webhook change.
   private static let wakeAnnotation = "hippocampus.kaidotio.github.io/woken-at"
+  /// Each claim of a Pod costs a request.
+  private static let maximumClaims = 16
 
   private let client: KubernetesClient
 
@@ -71,7 +73,8 @@ package struct WorkloadClient: Sendable {
     }
   }
 
-  /// Returns the node on which another Pod of the same Deployment has one of a Pod's `ReadWriteOnce` volumes.
+  /// Returns the node on which another Pod of the same Deployment has, or will get, one of a Pod's
+  /// `ReadWriteOnce` volumes.
   /// Only Pods on that node can share it
   /// (https://kubernetes.io/docs/concepts/storage/persistent-volumes/#access-modes).
   ///
@@ -82,7 +85,7 @@ package struct WorkloadClient: Sendable {
       let replicaSet = try await object(owner)
     else { return nil }
     var claims: Set<String> = []
-    for name in (try? found.claimNames()) ?? [] {
+    for name in Set((try? found.claimNames()) ?? []).sorted().prefix(Self.maximumClaims) {
       let path = KubernetesClient.path("persistentvolumeclaims", name, in: pod.namespace)
       let claim = try await client.object(at: path)
       let modes = try? claim?.field("spec", "accessModes")
@@ -93,14 +96,17 @@ package struct WorkloadClient: Sendable {
       namespace: pod.namespace,
       label: Self.requirements(of: replicaSet, kind: owner.kind).joined(separator: ","))
     selector.isMetadataOnly = false
-    var nodes: Set<String> = []
+    var bound: Set<String> = []
+    var mounted: Set<String> = []
     _ = try await client.list(selector) { node throws(KubernetesError) in
       let other = try KubernetesPod(decoding: node)
-      guard let name = other.node, !other.hasNeverRun,
-        !claims.isDisjoint(with: (try? other.claimNames()) ?? [])
-      else { return }
-      nodes.insert(name)
+      guard let name = other.node, !claims.isDisjoint(with: (try? other.claimNames()) ?? []) else {
+        return
+      }
+      bound.insert(name)
+      if !other.hasNeverRun { mounted.insert(name) }
     }
+    let nodes = mounted.isEmpty ? bound : mounted
     return nodes.count == 1 ? nodes.first : nil
   }
 

@@ -77,6 +77,38 @@ import Testing
     #expect(decide(&runner, beside: Self.old(1, leaving: 1)) == ([], []))
   }
 
+  @Test func anOldReplicaSetWithoutAPodIsReplacedToo() throws {
+    var runner = try runner([placeholder()])
+    runner.view.workloads = try Deployments.rollout(
+      replicas: 1, pods: 0, [.init(number: 2, replicas: 1)])
+    #expect(decide(&runner, beside: Self.old(1)) == ([], ["p"]))
+  }
+
+  @Test func aCrashingPodOfAnEarlierRevisionDoesNotHoldUpTheNext() throws {
+    var runner = try runner(
+      [.ofRevision(1, "real", capacity: 2, application: .crashing), placeholder(capacity: 2)],
+      replicas: 2)
+    #expect(decide(&runner, beside: Self.old(1)) == ([], ["p"]))
+  }
+
+  @Test func theKeyStaysWithAnAdoptionWhoseOldPodIsEnding() throws {
+    var runner = try runner([placeholder("a-p", of: "a"), placeholder("b-p", of: "b")])
+    runner.view.workloads = try workloads("a") + workloads("b")
+    runner.unguardedPods = Self.old(1)
+    #expect(decide(&runner, beside: Self.old(1)).free == ["a-p"])
+    runner.view.workloads =
+      try Deployments.rollout(replicas: 1, pods: 0, [.init(number: 2, replicas: 1)], name: "a")
+      + workloads("b")
+    runner.view.pods.removeFirst()
+    #expect(decide(&runner, beside: Self.old(1)).free == [])
+  }
+
+  @Test func theOldRevisionOfADeploymentWithANewKeyKeepsItsKey() throws {
+    var runner = try runner([placeholder()])
+    runner.view.workloads += try workloads("api").filter { $0.kind == .replicaSet }
+    #expect(decide(&runner, beside: Self.old(1)) == ([], []))
+  }
+
   @Test func aRealPodWithoutRoomIsReplaced() throws {
     var runner = try runner([.ofRevision(2, "real", isGated: true)])
     #expect(decide(&runner, beside: Self.old(1)).actions == ["delete real"])

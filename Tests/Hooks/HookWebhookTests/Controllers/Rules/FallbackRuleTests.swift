@@ -78,6 +78,16 @@ import Testing
     runner.decide()
     runner.view.pods[1] = try crashing()
     #expect(runner.run(until: 600) == [])
+    runner.record = KeyRecord(held: ["fresh"], waiting: ["new"])
+    #expect(runner.run(until: 1200) == [])
+  }
+
+  @Test func theOtherHooksPlaceholderCannotKeepTheKey() throws {
+    let name = HookIdentity.atLeastSemaphore(variant: nil).placeholderAnnotation
+    var runner = try afterHandover(
+      .ofRevision(2, "new") { $0["metadata"]?["annotations"]?[name] = "true" })
+    #expect(
+      runner.run(until: 15) == ["15: post failed", "15: web RevisionFailed", "15: delete new"])
   }
 
   @Test func aPodWithASparePermitKeepsRestarting() throws {

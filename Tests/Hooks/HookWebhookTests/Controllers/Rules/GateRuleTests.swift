@@ -33,6 +33,31 @@ import Testing
       runner.decide() == [isReady ? #"schedule new on(node: "node-2")"# : "schedule new anywhere"])
   }
 
+  @Test func podsWithAVolumeAreScheduledOneAfterTheOther() throws {
+    var runner = try withVolume()
+    runner.view.pods.append(
+      try .ofRevision(1, "old", isGated: true) { $0["spec"]?["volumes"] = Self.volumes })
+    #expect(runner.decide() == ["schedule new anywhere"])
+    runner.view.pods[0] = try .ofRevision(2, "new") {
+      $0["spec"]?["volumes"] = Self.volumes
+      $0["spec"]?["nodeName"] = nil
+    }
+    #expect(runner.run(until: 5) == [])
+    runner.view.pods[0] = try .ofRevision(2, "new")
+    #expect(runner.decide() == ["schedule old anywhere"])
+  }
+
+  @Test func aReplacementThatGoesToAnUnreadyNodeAgainStays() throws {
+    var runner = RuleRunner(
+      GateRule(),
+      try [
+        .ofRevision(2, "first", condition: .deferred, isBeingDeleted: true),
+        .ofRevision(2, "second", condition: .deferred),
+      ])
+    runner.view.unreadyNodes = ["node-1"]
+    #expect(runner.run(until: 60) == [])
+  }
+
   @Test func aVolumeThatCannotBeLookedUpDelaysThePodOnlyForAWhile() throws {
     var runner = try withVolume()
     runner.volumeNode = .unknown
