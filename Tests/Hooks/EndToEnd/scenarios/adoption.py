@@ -224,16 +224,23 @@ def second_hook_is_added(case):
     return f"overlap 0, gap {expect_successor(case, changed):.1f} s"
 
 
-def add_a_hook_whose_key_is_taken(case, first, second):
+def add_a_hook_whose_key_is_taken(case, first, second, **spec):
     start(case, guarded(case, terms=first))
-    case.create("other", application(key="other"), annotations=second)
+    case.create("other", application(key="other"), annotations=second, **spec)
     case.wait_for_heartbeat(key="other")
     replace(case, guarded(case, terms=first | second), "add the other hook")
     case.wait("an Event", lambda: case.events("workload").keys() & {"RolloutBlocked", "RevisionFailed"})
     pod = case.wait_for_heartbeat().pod
     case.sleep(30)
     require(case.wait_for_heartbeat().pod == pod, "the application did not stay")
+    if not spec:
+        case.require_undisturbed(pod)
     return f"the old revision runs, after a gap of {max(case.history().gaps(), default=0):.0f} s"
+
+
+@scenario(limit=360)
+def permit_is_added_and_taken_by_a_long_job(case):
+    return add_a_hook_whose_key_is_taken(case, lock(policy=None, expiration=60), permit(1, policy=None), restartPolicy="Never")
 
 
 @scenario(limit=360)

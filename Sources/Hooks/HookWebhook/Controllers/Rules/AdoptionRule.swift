@@ -125,6 +125,17 @@ struct AdoptionRule: KeyRule {
       return false
     }
     var room = capacity - (deployment.hasStandbys ? 1 : min(deployment.replicas, capacity))
+    let holders = view.pods.filter {
+      $0.isPermanent && $0.stage == .started && $0.replacingWorkload == nil
+    }
+    room -= holders.count
+    guard room >= 0 else {
+      let own = holders.first { $0.reference.namespace == deployment.reference.namespace }
+      let name = own.map { "Pod \($0.reference.name)" } ?? "another Pod"
+      holds.reasons[deployment.workload] =
+        "The key \(view.key) is held by \(name), which leaves no room: give each workload its own key."
+      return false
+    }
     // A Deployment whose template has lost the key can still have revisions with it.
     let former = rollouts.filter { $0.deployment == nil }.flatMap(\.revisions)
     let present = view.workloads.filter { [.deployment, .statefulSet].contains($0.kind) }

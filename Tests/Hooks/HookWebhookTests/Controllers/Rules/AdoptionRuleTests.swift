@@ -109,6 +109,15 @@ import Testing
     #expect(decide(&runner, beside: Self.old(1)) == ([], []))
   }
 
+  @Test(arguments: [("Always", false), ("Never", true)])
+  func onlyAPodThatWillEndIsWaitedFor(restartPolicy: JSONValue, goesOn: Bool) throws {
+    let other = try ManagedPod.running("other", owner: nil) {
+      $0["spec"]?["restartPolicy"] = restartPolicy
+    }
+    var runner = try runner([placeholder(), other])
+    #expect(decide(&runner, beside: Self.old(1)).free == (goesOn ? ["p"] : []))
+  }
+
   @Test func aRealPodWithoutRoomIsReplaced() throws {
     var runner = try runner([.ofRevision(2, "real", isGated: true)])
     #expect(decide(&runner, beside: Self.old(1)).actions == ["delete real"])
