@@ -40,7 +40,9 @@ struct FailureDetector: Sendable {
   /// How often ``waitForEnd()`` looks while an application runs, and otherwise. These delays are part of a handover.
   private static let runningInterval = Duration.milliseconds(500)
   private static let endingInterval = Duration.milliseconds(100)
-  /// The same for a Pod that pauses, or that has run under a permit for the failure timeout.
+  /// How often a withdrawn Pod looks for the end of its application. The kubelet needs longer to restart that.
+  private static let lastRunInterval = Duration.milliseconds(25)
+  /// How often a Pod looks that pauses, or that has run under a permit for the failure timeout.
   private static let slowInterval = Duration.seconds(5)
   /// How often notices are read, and how often by a holder under which nothing runs.
   private static let noticeInterval = Duration.seconds(15)
@@ -75,7 +77,9 @@ struct FailureDetector: Sendable {
       let wasSteady = !isOverdue && time.now - steadySince >= Self.failureTimeout
       let untilRead = max(noticesReadAt + Self.noticeInterval - time.now, Self.interval)
       let grant = status.grant(at: time.now)
-      if wasSteady, grant == nil || grant?.giveUpAt != nil {
+      if grant != nil, label == .withdrawn, effects.supervisors.hasRunningApplication {
+        try await time.sleep(for: Self.lastRunInterval)
+      } else if wasSteady, grant == nil || grant?.giveUpAt != nil {
         // A lock is renewed every few seconds, and the process is awake then anyway.
         try await waitForGrant(after: grant, timeout: untilRead)
         if grant == nil { heldSince = time.now }

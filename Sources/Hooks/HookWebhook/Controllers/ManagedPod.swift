@@ -82,8 +82,8 @@ struct ManagedPod: Sendable, Hashable {
   let application: KubernetesPod.Application
   /// Whether its guarded containers have ended for good, while others run on.
   let hasFinished: Bool
-  /// Whether the log of a guarded container shows a crash.
-  let hasCrashed: Bool
+  /// A guarded container whose log shows a crash.
+  let crashedContainer: String?
   /// Whether its sidecar has found that another Pod has had the lock since this one ran.
   let isOutdated: Bool
   /// Whether its application runs, provided that it holds its key.
@@ -166,7 +166,7 @@ struct ManagedPod: Sendable, Hashable {
     application = try pod.application(under: identity.supervisorPath)
     hasFinished = try pod.hasFinished(
       under: identity.supervisorPath, isInjected: InjectedContainers.contains)
-    hasCrashed = try pod.hasCrashed(
+    crashedContainer = try pod.crashedContainer(
       under: identity.supervisorPath,
       ownCodes: [SupervisorDirectory.fencedExitCode, SupervisorDirectory.restartExitCode])
     isOutdated = sidecar?.latestTermination?.exitCode == Int(RunRecord.outdatedExitCode)
@@ -188,6 +188,7 @@ struct ManagedPod: Sendable, Hashable {
 
   var hasEnded: Bool { stage == .stopped || stage == .rejected }
 
+  var hasCrashed: Bool { crashedContainer != nil }
   /// Whether it is neither over nor terminating.
   var isStaying: Bool { !hasEnded && !isBeingDeleted }
   /// Whether it has an application, which may start once it has the key.

@@ -101,6 +101,32 @@ def crash_before_a_probe_passes(case):
     return fall_back(case, release(case, good), release(case, bad))[0]
 
 
+@scenario(limit=420)
+def liveness_probe_fails(case):
+    """The kubelet restarts such a container at once, so it is never seen down."""
+    never = probe({"httpGet": {"port": PORT}})
+    bad = application(readinessProbe=never, livenessProbe=never | {"periodSeconds": 8})
+    figures, failed = fall_back(case, release(case), release(case, bad))
+    runs = [run for run in case.history().of(failed) if run.seconds > 1]
+    require(len(runs) == 2, f"it did not fall back at its second failure: {runs}")
+    return figures
+
+
+@scenario(limit=360)
+def three_permits_and_a_large_surge(case):
+    terms = permit(3, policy=None)
+    good, bad = (release(case, app, terms=terms, replicas=3) for app in (application(), application("--lifetime 0.1")))
+    good["spec"]["strategy"] = {"rollingUpdate": {"maxSurge": 3, "maxUnavailable": 0}}
+    start(case, good)
+    case.wait("all Pods to run", lambda: len(running(case)) == 3)
+    old = running(case)
+    replace(case, bad, "release")
+    wait_for_fallback(case, old)
+    require_it_stays(case, 40)
+    require(len(case.history().pods) == 5, f"more than one Pod had a try: {case.history().pods}")
+    return "one of three new Pods had a try, and cost one old Pod"
+
+
 @scenario(limit=360)
 def three_permits(case):
     terms = permit(3, policy=None)
@@ -142,6 +168,16 @@ def running_pod_is_never_stopped(case):
     require(running(case) != {old} and len(case.history().runs) == 2, f"it did not run on: {case.history().runs}")
     require(not failures(case), "it counts as failed")
     return "it ran on, and an Event said so"
+
+
+@scenario(limit=300)
+def crash_beside_a_container_that_runs(case):
+    start(case, release(case))
+    replace(case, release(case, application(), EXITS | {"name": "second"}), "release")
+    wait_until_blocked(case, "no pod is available", "container second has crashed", "undo")
+    case.sleep(20)
+    require(running(case) and len(case.history().runs) == 2, f"it did not run on: {case.history().runs}")
+    return "it ran on, and an Event named the container"
 
 
 @scenario(limit=420, alone=True)

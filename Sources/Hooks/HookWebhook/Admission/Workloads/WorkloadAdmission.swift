@@ -60,6 +60,14 @@ struct WorkloadAdmission: Sendable {
     }
     response.warnings += check.warnings(for: workload, replacing: old) + preview.warnings
     if annotations?.standby == .unready { response.warnings += warnings(rollout, preview.plan) }
+    let readySeconds = (try? spec.field("minReadySeconds"))?.integer ?? 0
+    if isNewKey, annotations?.standby == .unready, rollout.problem == .needsHandover,
+      readySeconds > 0
+    {
+      response.warnings.append(
+        "a placeholder Pod without the application will be Ready for \(readySeconds) s, and can get "
+          + "requests: set minReadySeconds only once all Pods have the key")
+    }
     if let rivals { response.warnings.append("the new Pods cannot run, because \(rivals)") }
     return response
   }

@@ -34,6 +34,7 @@ struct DeferralRule: KeyRule {
   mutating func decide(_ view: KeyView) -> Decision {
     var decision = Decision()
     let controllers = Set(view.pods.filter { !$0.hasEnded }.compactMap(\.controller))
+      .union(view.workloads.filter { $0.kind == .replicaSet }.map(\.workload))
     let revisions = Dictionary(grouping: controllers, by: \.workload)
     func isCandidate(_ pod: ManagedPod) -> Bool {
       let isAlone = pod.controller.flatMap { revisions[$0.workload]?.count } ?? 1 == 1

@@ -98,6 +98,17 @@ struct FallbackRule: KeyRule {
       holds.add(withdrawn)
       holds.revisions.insert(revision.workload)
       publish(&attempt, of: revision, rollout, view, &decision)
+    } else if !attempt.crashedAt.isEmpty, pods.count > room {
+      // After a failed liveness probe, the kubelet restarts too quickly for the Pod to be seen down. So a run
+      // that has begun is the last. No further Pod of the revision takes the key meanwhile.
+      let record = try view.record(allowsCached: true)
+      withdrawn = pods.filter { pod in
+        if let since = attempt.crashedAt[pod.reference.uid] {
+          return view.now >= since + Self.crashTime
+        }
+        return record.map { $0.role(of: pod) != .holder } ?? false
+      }
+      holds.add(withdrawn)
     }
     label(pods, withdrawing: withdrawn, view, &decision)
     attempts[id] = attempt
@@ -156,14 +167,18 @@ struct FallbackRule: KeyRule {
     attempt.reportAt = view.now + PodEventReporter.repeatInterval
     decision.decideAgain(at: attempt.reportAt)
     let pods = rollout.pods(of: revision.workload)
-    let pod = pods.first { $0.hasCrashed || $0.isFailing }
-    let cause =
+    var cause =
       pods.contains(where: \.lacksApplication)
-      ? "could not get the other hook's key" : "kept crashing before it was available"
+      ? "could not get the other hook's key" : "could not start"
+    var logs = ""
+    if let pod = pods.first(where: \.hasCrashed), let container = pod.crashedContainer {
+      cause = "kept crashing before it was available"
+      logs = "See why with: kubectl logs --previous \(pod.reference.name) -c \(container). "
+    }
     let note =
-      "Revision \(revision.revision ?? 0) \(cause), so the previous revision runs again. "
-      + (pod.map { "See why with: kubectl logs --previous \($0.reference.name). " } ?? "")
-      + "Correct or undo the release, or give it another try with kubectl rollout restart."
+      "Revision \(revision.revision ?? 0) \(cause), so the Deployment falls back to revision "
+      + "\(rollout.revisions.first?.revision ?? 0). \(logs)Correct the release, go back with kubectl rollout "
+      + "undo --to-revision, or give it another try with kubectl rollout restart."
     decision.actions.append(
       .publish(
         PodEvent(

@@ -12,9 +12,12 @@ struct GateRule: KeyRule {
   private static let intervals = Duration.seconds(1)...Duration.seconds(15)
   /// After this time, a Pod is scheduled although its volumes cannot be looked up.
   private static let lookupTimeout = Duration.seconds(15)
+  /// Admission knows a rollout by the other revision's Pod, so that must exist when a Pod is replaced.
+  private static let deletionInterval = Duration.seconds(2)
 
   /// By UID.
   private var pods: [String: Progress] = [:]
+  private var nextDeletionAt = Duration.zero
 
   mutating func decide(_ view: KeyView) -> Decision {
     var decision = Decision()
@@ -36,7 +39,7 @@ struct GateRule: KeyRule {
       var progress = known[uid] ?? Progress(since: view.now)
       let lookup = Lookup.volumeNode(pod.reference)
       if let answer = view.answers[lookup] {
-        decision.actions += Self.place(pod, by: answer, progress, view)
+        decision.actions += place(pod, by: answer, progress, view)
       } else if view.now >= progress.dueAt {
         let pause = (view.now - progress.since) / 10
         progress.dueAt =
@@ -45,7 +48,7 @@ struct GateRule: KeyRule {
           decision.actions.append(.delete(pod.reference, .misplaced))
         } else {
           decision.actions +=
-            pod.hasVolumeClaim ? [.lookUp(lookup)] : Self.place(pod, by: .no, progress, view)
+            pod.hasVolumeClaim ? [.lookUp(lookup)] : place(pod, by: .no, progress, view)
         }
       }
       decision.decideAgain(at: max(progress.dueAt, view.now + Self.intervals.lowerBound / 10))
@@ -66,15 +69,18 @@ struct GateRule: KeyRule {
         .filter { !$0.hasVolumeClaim || busy.insert($0.deployment).inserted }.map(\.reference.uid))
   }
 
-  private static func place(
+  private mutating func place(
     _ pod: ManagedPod, by answer: Lookup.Answer, _ progress: Progress, _ view: KeyView
   ) -> [KeyAction] {
-    let isOverdue = pod.isGated && view.now - progress.since >= lookupTimeout
+    let isOverdue = pod.isGated && view.now - progress.since >= Self.lookupTimeout
     guard answer != .unknown || isOverdue else { return [] }
     let node = answer.message.flatMap { view.unreadyNodes.contains($0) ? nil : $0 }
     guard pod.isGated else {
-      return pod.isUnschedulable && node != pod.volumeNode
-        ? [.delete(pod.reference, .misplaced)] : []
+      guard pod.isUnschedulable, node != pod.volumeNode, view.now >= nextDeletionAt else {
+        return []
+      }
+      nextDeletionAt = view.now + Self.deletionInterval
+      return [.delete(pod.reference, .misplaced)]
     }
     let silent = view.holds.silentNodes
     let placement: Placement =

@@ -15,8 +15,8 @@ struct RolloutRule: KeyRule {
     case blocked(String)
     /// A successor has the key, and is not Ready.
     case unready(ManagedPod)
-    /// The new revision has no prepared Pod, and Kubernetes may know why.
-    case explain(Lookup)
+    /// A Pod is not prepared, and Kubernetes may know why. The texts go before and after its reason.
+    case explain(Lookup, String, advice: String)
     case wait
   }
 
@@ -28,7 +28,7 @@ struct RolloutRule: KeyRule {
     /// The notes that were reported since the Deployment last changed, and when.
     var reports: [String: Duration] = [:]
     /// What the last check has asked for.
-    var lookup: Lookup?
+    var question: (lookup: Lookup, subject: String, advice: String)?
   }
 
   /// A rollout that makes no progress is checked less and less often.
@@ -54,12 +54,10 @@ struct RolloutRule: KeyRule {
       var next =
         known[deployment.reference.uid] ?? .init(deployment: deployment, changedAt: view.now)
       if exchange(&next.deployment, with: deployment) != deployment { next.changedAt = view.now }
-      if let warning = next.lookup.flatMap({ view.answers[$0]?.message }) {
-        let note =
-          "The old Pods keep running. The new Pod cannot start: \(warning). Correct or undo the release. "
-          + "Only if it cannot wait beside the old ones, as for lack of quota or of room on their "
-          + "volume's node, or with policy: deny, \(Self.advice)."
-        decision.actions += Self.report(note, &next, view)
+      if let question = next.question, let warning = view.answers[question.lookup]?.message {
+        let reason = warning.hasSuffix(".") ? warning : warning + "."
+        decision.actions += Self.report(
+          "\(question.subject): \(reason) \(question.advice)", &next, view)
       }
       progress[deployment.reference.uid] = next
     }
@@ -70,23 +68,23 @@ struct RolloutRule: KeyRule {
         Self.dueAt(next, view) <= view.now
       else { continue }
       next.checkedAt = view.now
-      next.lookup = nil
+      next.question = nil
       let isOverdue = view.now - next.changedAt >= Self.reportDelay
       switch try step(of: rollout, view) {
       case .delete(let pod):
         // The Deployment's status shows this only later.
         next.changedAt = view.now
         decision.actions.append(.delete(pod.reference, .handover))
-      case .blocked(let note) where isOverdue:
-        decision.actions += Self.report("The old Pods keep running. \(note)", &next, view)
-      case .unready(let pod) where next.deployment.isPastDeadline:
+      case .blocked(let note) where isOverdue: decision.actions += Self.report(note, &next, view)
+      case .unready(let pod) where next.deployment.isPastDeadline || isOverdue && pod.hasCrashed:
+        let crash = pod.crashedContainer.map { " Its container \($0) has crashed." } ?? ""
         let note =
-          "The new Pod \(pod.reference.name) has the key, and is not Ready. The hook never stops a "
-          + "Pod in which a guarded container runs, because that may be migrating data: see its "
+          "The new Pod \(pod.reference.name) has the key, and is not Ready.\(crash) The hook never stops "
+          + "a Pod in which a guarded container runs, because that may be migrating data: see its "
           + "logs, and undo the release if it will not recover."
-        decision.actions += Self.report(note, &next, view)
-      case .explain(let lookup) where isOverdue:
-        next.lookup = lookup
+        if !pod.isFailing { decision.actions += Self.report(note, &next, view) }
+      case .explain(let lookup, let subject, let advice) where isOverdue:
+        next.question = (lookup, subject, advice)
         decision.actions.append(.lookUp(lookup))
       case .blocked, .unready, .explain, .wait: break
       }
@@ -114,25 +112,24 @@ struct RolloutRule: KeyRule {
       progress.reports.values.allSatisfy({ view.now >= $0 + pause })
     else { return [] }
     progress.reports[note] = view.now
+    let state =
+      progress.deployment.availableCount > 0 ? "The old Pods keep running." : "No Pod is available."
     let event = PodEvent(
       progress.deployment.reference, kind: .deployment, reason: "RolloutBlocked", action: "Wait",
-      severity: .warning, note: note)
+      severity: .warning, note: "\(state) \(note)")
     return [.publish(event)]
   }
 
   private func step(of rollout: Rollout, _ view: KeyView) throws(KeyView.Query) -> Step {
     if let reason = view.holds.reasons[rollout.workload] { return .blocked(reason) }
-    guard view.hasAllPods, view.hasAllWorkloads, let current = rollout.current,
-      !view.holds.revisions.contains(current.workload)
-    else { return .wait }
+    guard view.hasAllPods, view.hasAllWorkloads, let current = rollout.current else { return .wait }
+    if view.holds.revisions.contains(current.workload) { return Self.stepOfFallback(rollout) }
     let new = rollout.pods(of: current.workload)
     let unready = new.filter { !$0.isReady }
-    guard let first = unready.first(where: { !$0.isGated }) else {
-      return unready.isEmpty
-        ? .explain(.warning(current.reference, filter: "reason=FailedCreate")) : .wait
-    }
+    if unready.isEmpty { return Self.explain(nil, of: current) }
+    guard let first = unready.first(where: { !$0.isGated }) else { return .wait }
     let prepared = unready.filter { ($0.isPrepared || $0.hasCrashed) && !view.isStranded($0) }
-    if prepared.isEmpty { return .explain(.warning(about: first)) }
+    if prepared.isEmpty { return Self.explain(first, of: current) }
     if current.hasStandbys {
       guard let pod = prepared.first(where: { $0.condition == .deferred }) else { return .wait }
       return .blocked(
@@ -143,7 +140,7 @@ struct RolloutRule: KeyRule {
     let holders = new.filter { [.holder, .claimant].contains(record.role(of: $0)) }
     if let pod = holders.first(where: { !$0.isReady }) { return .unready(pod) }
     let waiting = prepared.filter { $0.isPrepared && record.hasWaiter($0.reference.uid) }
-    guard let successor = waiting.first else { return .explain(.warning(about: prepared[0])) }
+    guard let successor = waiting.first else { return Self.explain(prepared[0], of: current) }
     if successor.isPlaceholder {
       let holders = PodEventReporter.describe(record.holders, of: view.key, to: successor.reference)
       return .blocked("The new Pod waits for \(view.key).\(holders)")
@@ -158,6 +155,34 @@ struct RolloutRule: KeyRule {
       record.usedCount == record.length
     else { return .wait }
     return handOver(to: waiting, from: rollout, current: current, record, view)
+  }
+
+  /// Asks why a new Pod cannot start or, without one, cannot be created.
+  private static func explain(_ pod: ManagedPod?, of revision: GuardedWorkload) -> Step {
+    if let pod, pod.isUnschedulable, let node = pod.volumeNode {
+      return .explain(
+        .warning(about: pod),
+        "The new Pod needs the node \(node), which has its ReadWriteOnce volume",
+        advice: "Make room there, or \(advice).")
+    }
+    return .explain(
+      pod.map(Lookup.warning) ?? .warning(revision.reference, filter: "reason=FailedCreate"),
+      "The new Pod cannot start",
+      advice:
+        "Correct or undo the release. Only if the Pod cannot wait beside the old ones, as for "
+        + "lack of quota or with policy: deny, \(advice).")
+  }
+
+  /// Asks why an old revision does not run in place of one that has failed.
+  private static func stepOfFallback(_ rollout: Rollout) -> Step {
+    guard rollout.deployment?.availableCount == 0, let old = rollout.revisions.dropLast().first
+    else { return .wait }
+    let pod = rollout.pods(of: old.workload).first
+    if pod?.isPrepared == true { return .wait }
+    return .explain(
+      pod.map(Lookup.warning) ?? .warning(old.reference, filter: "reason=FailedCreate"),
+      "Revision \(old.revision ?? 0) cannot start again",
+      advice: "Correct the release, or restore what that revision needs.")
   }
 
   /// Chooses the old Pod whose end brings the key to one of `successors`.

@@ -84,6 +84,15 @@ import Testing
     #expect(runner.decide() == expected)
   }
 
+  @Test func aPodIsNotAloneWhileAnotherRevisionWantsOne() throws {
+    let new = try ManagedPod.ofRevision(
+      2, "new", application: .waiting("ErrImagePull"), condition: .deferred)
+    var runner = RuleRunner(DeferralRule(), [new])
+    runner.view.workloads = try Deployments.rollout(
+      replicas: 1, pods: 1, [.init(number: 1, replicas: 1), .init(number: 2, replicas: 1)])
+    #expect(runner.run(until: 60) == [])
+  }
+
   @Test func aDeferredPodSetsTheLengthAsItsAdmissionWouldHave() throws {
     var runner = RuleRunner(DeferralRule(), [try pod("a", length: 5)], resource: .permit)
     #expect(runner.decide() == ["length 5", "a is normal"])

@@ -42,9 +42,24 @@ import Testing
       ])
   }
 
-  @Test func aPodThatRunsAgainAfterACrashHasNotFailed() throws {
+  @Test func aPodThatRunsAgainAfterACrashHasNotFailedButGetsNoFurtherRun() throws {
     var runner = try afterHandover(.ofRevision(2, "new", hasCrashed: true))
+    #expect(runner.run(until: 15) == ["15: new is withdrawn"])
+    runner.view.pods[1] = try .ofRevision(2, "new", condition: .withdrawn, hasCrashed: true)
     #expect(runner.run(until: 3600) == [])
+    runner.view.pods[1] = try .ofRevision(
+      2, "new", isReady: true, condition: .withdrawn, hasCrashed: true)
+    runner.view.workloads = try Deployments.rollout(
+      replicas: 1, pods: 2,
+      [Revision(number: 1, replicas: 1), Revision(number: 2, replicas: 1, available: 1)])
+    #expect(runner.decide() == ["new is normal"])
+  }
+
+  @Test func theFirstCrashTakesTheRevisionsOtherPodsOutOfTheWaitQueue() throws {
+    var runner = try afterHandover(crashing())
+    runner.view.pods.append(try .ofRevision(2, "next"))
+    runner.record = KeyRecord(held: ["new"], waiting: ["next"])
+    #expect(runner.decide() == ["next is withdrawn"])
   }
 
   @Test func aPodThatHasGivenWayByItselfHasFailed() throws {

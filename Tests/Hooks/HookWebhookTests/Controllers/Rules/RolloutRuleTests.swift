@@ -150,6 +150,22 @@ import Testing
     #expect(held.run(until: 60) == [])
   }
 
+  @Test func anOldRevisionThatCannotStartAgainIsReported() throws {
+    var runner = try single()
+    runner.view.pods[0] = try .ofRevision(
+      1, "old", application: .waiting("CreateContainerConfigError"))
+    runner.view.holds.revisions = [WorkloadReference("ReplicaSet/web-2", in: "demo")]
+    runner.warning = "configmap not found"
+    #expect(runner.run(until: 60).map { $0.drop { $0 != " " } } == [" web RolloutBlocked"])
+  }
+
+  @Test func aCrashBesideAContainerThatRunsIsReportedSoon() throws {
+    var runner = try single()
+    runner.view.pods[1] = try .ofRevision(2, "new", hasCrashed: true)
+    runner.record = KeyRecord(held: ["new"])
+    #expect(runner.run(until: 20).map { $0.drop { $0 != " " } } == [" web RolloutBlocked"])
+  }
+
   @Test func noPodEndsForAPlaceholder() throws {
     var runner = try single()
     runner.view.pods[1] = try .ofRevision(2, "new", isPlaceholder: true)
