@@ -1,6 +1,7 @@
 """A release that cannot start leaves the old application running, with the README's annotations and no strategy."""
 
 import contextlib
+import itertools
 import json
 import secrets
 import statistics
@@ -8,7 +9,21 @@ import time
 
 from case import require, scenario
 from commands import run
-from workloads import LABELS, SELECTOR, application, beat_script, container, deployment, exec_action, lock, probe
+from workloads import (
+    FOLDER,
+    LABELS,
+    PORT,
+    SELECTOR,
+    application,
+    beat_script,
+    container,
+    deployment,
+    exec_action,
+    lock,
+    probe,
+    service,
+    shell,
+)
 
 from .availability import without_webhooks
 from .rollouts import start, wait_for_rollout
@@ -258,16 +273,32 @@ def guard_is_removed(case):
 
 @scenario(limit=420)
 def ten_good_releases(case):
-    """Each old Pod runs its preStop hook."""
+    """Each old Pod runs its preStop hook. A client of the Service notes the time of each response."""
     hook = {"preStop": exec_action(beat_script("stop", "--lifetime 0.2"))}
-    pods = [start(case, web(case, application(lifecycle=hook)))]
+    workload = web(case, application(f"--listen {PORT}", lifecycle=hook))
+    workload["spec"]["template"]["metadata"]["labels"] = labels = LABELS | {"role": "server"}
+    pods = [start(case, workload)]
+    case.apply(service(labels))
+    request = f"timeout 1 wget -q -O /dev/null http://{case.get('service', 'workload')['spec']['clusterIP']}:{PORT}/"
+    script = f"while true; do {request} && cat /proc/uptime >> {FOLDER}/responses; sleep 0.05; done"
+    case.create("client", container(command=shell(script)), annotations={})
+    responses, waits = case.folder / "responses", []
+
+    def response_times():
+        return [float(line.split()[0]) for line in responses.read_text().splitlines()] if responses.exists() else []
+
     for _ in range(10):
+        first = len(case.wait("a response", response_times)) - 1
         case.kubectl("rollout", "restart", "deployment/workload")
         wait_for_rollout(case, "deployment")
         pods.append(case.wait_for_heartbeat(source="app").pod)
+        count = len(response_times())
+        case.wait("further responses", lambda: len(response_times()) > count + 5)
+        waits.append(max(after - before for before, after in itertools.pairwise(response_times()[first:])))
     history = case.history()
     history.require_no_overlap(pods=11)
     require(all(history.of(pod, "stop") for pod in pods[:-1]), "a preStop hook did not run")
-    gaps = sorted(history.gaps())
-    case.measure(statistics.median(gaps))
-    return f"overlap 0, median gap {statistics.median(gaps):.2f} s, longest {gaps[-1]:.2f} s"
+    gap = statistics.median(history.gaps())
+    case.measure(gap)
+    return (f"overlap 0, median gap {gap:.2f} s; a client got no response for a median of {statistics.median(waits):.2f} s, "
+            f"and at most {max(waits):.2f} s")
