@@ -86,8 +86,11 @@ class Demo:
         good.wait_until_ended()
         ended = self.say(f"{good.name} is ended for a Pod that keeps crashing, and the Deployment gets an Event:")
         quote(eventually(lambda: self.event("RevisionFailed", "blue"), "the revision has failed"))
-        fresh = self.next_holder("runs the previous revision again", since=ended)
-        self.check(fresh.labels["pod-template-hash"] == good.labels["pod-template-hash"], "the release has fallen back")
+        # The timeline catches only some of the short runs of the Pod that crashes.
+        revision = good.labels["pod-template-hash"]
+        self.seen = eventually(lambda: [index for index, run in enumerate(self.timeline.runs) if index >= self.seen
+                                        and run.pod.labels["pod-template-hash"] == revision], "the release falls back")[0]
+        self.next_holder("runs the previous revision again", since=ended)
         time.sleep(1)
         self.kubectl("delete", "deployment", "blue")
 
