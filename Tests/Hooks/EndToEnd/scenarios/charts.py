@@ -1,4 +1,4 @@
-"""Somebody else's chart is adopted, released and rolled back with Helm, and with nothing but the three annotations."""
+"""A third-party chart is adopted, released and rolled back with Helm, and with nothing but the three annotations."""
 
 import json
 import pathlib
