@@ -176,7 +176,7 @@ struct FailureDetector: Sendable {
     {
       return isPosted
     }
-    let notice = Notice(kind, key: configuration.key, podUID: configuration.podUID)
+    let notice = Notice(kind, key: configuration.key, subject: configuration.podUID)
     let deadline = time.now + StoreRetrier.attemptTimeout
     do throws(StoreError) {
       let isPosted = try await effects.notices?.isPosted(notice, deadline: deadline)

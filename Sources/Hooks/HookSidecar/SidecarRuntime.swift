@@ -219,7 +219,7 @@ struct SidecarRuntime: Sendable {
     guard let label = effects.readPodInfo(.condition) else { return false }
     if label == PodCondition.withdrawn.rawValue { return true }
     guard configuration.isWithdrawable else { return false }
-    let notice = Notice(.stranded, key: configuration.key, podUID: configuration.podUID)
+    let notice = Notice(.stranded, key: configuration.key, subject: configuration.podUID)
     let isPosted = try await retrier.retry(
       "the webhook's notices could not be read", until: time.now + HedgedRequest.timeout
     ) { try await effects.notices?.isPosted(notice, deadline: $0) == true }

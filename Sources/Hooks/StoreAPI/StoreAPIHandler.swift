@@ -106,7 +106,7 @@ struct StoreAPIHandler: Sendable {
   /// Notices come from the cache of the Leases, so this does not wait.
   private func isPosted(_ kind: Notice.Kind, for pod: AdmittedPod) async -> Bool? {
     try? await notices.wasPosted(
-      Notice(kind, key: pod.key, podUID: pod.reference.uid),
+      Notice(kind, key: pod.key, subject: pod.reference.uid),
       deadline: time.now + StoreRequest.minimumTimeout)
   }
 

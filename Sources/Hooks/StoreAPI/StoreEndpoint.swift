@@ -149,7 +149,7 @@ package enum StoreEndpoint: Sendable {
       return .wakeups { await store.watchWaitQueue(key, watcher, onWakeup: $0) }
 
     case (.readNotice, _):
-      let notice = Notice(try Self.require(request.notice, "notice"), key: key, podUID: pod.uid)
+      let notice = Notice(try Self.require(request.notice, "notice"), key: key, subject: pod.uid)
       response.done = try await notices?.isPosted(notice, deadline: deadline) ?? false
 
     default: throw StoreAPIError(.invalid, "this hook does not serve \(operation.path)")

@@ -120,7 +120,7 @@ import Testing
   private func tick(_ fixture: LockSidecarFixture, posting kinds: [Notice.Kind]) async throws {
     await fixture.time.settle(2)
     for kind in kinds {
-      let notice = Notice(kind, key: LockSidecarFixture.key, podUID: LockSidecarFixture.uid)
+      let notice = Notice(kind, key: LockSidecarFixture.key, subject: LockSidecarFixture.uid)
       try await LockNoticeBoard(fixture.store.memory).post(notice, deadline: .zero)
     }
     fixture.time.advance(by: .seconds(1))

@@ -13,7 +13,7 @@ struct WithdrawalTests {
 
   private let podInfo = Observed<[PodInfoFile: String]>([.guarded: "true", .condition: ""])
   private let notice = Notice(
-    .stranded, key: LockSidecarFixture.key, podUID: LockSidecarFixture.uid)
+    .stranded, key: LockSidecarFixture.key, subject: LockSidecarFixture.uid)
 
   private func set(_ bar: Bar, in store: MemoryLockStore) async throws {
     if bar == .label { return podInfo.update { $0[.condition] = "withdrawn" } }

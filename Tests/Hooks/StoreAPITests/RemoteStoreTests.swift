@@ -133,7 +133,7 @@ import Testing
   @Test(arguments: [Notice.Kind.overdue, .stranded, .refused])
   func eachResponseBringsAllNotices(posted: Notice.Kind) async throws {
     try await withServer { client, _ async throws in
-      try await notices.post(Notice(posted, key: Self.key, podUID: "uid-0"), deadline: deadline)
+      try await notices.post(Notice(posted, key: Self.key, subject: "uid-0"), deadline: deadline)
       _ = try await RemoteLockStore(client: client).inspect(Self.key, deadline: deadline)
       var expected: [Notice.Kind: Bool] = [.overdue: false, .stranded: false, .refused: false]
       expected[posted] = true
@@ -152,7 +152,7 @@ import Testing
       try "bad".write(toFile: tokenFile, atomically: true, encoding: .utf8)
       #expect(await reportAfterARequest() == nil)
       try "good".write(toFile: tokenFile, atomically: true, encoding: .utf8)
-      try await notices.post(Notice(.overdue, key: Self.key, podUID: "uid-0"), deadline: deadline)
+      try await notices.post(Notice(.overdue, key: Self.key, subject: "uid-0"), deadline: deadline)
       #expect(await reportAfterARequest() == true)
       locks.fail(.inspect)
       #expect(await reportAfterARequest() == true)
@@ -170,7 +170,7 @@ import Testing
       }
       try await poll()
       #expect(try await locks.inspect(key, deadline: deadline).waiters == [Self.holder])
-      try await notices.post(Notice(.overdue, key: key, podUID: "uid-0"), deadline: deadline)
+      try await notices.post(Notice(.overdue, key: key, subject: "uid-0"), deadline: deadline)
       let error = await #expect(throws: StoreError.self) { try await poll() }
       #expect(error?.description.contains("403: this Pod is past its deletion deadline") == true)
       #expect(try await locks.inspect(key, deadline: deadline).waiters.isEmpty)

@@ -40,6 +40,10 @@ struct PodAdmission: Sendable {
     var replicas:
       @Sendable (_ key: String, _ namespace: String, _ deadline: Duration) async throws ->
         [WorkloadReference: Int]
+    /// See ``WorkloadSearch/revisions(beside:_:)``.
+    var revisions:
+      @Sendable (WorkloadReference, JSONNode, _ deadline: Duration) async throws ->
+        [ReplicaSetAdmission.Revision] = { _, _, _ in [] }
   }
 
   /// The API server may cut longer warnings.

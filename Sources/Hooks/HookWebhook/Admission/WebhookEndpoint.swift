@@ -15,7 +15,7 @@ import ServiceKit
 import Tracing
 
 /// Handles admission requests: authenticates the API server, parses an AdmissionReview, gets a verdict
-/// from `PodAdmission` or `WorkloadAdmission`, and responds before the API server's timeout.
+/// from the admission of its kind, and responds before the API server's timeout.
 struct WebhookEndpoint: Sendable {
   /// The path if it is not secret.
   static let path = "/mutate"
@@ -142,6 +142,10 @@ struct WebhookEndpoint: Sendable {
     defer { reservation.resize(to: 0) }
     if let kind = WorkloadKind(review.kind) {
       return await reviewWorkload(review, kind: kind, deadline: deadline)
+    }
+    if review.kind.kind == BuiltInKind.replicaSet.rawValue {
+      let response = await ReplicaSetAdmission(pods: admission).review(review, deadline: deadline)
+      return Reply(body: response.encoded(uid: review.uid))
     }
     let verdict = await decide(request.headers, review, deadline: deadline)
     metrics.record(verdict.outcome, time.now - start)

@@ -67,21 +67,30 @@ struct ClusterServices: Sendable {
       issuer: store.backend.traits.canSpanClusters ? issuer : nil, metrics: metrics, time: time,
       logger: logger)
     let search = WorkloadSearch(client: admissionClient, identity: identity)
+    @Sendable func inTurn<Result: Sendable>(
+      of namespace: String, _ deadline: Duration,
+      _ search: @escaping @Sendable () async throws -> Result
+    ) async throws -> Result {
+      try await share.run(for: namespace, deadline: deadline) {
+        try await time.withDeadline(deadline, search)
+      }
+    }
     searches = PodAdmission.Searches(
       unguardedPods: { [cache] controller, deadline in
-        let pods = try await share.run(for: controller.namespace, deadline: deadline) {
-          try await time.withDeadline(deadline) {
-            try await search.unguardedPods(of: controller).pods
-          }
+        let pods = try await inTurn(of: controller.namespace, deadline) {
+          try await search.unguardedPods(of: controller).pods
         }
         cache.noteUnguardedPods(pods.count, of: controller)
         return pods
       },
       replicas: { key, namespace, deadline in
-        try await share.run(for: namespace, deadline: deadline) {
-          try await time.withDeadline(deadline) {
-            try await search.replicas(withKey: key, in: namespace)
-          }
+        try await inTurn(of: namespace, deadline) {
+          try await search.replicas(withKey: key, in: namespace)
+        }
+      },
+      revisions: { replicaSet, object, deadline in
+        try await inTurn(of: replicaSet.namespace, deadline) {
+          try await search.revisions(beside: replicaSet, object)
         }
       })
     func recorder(interval: Duration) -> PodEventRecorder {

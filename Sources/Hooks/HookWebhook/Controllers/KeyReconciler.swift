@@ -187,7 +187,7 @@ final class KeyReconciler: Sendable {
       view.reads.wasRefused = .some(
         try? await actions.notices.wasPosted(notice, deadline: actions.deadline))
     case .hasFailed(let id):
-      let notice = Notice(.failed, key: view.key, podUID: id)
+      let notice = Notice(.failed, key: view.key, subject: id)
       view.reads.failures.updateValue(
         try? await actions.notices.isPosted(notice, deadline: actions.deadline), forKey: id)
     }

@@ -55,6 +55,8 @@ struct ManagedPod: Sendable, Hashable {
   let isStandbyReady: Bool
   let hasHolderLabel: Bool
   let isBeingDeleted: Bool
+  /// See ``KubernetesPod/startedAt``.
+  let startedAt: Int
   let isUnschedulable: Bool
   /// Whether it ends when its application succeeds, as a Job's Pod does.
   let canComplete: Bool
@@ -124,6 +126,7 @@ struct ManagedPod: Sendable, Hashable {
     isStandbyReady = try pod.annotation(identity.standbyAnnotation) == "ready"
     hasHolderLabel = try pod.label(identity.holderLabel) == "true"
     isBeingDeleted = pod.isBeingDeleted
+    startedAt = pod.startedAt
     isUnschedulable = pod.node == nil && pod.isUnschedulable
     gracePeriod = .seconds(
       min(try pod.gracePeriodSeconds(), SidecarSettings.gracePeriodRange.upperBound))

@@ -60,6 +60,21 @@ struct WorkloadSearch: Sendable {
     return (pods, Array(first))
   }
 
+  /// Returns all ReplicaSets of the Deployment that has this one.
+  func revisions(beside reference: WorkloadReference, _ object: JSONNode) async throws
+    -> [ReplicaSetAdmission.Revision]
+  {
+    var found: [ReplicaSetAdmission.Revision] = []
+    try await WorkloadClient(client).forEachReplicaSet(of: reference, object) { replicaSet in
+      let available = (try? replicaSet.field("status", "availableReplicas"))?.integer ?? 0
+      found.append(
+        .init(
+          number: Self.number(of: replicaSet), replicas: Self.replicas(of: replicaSet),
+          availableCount: available, isGuarded: key(of: replicaSet) != nil))
+    }
+    return found
+  }
+
   /// Returns the replicas of the Deployments and StatefulSets in a namespace whose templates have a key.
   func replicas(withKey key: String, in namespace: String) async throws -> [WorkloadReference: Int]
   {

@@ -49,7 +49,7 @@ struct JobSuspender {
       let needsNotice = holds || entry.job?.hasRun == false && pod.condition == .withdrawn
       let isDue = bars[uid].map { view.now - $0.postedAt >= Notice.interval } ?? true
       if needsNotice, pod.node != nil, isDue {
-        actions.append(.post(Notice(.stranded, key: view.key, podUID: uid)))
+        actions.append(.post(Notice(.stranded, key: view.key, subject: uid)))
       }
     }
     for job in admitted where !job.hasTurn && !job.hasRun && job.canBeSuspended {
@@ -60,7 +60,7 @@ struct JobSuspender {
   }
 
   mutating func didPost(_ notice: Notice) {
-    bars[notice.podUID] = (decidedAt, bars[notice.podUID]?.quietSince ?? decidedAt)
+    bars[notice.subject] = (decidedAt, bars[notice.subject]?.quietSince ?? decidedAt)
   }
 
   private func isBarred(_ pods: [ManagedPod], _ view: KeyView) throws(KeyView.Query) -> Bool {

@@ -98,9 +98,7 @@ struct QueueAdmission: Sendable {
   }
 
   func hasGate(_ pod: JSONNode) throws(JSONError) -> Bool {
-    try pod.field("spec", "schedulingGates")?.elements.contains {
-      (try? $0.field("name"))?.string == identity.queueLabel
-    } ?? false
+    try KubernetesPod.hasGate(identity.queueLabel, in: pod.field("spec"))
   }
 
   /// The API server allows no gate in a Pod that names its node, and a standby has to run.

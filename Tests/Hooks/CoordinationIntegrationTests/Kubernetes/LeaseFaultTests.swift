@@ -56,7 +56,7 @@ extension LeaseTests {
     @Test func aWithdrawalIsReadPastTheCache() async throws {
       try await LeaseCluster.with { cluster in
         let (one, other) = try await (cluster.addReplica(), cluster.addReplica())
-        let notice = Notice(.stranded, key: key, podUID: "u1")
+        let notice = Notice(.stranded, key: key, subject: "u1")
         #expect(try await !LockNoticeBoard(other.locks).isPosted(notice, deadline: later))
         other.proxy.holdEvents()
         try await LockNoticeBoard(one.locks).post(notice, deadline: later)

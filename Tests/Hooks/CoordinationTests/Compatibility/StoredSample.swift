@@ -51,7 +51,7 @@ struct StoredSample: Sendable {
     let podUID: String
     let entry: Entry
 
-    var notice: Notice { Notice(kind, key: key, podUID: podUID) }
+    var notice: Notice { Notice(kind, key: key, subject: podUID) }
   }
 
   /// The `--key-prefix` that the chart has set.

@@ -80,6 +80,40 @@ def command_exits(case):
     return f"{figures}; a restart fell back again, and a correction rolled out"
 
 
+@scenario(limit=480)
+def second_release_during_the_handover(case):
+    """Kubernetes would make room for it by giving up the old revision, which has no available Pod then."""
+    start(case, release(case))
+    for delay in (0, 8, 17):
+        old, = running(case)
+        count = len(failures(case))
+        replace(case, release(case, container(command=["false", str(delay)])), "release")
+        case.wait("the handover", lambda: old not in running(case), interval=0.1)
+        case.sleep(delay)
+        case.kubectl("rollout", "restart", "deployment/workload")
+        case.wait("both revisions to fail", lambda: len(failures(case)) == count + 2, timeout=120)
+        fresh = wait_for_fallback(case, {old})
+        case.wait_for_pod(fresh, "to be Ready", lambda pod: has_condition(pod, "Ready"))
+    require_it_stays(case, 30)
+    case.history().require_no_overlap(pods=4)
+    times = case.history().gaps()
+    require(max(times) < 60, f"it was down for longer than a fallback: {times}")
+    return f"6 of 6 releases fell back, each within {max(times):.0f} s; overlap 0"
+
+
+@scenario(limit=360)
+def correction_of_a_pod_that_is_never_ready(case):
+    """Nothing changes at the end of the wait, so the hook has to wake the Deployment controller."""
+    old = start(case, release(case))
+    replace(case, release(case, application(readinessProbe=probe({"httpGet": {"port": PORT}}))), "release")
+    case.wait("the handover", lambda: running(case) - {old})
+    replace(case, release(case, application(env=[{"name": "FIXED", "value": "1"}])), "correct it")
+    wait_until_blocked(case, "goes on by itself")
+    case.kubectl("rollout", "status", "deployment/workload", "--timeout=100s")
+    case.history().require_no_overlap(pods=3)
+    return "the correction waited with an Event, and rolled out; overlap 0"
+
+
 @scenario(limit=300)
 def init_container_fails(case):
     return fall_back(case, release(case), release(case, initContainers=[container("migrate", command=["false"])]))[0]

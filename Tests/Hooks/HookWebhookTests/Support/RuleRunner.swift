@@ -58,7 +58,7 @@ struct RuleRunner<Rule: KeyRule> {
         }
         if !failing.contains(action.summary) { rule.didPerform(action, now: view.now) }
         if case .post(let notice) = action, notice.kind == .failed {
-          failures.insert(notice.podUID)
+          failures.insert(notice.subject)
         }
         log.append(action.summary)
       }

@@ -54,7 +54,8 @@ webhooks:
     sideEffects: NoneOnDryRun
     timeoutSeconds: 5
   # Queues Jobs, and warns about workloads that cannot roll out or whose Pods will be refused. It rejects only a
-  # Job for which the queue has no room, and a new Pod template that is known to get no running Pod.
+  # Job for which the queue has no room, and a new Pod template that is known to get no running Pod. It also keeps
+  # the Deployment controller from giving up the old ReplicaSet during a handover.
   - name: workloads.at-least-semaphore-pod-hook.kaidotio.github.io
     admissionReviewVersions:
       - v1
@@ -75,6 +76,15 @@ webhooks:
           - daemonsets
           - deployments
           - statefulsets
+        scope: Namespaced
+      - apiGroups:
+          - apps
+        apiVersions:
+          - v1
+        operations:
+          - UPDATE
+        resources:
+          - replicasets
         scope: Namespaced
       - apiGroups:
           - batch
@@ -101,6 +111,10 @@ webhooks:
           (oldObject == null && has(object.kind) && object.kind == 'Job' && has(object.metadata.labels) &&
           ['managed', 'lock-id', 'queue', 'condition'].map(name, 'at-least-semaphore-pod-hook.kaidotio.github.io/' + name).exists(name,
           name in object.metadata.labels))
+      - name: not-a-replica-set-unless-it-loses-unavailable-pods
+        expression: >-
+          request.resource.resource != 'replicasets' || (object.spec.replicas < oldObject.spec.replicas &&
+          (!has(oldObject.status.availableReplicas) || oldObject.status.availableReplicas < oldObject.spec.replicas))
       # The queue moves its Jobs without calling itself. The leader of revision cbb56f70 needs its dry runs.
       - name: not-by-the-webhook
         expression: >-

@@ -31,20 +31,20 @@ package struct Notice: Sendable, Hashable {
 
   package let kind: Kind
   package let key: NamespacedKey
-  package let podUID: String
+  package let subject: String
 
-  /// - Parameter podUID: The Pod that the notice is for. ``Kind/refused`` ignores it, and
+  /// - Parameter subject: The UID of the Pod that the notice is for. ``Kind/refused`` ignores it, and
   ///   ``Kind/failed`` takes the UID of a ReplicaSet with its revision number.
-  package init(_ kind: Kind, key: NamespacedKey, podUID: String = "") {
+  package init(_ kind: Kind, key: NamespacedKey, subject: String = "") {
     self.kind = kind
     self.key = key
-    self.podUID = podUID
+    self.subject = subject
   }
 
   /// Where the notice is stored. The tenant's namespace comes first, for the stores' access rules.
   var storageKey: NamespacedKey {
     NamespacedKey(
       namespace: "_notice.\(key.namespace)",
-      key: "\(kind.rawValue)/\(kind == .refused ? key.key : podUID)")
+      key: "\(kind.rawValue)/\(kind == .refused ? key.key : subject)")
   }
 }

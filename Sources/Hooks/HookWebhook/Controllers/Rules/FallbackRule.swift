@@ -35,6 +35,8 @@ struct FallbackRule: KeyRule {
   /// When each Pod's label may be written again, by UID.
   private var labelAt: [String: Duration] = [:]
   private var freeSince: Duration?
+  /// The Deployments whose further updates need no longer wait, since when, and when to wake them next.
+  private var wakes: [WorkloadReference: (since: Duration, dueAt: Duration)] = [:]
 
   mutating func decide(_ view: KeyView) throws(KeyView.Query) -> Decision {
     var decision = Decision()
@@ -52,7 +54,9 @@ struct FallbackRule: KeyRule {
     attempts = attempts.filter { ids.contains($0.key) }
     labelAt = labelAt.filter { view.now < $1 }
     let wasFreeSince = freeSince.take()
+    let earlierWakes = exchange(&wakes, with: [:])
     for rollout in rollouts {
+      followUpdate(of: rollout, earlierWakes[rollout.workload], view, &decision)
       for index in rollout.revisions.indices {
         try judge(rollout.revisions[index], of: rollout, after: index, view, &decision)
       }
@@ -63,8 +67,33 @@ struct FallbackRule: KeyRule {
 
   mutating func didPerform(_ action: KeyAction, now: Duration) {
     if case .post(let notice) = action {
-      attempts[notice.podUID]?.recordAt = now + Self.recordInterval
+      attempts[notice.subject]?.recordAt = now + Self.recordInterval
     }
+  }
+
+  /// Explains why a further update waits, and lets it go on when ``ReplicaSetAdmission`` no longer refuses that.
+  private mutating func followUpdate(
+    of rollout: Rollout, _ earlier: (since: Duration, dueAt: Duration)?, _ view: KeyView,
+    _ decision: inout Decision
+  ) {
+    guard rollout.current == nil, rollout.revisions.count > 1, let old = rollout.revisions.first,
+      old.availableCount < old.replicas
+    else { return }
+    let left = ReplicaSetAdmission.keptUntil(old.workload, among: view.pods) - view.unixMilliseconds
+    guard left <= 0 else {
+      holds.reasons[rollout.workload] =
+        "This update waits for the handover of the last one, so that revision \(old.revision ?? 0) can run "
+        + "again if that fails. It goes on by itself."
+      return decision.decideAgain(at: view.now + .milliseconds(left))
+    }
+    var wake = earlier ?? (view.now, view.now + Self.interval)
+    if decision.hasReached(wake.dueAt, now: view.now) {
+      // Another replica's clock or cache can lag, and a wake can fail.
+      wake.dueAt = view.now + (view.now - wake.since)
+      decision.decideAgain(at: wake.dueAt)
+      decision.actions.append(.wake(old.workload))
+    }
+    wakes[rollout.workload] = wake
   }
 
   // MARK: Failures
@@ -157,11 +186,11 @@ struct FallbackRule: KeyRule {
     _ decision: inout Decision
   ) {
     if decision.hasReached(attempt.recordAt, now: view.now) {
-      decision.actions.append(.post(Notice(.failed, key: view.key, podUID: revision.revisionID)))
+      decision.actions.append(.post(Notice(.failed, key: view.key, subject: revision.revisionID)))
       attempt.recordAt = view.now + Self.interval
       decision.decideAgain(at: attempt.recordAt)
     }
-    guard let deployment = rollout.deployment, rollout.current == revision,
+    guard let deployment = rollout.deployment, rollout.revisions.last == revision,
       decision.hasReached(attempt.reportAt, now: view.now)
     else { return }
     attempt.reportAt = view.now + PodEventReporter.repeatInterval

@@ -120,7 +120,7 @@ struct NoticeRule: KeyRule {
         let willBeForced = view.resource == .lock && pod.eviction == .forced
         if pod.controller?.kind == "ReplicaSet" || willBeForced { awaitsReplacement = true }
       } else if record.role(of: pod) == .holder {
-        actions.append(.post(Notice(.stranded, key: view.key, podUID: pod.reference.uid)))
+        actions.append(.post(Notice(.stranded, key: view.key, subject: pod.reference.uid)))
       }
     }
     // A controller that creates no replacement before its Pod is gone wants the key too.
@@ -149,7 +149,7 @@ struct NoticeRule: KeyRule {
   }
 
   private static func stop(_ pod: ObjectReference, _ view: KeyView) -> [KeyAction] {
-    let notice = KeyAction.post(Notice(.overdue, key: view.key, podUID: pod.uid))
+    let notice = KeyAction.post(Notice(.overdue, key: view.key, subject: pod.uid))
     return view.directRenewer?.uid == pod.uid ? [notice, .revokeCredentials(pod)] : [notice]
   }
 }

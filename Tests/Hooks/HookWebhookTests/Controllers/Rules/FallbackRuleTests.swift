@@ -32,6 +32,19 @@ import Testing
     #expect(runner.rule.holds.pods == ["uid-fresh"])
   }
 
+  @Test func aFurtherUpdateIsExplainedWhileItWaitsAndWokenEverLessOftenAfterThat() throws {
+    var runner = try afterHandover(.ofRevision(2, "new"))
+    runner.view.workloads = try Deployments.rollout(
+      replicas: 1, pods: 2, [Revision(number: 1, replicas: 1), Revision(number: 2, replicas: 1)],
+      current: 3)
+    runner.view.unixMilliseconds = 59_000
+    #expect(runner.decide() == [])
+    #expect(runner.rule.holds.reasons.values.first?.contains("revision 1 can run") == true)
+    runner.view.unixMilliseconds = 60_000
+    #expect(runner.run(until: 7) == ["1: wake web-1", "2: wake web-1", "4: wake web-1"])
+    #expect(runner.rule.holds.reasons.isEmpty)
+  }
+
   @Test func theFirstCrashLetsTheReplacementPrepareAndALastingOneFailsTheRevision() throws {
     var runner = try afterHandover(crashing())
     #expect(runner.run(until: 14) == [])

@@ -95,7 +95,7 @@ struct ModelLeader {
       try cluster.merge(
         ["metadata": ["labels": [identity.conditionLabel: label]]], into: pod.name, by: hook)
     case .post(let notice):
-      cluster.pods.first { $0.name == notice.podUID }?[hook].barredUntil =
+      cluster.pods.first { $0.name == notice.subject }?[hook].barredUntil =
         cluster.now + Notice.lifetime.inSeconds
     case .lookUp(let lookup):
       guard case .warning(let object, _, let since) = lookup, !cluster.isEventListHanging else {
