@@ -51,7 +51,7 @@ class Demo:
         blue = self.next_holder("gets the lock and runs")
         self.apply(LOCK, "deployment", "green")
         self.show_refusal("green")
-        self.show(LOCK, "status")
+        self.show("locks", "Running", blue.name, " 1 ")
 
         self.sidecar(blue).process.kill()
         self.say(f"the sidecar of {blue.name} crashes (SIGKILL)")
@@ -90,7 +90,8 @@ class Demo:
         revision = good.labels["pod-template-hash"]
         self.seen = eventually(lambda: [index for index, run in enumerate(self.timeline.runs) if index >= self.seen
                                         and run.pod.labels["pod-template-hash"] == revision], "the release falls back")[0]
-        self.next_holder("runs the previous revision again", since=ended)
+        fresh = self.next_holder("runs the previous revision again", since=ended)
+        self.show("locks", "Running", fresh.name)
         time.sleep(1)
         self.kubectl("delete", "deployment", "blue")
 
@@ -149,7 +150,7 @@ class Demo:
         dying.fail_node()
         failed = self.say(f"the node of {dying.name} fails")
         self.next_holder("gets that permit and runs again", since=failed)
-        self.show(SEMAPHORE, "status")
+        self.show("semaphores", "Running   2")
         self.kubectl("delete", "deployment", "renderer")
         eventually(lambda: all(run.end != "still running" for run in self.timeline.runs), "all applications have stopped")
 
@@ -180,10 +181,14 @@ class Demo:
         self.kubectl("create", "--validate=false", "--filename=-", f"--selector=app.kubernetes.io/name={name}", stdin=text,
                      shown=f"create -f {example}.yaml -l app.kubernetes.io/name={name}")
 
-    def show(self, hook, command):
-        self.say(f"$ {hook} {command}")
-        code, output = self.cluster.webhooks(hook)[0].containers[0].execute([f"/{hook}", command])
-        assert code == 0, output
+    def show(self, resource, *texts):
+        """Prints a table, once it has caught up and has these texts."""
+        def table():
+            output = self.cluster.run("kubectl", "get", resource).stdout
+            return all(text in output for text in texts) and output
+
+        output = eventually(table, f"the {resource} show {texts}")
+        self.say(f"$ kubectl get {resource}")
         print(textwrap.indent(output.rstrip(), " " * 11))
 
     # What then happens.

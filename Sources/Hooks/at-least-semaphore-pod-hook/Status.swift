@@ -15,11 +15,9 @@ struct Status: AsyncParsableCommand {
   @OptionGroup var semaphores: SemaphoreCommandOptions
 
   func run() async throws {
-    let queue = try QueueReader(of: AtLeastSemaphorePodHook.identity, semaphores.kubernetes)
+    let cluster = try ClusterReader(of: AtLeastSemaphorePodHook.identity, semaphores.kubernetes)
     try await semaphores.makeInspection().run { [status] inspection in
-      try await status.printer.run {
-        await queue.complete(try await inspection.status(status.selector))
-      }
+      try await status.printer.run { try await cluster.status(status.selector, of: inspection) }
     }
   }
 }

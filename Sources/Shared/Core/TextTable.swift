@@ -33,7 +33,7 @@ package enum TextTable {
     }.joined()
   }
 
-  /// Makes headers bold and highlights a trailing status such as `(starting)`.
+  /// Makes headers bold and highlights a trailing status such as `(reserved)`.
   private static func colored(_ cell: String, isHeader: Bool) -> String {
     if isHeader { return "\u{1B}[1m\(cell)\u{1B}[0m" }
     guard cell.last == ")", let start = cell.lastIndex(of: "(") else { return cell }

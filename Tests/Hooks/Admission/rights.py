@@ -504,6 +504,17 @@ class StolenToken(RightsCase):
             self.assertEqual([self.status(token, "PATCH", f"{events}/{each['metadata']['name']}", patch)
                               for each in (own, other) for patch in (series, {"metadata": finalizer})], [200, 403, 403, 403])
 
+    def test_it_can_write_only_its_own_kind_of_report_and_no_finalizer(self):
+        version = "hippocampus.kaidotio.github.io/v1alpha1"
+
+        def create(hook, kind, **metadata):
+            return self.status(self.cluster.token(hook, hook), "POST", f"/apis/{version}/namespaces/default/{kind.lower()}s"
+                               "?dryRun=All", {"apiVersion": version, "kind": kind, "metadata": {"name": "a", **metadata}})
+
+        for hook, own, other in ((LOCK, "Lock", "Semaphore"), (SEMAPHORE, "Semaphore", "Lock")):
+            self.assertEqual([create(hook, own), create(hook, other), create(hook, own, finalizers=["example.test/keep"])],
+                             [201, 403, 403])
+
     def test_it_can_put_only_its_own_finalizer_on_a_lease(self):
         def lease(*finalizers):
             return {"metadata": {"name": "finalized", "finalizers": finalizers}}

@@ -47,7 +47,7 @@ class View(unittest.TestCase):
         self.assertTrue(hook.admit("writer-0", "writer"))
         self.assertFalse(hook.admit("writer-1", "writer"))
         page = self.open(hook, java_script_enabled=False)
-        held = page.get_by_role("row").filter(has_text="Starting")
+        held = page.get_by_role("row").filter(has_text="Reserved")
         expect(held).to_contain_text("writer-0")
         events = page.get_by_role("region", name="Recent events")
         expect(page.get_by_role("columnheader")).to_have_text(
@@ -60,7 +60,7 @@ class View(unittest.TestCase):
         expect(page.locator(".axis text")).to_have_text(["−24h", "−18h", "−12h", "−6h", "now"])
         page.get_by_label("Filter keys").fill("nothing")
         page.get_by_role("button", name="Filter").click()
-        expect(page.locator("#count")).to_have_text("None of 1 held lock matches.")
+        expect(page.locator("#count")).to_have_text("None of 1 lock matches.")
         page.get_by_role("link", name="Show all").click()
         page.get_by_role("link", name="team-a/writer").click()
         expect(held).to_contain_text("writer-0")

@@ -15,9 +15,9 @@ LABEL = "hippocampus.kaidotio.github.io/installation"
 # The order of creation, which differs from Helm's. From the first object on, guarded Pods are refused
 # until the webhook responds. The policies that limit the webhook's rights precede those rights.
 KINDS = ("MutatingWebhookConfiguration", "ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding",
-         "Namespace", "PriorityClass", "PriorityLevelConfiguration", "FlowSchema", "ServiceAccount", "ClusterRole",
-         "ClusterRoleBinding", "Role", "RoleBinding", "Issuer", "Certificate", "Service", "PodDisruptionBudget",
-         "NetworkPolicy", "PodMonitor", "PrometheusRule", "ConfigMap", "Deployment")
+         "Namespace", "CustomResourceDefinition", "PriorityClass", "PriorityLevelConfiguration", "FlowSchema",
+         "ServiceAccount", "ClusterRole", "ClusterRoleBinding", "Role", "RoleBinding", "Issuer", "Certificate", "Service",
+         "PodDisruptionBudget", "NetworkPolicy", "PodMonitor", "PrometheusRule", "ConfigMap", "Deployment")
 
 
 def render(registry: str, overrides: list = (), folder: os.PathLike = CHART) -> str:

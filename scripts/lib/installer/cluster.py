@@ -11,6 +11,7 @@ WORKLOADS = ("deployments.apps", "statefulsets.apps", "daemonsets.apps", "replic
              "cronjobs.batch", "replicationcontrollers")
 GROUPS = {
     "admissionregistration.k8s.io": KINDS[:3],
+    "apiextensions.k8s.io": ("CustomResourceDefinition",),
     "apps": ("Deployment",),
     "cert-manager.io": ("Issuer", "Certificate"),
     "flowcontrol.apiserver.k8s.io": ("PriorityLevelConfiguration", "FlowSchema"),

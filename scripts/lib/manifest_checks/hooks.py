@@ -12,7 +12,7 @@ from reference import data
 
 from . import documents
 
-KINDS = {"Certificate", "Deployment", "Issuer", "MutatingWebhookConfiguration", "PodDisruptionBudget",
+KINDS = {"Certificate", "CustomResourceDefinition", "Deployment", "Issuer", "MutatingWebhookConfiguration", "PodDisruptionBudget",
          "Service", "ServiceAccount", "ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding"}
 # Only a webhook that ignores failures gets the secret path.
 WEBHOOK = {"failurePolicy": "Ignore", "matchPolicy": "Equivalent", "reinvocationPolicy": "IfNeeded",
@@ -107,7 +107,9 @@ def _installed(hook: Hook, group: list) -> list:
     found = [f"there is no {kind}" for kind in sorted(KINDS - {item["kind"] for item in group})]
     for item in group:
         name = f"{item['kind']}/{item['metadata']['name']}"
-        if not re.match(rf"{re.escape(hook.name)}(-|$)", item["metadata"]["name"]):
+        # Kubernetes prescribes the name of a definition.
+        is_definition = item["kind"] == "CustomResourceDefinition"
+        if not is_definition and not re.match(rf"{re.escape(hook.name)}(-|$)", item["metadata"]["name"]):
             found.append(f"{name}: the name is not {hook.name}")
         if not documents.cluster_wide(item) and item["metadata"].get("namespace") != hook.name:
             found.append(f"{name}: the namespace is not {hook.name}")

@@ -20,7 +20,7 @@ enum HolderFormat {
   static func cells(_ holder: Holder?, now: Int) -> [String] {
     guard let holder else { return ["(no name)", "-", "-"] }
     return [
-      holder.displayName + (holder.podUID == nil ? " (starting)" : ""), holder.node ?? "-",
+      holder.displayName + (holder.podUID == nil ? " (reserved)" : ""), holder.node ?? "-",
       Duration.seconds(now - holder.since).age,
     ]
   }

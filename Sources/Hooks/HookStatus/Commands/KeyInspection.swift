@@ -42,13 +42,17 @@ package struct KeyInspection: Sendable {
   /// Reads the selected locks or semaphores.
   ///
   /// - Throws: `StoreError` if the store is unavailable. An unreadable key is part of the result.
-  package func status(_ selector: KeySelector) async throws -> StatusResult {
+  package func status(_ selector: KeySelector, beside cluster: ClusterSnapshot = .init())
+    async throws -> StatusResult
+  {
     if case .one(let key) = selector {
-      return StatusResult(store.resource, [try await report(key)])
+      return StatusResult(store.resource, [try await report(key)]).adding(cluster)
     }
     let deadline = time.now + Self.timeout
-    let keys = try await store.keys(deadline: deadline).filter(selector.contains)
-    return try await .read(keys, .current, from: store, deadline: deadline)
+    let keys = cluster.keys(beside: try await store.keys(deadline: deadline)).filter(
+      selector.contains)
+    return try await StatusResult.read(keys, .current, from: store, deadline: deadline).adding(
+      cluster)
   }
 
   /// Reads one lock or semaphore.

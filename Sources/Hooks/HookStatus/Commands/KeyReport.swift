@@ -12,12 +12,16 @@ package struct KeyReport: Sendable {
     let fencingToken: UInt64?
     let witness: KeyRecord.Witness?
     let counts: [Int?]
+    let summary: KeyStatus.State?
+    let problems: [KeyStatus.Problem]
   }
 
   let key: NamespacedKey
   package let record: KeyRecord
   /// The waiting Pods and Jobs, in queue order. A long queue in the store is truncated.
   var waiters: [Holder]
+  /// The leader's report for each namespace that uses the key.
+  var statuses: [KeyStatus] = []
 
   init(key: NamespacedKey, record: KeyRecord) {
     self.key = key
@@ -25,6 +29,12 @@ package struct KeyReport: Sendable {
     waiters = record.waiters
   }
 
+  /// Whether the application runs in any namespace. Nil without a report.
+  var summary: KeyStatus.State? {
+    [.running, .down, .unguarded, .waiting].first(where: statuses.map(\.state).contains)
+  }
+  var isDown: Bool { summary == .down }
+  var problems: [KeyStatus.Problem] { statuses.flatMap(\.problems) }
   var waitingCount: Int { waiters.count + max(record.waitingCount - record.waiters.count, 0) }
   /// A number that increases with each acquisition of a lock; `nil` if none has been issued.
   var fencingToken: UInt64? { record.fencingToken == 0 ? nil : record.fencingToken }
@@ -38,7 +48,7 @@ package struct KeyReport: Sendable {
     return State(
       key: key, holders: Dictionary(record.grants.map { ($0.token, $0.holder) }) { $1 },
       waiters: waiters, fencingToken: record.fencingToken, witness: record.witness,
-      counts: counts ?? [])
+      counts: counts ?? [], summary: summary, problems: problems)
   }
 
   /// Whether a held lock has a witness: `yes`, `no` or `silent`. Nil if it cannot have one.

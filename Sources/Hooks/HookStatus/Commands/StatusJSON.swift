@@ -15,6 +15,17 @@ struct StatusJSON {
     for report in reports {
       writer.object { object in
         object.field("key", report.key.description)
+        if let state = report.summary {
+          object.field("state", state.rawValue)
+          object.array("problems") { list in
+            for problem in report.problems {
+              list.object {
+                $0.field("object", problem.object)
+                $0.field("message", problem.message)
+              }
+            }
+          }
+        }
         if let counts = report.record.counts {
           write(semaphore: report, counts, to: &object)
         } else {

@@ -53,13 +53,16 @@ package struct StatusResult: Sendable {
     }
   }
 
-  /// Returns the reports with the entries of `queue` among their waiters.
-  func adding(_ queue: QueueSnapshot) -> StatusResult {
+  /// Returns the reports with the queue's entries among their waiters, and with the leader's reports. The keys
+  /// that are down come first.
+  func adding(_ cluster: ClusterSnapshot) -> StatusResult {
     var result = self
     for (index, report) in reports.enumerated() {
-      result.reports[index].waiters = queue[report.key].waiters(
+      result.reports[index].waiters = cluster.queue[report.key].waiters(
         for: report.key, after: report.waiters, holders: report.record.holders)
+      result.reports[index].statuses = cluster.statuses(of: report.key)
     }
+    result.reports = result.reports.filter(\.isDown) + result.reports.filter { !$0.isDown }
     return result
   }
 }

@@ -17,7 +17,12 @@ package struct StatusTables {
 
   /// Returns the tables of the keys, their holders and their waiters.
   package func text(_ reports: [KeyReport]) -> String {
-    (resource == .lock ? locks(reports) : semaphores(reports))
+    let problems = reports.flatMap { report in
+      report.problems.map { [report.key.description, $0.object, $0.message] }
+    }
+    return (resource == .lock ? locks(reports) : semaphores(reports))
+      + (problems.isEmpty
+        ? "" : "\n" + TextTable.text([["KEY", "OBJECT", "PROBLEM"]] + problems, style))
       + HolderFormat.waitersTable(reports.map { ($0.key, $0.waiters) }, now: now, style)
       + reports.compactMap(\.delayedFailover).map { "\nFailover is delayed: \($0)\n" }.joined()
   }
@@ -39,7 +44,14 @@ package struct StatusTables {
       if showsWitness { row.append(report.witnessState ?? "-") }
       return style.isWide ? row + HolderFormat.wideCells(report.record.holders.first) : row
     }
-    return TextTable.text([header] + rows, style)
+    return table([header] + rows, of: reports)
+  }
+
+  /// Formats a header and one row for each report, with their states if the leader has reported any.
+  private func table(_ rows: [[String]], of reports: [KeyReport]) -> String {
+    guard reports.contains(where: { $0.summary != nil }) else { return TextTable.text(rows, style) }
+    let states = ["STATE"] + reports.map { $0.summary?.rawValue ?? "-" }
+    return TextTable.text(zip(rows, states).map { [$0[0], $1] + $0.dropFirst() }, style)
   }
 
   private func semaphores(_ reports: [KeyReport]) -> String {
@@ -63,7 +75,7 @@ package struct StatusTables {
         holders.append(style.isWide ? row + HolderFormat.wideCells(grant.holder) : row)
       }
     }
-    return TextTable.text(rows, style)
+    return table(rows, of: reports)
       + (holders.isEmpty ? "" : "\n" + TextTable.text([holdersHeader] + holders, style))
   }
 }

@@ -29,12 +29,24 @@ struct KeyTable {
           html.element("span", ["class": "quiet"], key.namespace + "/")
           html.text(key.name)
         }
+        if let state = key.state {
+          html.markup(" ")
+          html.element(
+            "b", ["class": [.running: "good", .down: "bad"][state] ?? "quiet"], state.rawValue)
+        }
         for fact in facts(of: key) {
           html.markup(" ")
           html.element("small", fact)
         }
       }
       html.element("td", ["class": "time"]) { timeline.writeAxis(to: &$0) }
+    }
+    for problem in key.problems {
+      html.element("tr") { html in
+        html.element("td", ["class": "bad", "colspan": "6"]) {
+          $0.text("\(problem.object): \(problem.message)", limit: .max)
+        }
+      }
     }
     if let usage = key.usage {
       html.element("tr", ["class": "usage"]) { html in
@@ -49,7 +61,9 @@ struct KeyTable {
     for (pods, name) in [
       (key.previous, "previous"), (key.holders, "holding"), (key.waiting, "waiting"),
     ] {
-      for pod in pods.shown { html.element("tr", ["class": name]) { write(pod, to: &$0) } }
+      for pod in pods.shown {
+        html.element("tr", ["class": name]) { write(pod, isDown: key.state == .down, to: &$0) }
+      }
       let others = pods.total - pods.shown.count
       guard others > 0 else { continue }
       html.element("tr", ["class": "more"]) { html in
@@ -69,11 +83,12 @@ struct KeyTable {
     return facts
   }
 
-  private func write(_ pod: OperatorPage.Pod, to html: inout HTMLWriter) {
+  private func write(_ pod: OperatorPage.Pod, isDown: Bool, to html: inout HTMLWriter) {
     html.element("th", ["scope": "row"], pod.name)
     html.element("td", ["class": "status"]) { html in
       switch pod.status {
-      case .starting: html.element("span", "Starting")
+      case .starting: html.text("Reserved")
+      case .holding where isDown: html.text("Holding")
       case .holding: html.element("span", "Holding")
       case .waiting(let position): html.element("span", "Waiting #\(position)")
       case .ended(let ending):

@@ -58,6 +58,8 @@ struct OperatorPage: Sendable {
     var fencingToken: UInt64?
     /// See ``KeyReport/witnessState``.
     var witness: String?
+    var state: KeyStatus.State?
+    var problems: [KeyStatus.Problem] = []
     var usage: Usage?
     var holders: Pods
     var waiting = Pods()
@@ -286,7 +288,7 @@ struct OperatorPage: Sendable {
   }
 
   private func summary(of contents: Contents) -> String {
-    let (one, many) = subject == .locks ? ("held lock", "held locks") : ("semaphore", "semaphores")
+    let (one, many) = subject == .locks ? ("lock", "locks") : ("semaphore", "semaphores")
     let isAll = contents.matching == contents.total
     if contents.total == 0 {
       return subject == .locks ? "No lock is held." : "There are no semaphores."
@@ -299,6 +301,7 @@ struct OperatorPage: Sendable {
     if contents.keys.count < contents.matching {
       text += ", the first \(HumanFormat.count(contents.keys.count)) shown"
     }
-    return text + (contents.matching > 1 ? ". Those with waiting Pods come first." : ".")
+    return text
+      + (contents.matching > 1 ? ". Those that are down or have waiting Pods come first." : ".")
   }
 }

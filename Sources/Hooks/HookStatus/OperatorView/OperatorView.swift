@@ -33,12 +33,12 @@ package struct OperatorView: Service {
   ///   - backends: The stores whose servers' health is shown.
   ///   - history: The recent usage of semaphores.
   ///   - time: The store's clock.
-  ///   - queue: Returns the suspended Jobs and gated Pods.
+  ///   - cluster: Returns the queue and the leader's reports.
   package init(
     _ identity: HookIdentity, replica: String, store: any KeyStore,
     backends: [any CoordinationStore],
     history: PermitHistory? = nil, time: any TimeSource,
-    queue: @escaping @Sendable () -> QueueSnapshot = QueueSnapshot.init
+    cluster: @escaping @Sendable () -> ClusterSnapshot = { ClusterSnapshot() }
   ) {
     let name = identity.hookName
     component = identity.variant.map { "\(name) \($0)" } ?? name
@@ -48,7 +48,7 @@ package struct OperatorView: Service {
     self.time = time
     events = RecentEvents()
     observer = StoreObserver(
-      StoreReader(store: store, queue: queue), stores: backends, events: events, time: time)
+      StoreReader(store: store, cluster: cluster), stores: backends, events: events, time: time)
   }
 
   package func run() async throws { try await observer.run() }
@@ -144,7 +144,9 @@ package struct OperatorView: Service {
         return key
       },
       matching: matching.count, total: snapshot.total,
-      holders: snapshot.reports.reduce(0) { $0 + $1.record.grantCount },
+      holders: snapshot.reports.reduce(0) {
+        $0 + $1.record.grantCount - $1.record.grants.count(where: \.isClaim)
+      },
       waiting: snapshot.reports.reduce(0) { $0 + $1.waitingCount },
       observed: snapshot.history.observed, keyErrors: snapshot.keyErrors,
       delayedFailovers: snapshot.reports.compactMap(\.delayedFailover))
@@ -180,7 +182,7 @@ package struct OperatorView: Service {
     }
     return OperatorPage.Key(
       namespace: report.key.namespace, name: report.key.key, fencingToken: report.fencingToken,
-      witness: report.witnessState,
+      witness: report.witnessState, state: report.summary, problems: report.problems,
       usage: usage, holders: .init(holders, of: report.record.grantCount),
       waiting: .init(waiters, of: report.waitingCount))
   }

@@ -8,14 +8,14 @@ struct StoreReader: Sendable {
   private static let holderLimit = 10_000
 
   let store: any KeyStore
-  /// Returns the suspended Jobs and gated Pods.
-  var queue: @Sendable () -> QueueSnapshot = QueueSnapshot.init
+  var cluster: @Sendable () -> ClusterSnapshot = { ClusterSnapshot() }
 
   /// Returns the reports in display order, and the total number of keys.
   ///
   /// - Throws: `StoreError` if the store is unavailable.
   func read(deadline: Duration) async throws -> (StatusResult, total: Int) {
-    let keys = try await store.keys(deadline: deadline)
+    let stored = try await store.keys(deadline: deadline)
+    let keys = cluster().keys(beside: stored)
     var result = try await StatusResult.read(
       Array(keys.prefix(Self.keyLimit)), .summary, from: store, deadline: deadline)
     result.reports.sort(by: KeyReport.isBefore)
@@ -32,6 +32,6 @@ struct StoreReader: Sendable {
     let byKey = Dictionary(details.reports.map { ($0.key, $0) }) { $1 }
     result.reports = result.reports.map { byKey[$0.key] ?? $0 }
     result.errors += details.errors
-    return (result.adding(queue()), keys.count)
+    return (result.adding(cluster()), keys.count)
   }
 }

@@ -1,6 +1,6 @@
-import Coordination
+package import Coordination
 import Kubernetes
-import PodContract
+package import PodContract
 
 /// The entries of one key. They are kept in order, so that finding the next does not depend on their number.
 package struct KeyQueue: Sendable {
@@ -40,7 +40,9 @@ package struct KeyQueue: Sendable {
   /// Those who wait in the store, followed by the other entries that wait. Namespaces take turns.
   ///
   /// A Job whose Pod is among the `holders` does not wait, although it keeps places for its next Pods.
-  func waiters(for key: NamespacedKey, after stored: [Holder], holders: [Holder]) -> [Holder] {
+  package func waiters(for key: NamespacedKey, after stored: [Holder], holders: [Holder])
+    -> [Holder]
+  {
     // The first entry has places in the store too, and a Job's places stand for its gated Pods.
     let placed = Set(stored.compactMap(\.podUID))
     var queued: [(rank: (Int, Int, Int, String), holder: Holder)] = []

@@ -10,7 +10,7 @@ package struct QueueSnapshot: Sendable {
   private var waitingCounts: [String: Int] = [:]
   private var priorities: [String: Int] = [:]
   private var defaultClass: String?
-  private var limits = KeyLimits()
+  private(set) var limits = KeyLimits()
 
   package init() {}
 

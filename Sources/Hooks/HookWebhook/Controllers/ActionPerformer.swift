@@ -24,6 +24,7 @@ struct ActionPerformer: Sendable {
   let events: PodEventReporter
   /// Publishes the Events of the queue, so that a long one delays no other.
   let queueEvents: PodEventRecorder
+  let statuses: StatusPublisher
   let metrics: ControllerMetrics
   let time: any TimeSource
   let logger: Logger
@@ -107,6 +108,7 @@ struct ActionPerformer: Sendable {
     case .report(let pod, let kind): events.report(kind, pod, key: key)
     case .publish(let event): if !queueEvents.report(event) { throw TooManyEvents() }
     case .export(let name, let values): metrics.keys.replace(name, of: key, with: values)
+    case .setStatus(let reports): statuses.set(reports, of: key)
     }
   }
 

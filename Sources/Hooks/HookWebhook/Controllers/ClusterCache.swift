@@ -139,6 +139,9 @@ final class ClusterCache: Service {
   /// When this replica became the leader, if it is that.
   var leaderSince: Duration? { state.withLock { $0.leaderSince } }
 
+  /// Whether this replica is the leader, and has listed everything that a view has.
+  var isComplete: Bool { isQueueKnown && !pods.isListing && state.withLock { $0.hasAllWorkloads } }
+
   /// Returns the present view of a key. Only one view shows a deleted Pod, or the answer to a lookup.
   func takeView(of key: NamespacedKey) -> KeyView {
     let nodeCount = nodes.isSynced && !nodes.isListing ? nodes.objects().count : nil

@@ -42,10 +42,10 @@ struct ClusterServices: Sendable {
     isTrusted: @escaping @Sendable (_ trustBundle: String) -> Bool, metrics: ControllerMetrics,
     time: any TimeSource, logger: Logger
   ) {
-    // Admissions, lookups and wakes have their own connections, so that they cannot hold up a rule.
+    // Admissions, lookups, wakes and reports have their own connections, so that they cannot hold up a rule.
     guard let client = makeClient(KeyController.connectionCount + ClusterCache.watchCount, false),
       let admissionClient = makeClient(Self.podSearches + 2, true),
-      let backgroundClient = makeClient(3 * WorkQueue<NamespacedKey>.workers, false)
+      let backgroundClient = makeClient(4 * WorkQueue<NamespacedKey>.workers + 1, false)
     else { return nil }
     issuer = clientID.map { "\($0)/\(identity.serviceName)" }
     let store = claims.hook.store
@@ -115,6 +115,8 @@ struct ClusterServices: Sendable {
         return nil
       }
     }
+    let statuses = StatusPublisher(
+      client: backgroundClient, identity: identity, time: time, logger: logger)
     controller = KeyController(
       cache: cache,
       lookups: LookupResolver(
@@ -123,7 +125,8 @@ struct ClusterServices: Sendable {
       actions: ActionPerformer(
         client: client, store: store, notices: claims.hook.notices, identity: identity,
         cache: cache, collector: claimCollector, waker: waker, events: events,
-        queueEvents: recorder(interval: .milliseconds(20)), metrics: metrics, time: time,
+        queueEvents: recorder(interval: .milliseconds(20)), statuses: statuses, metrics: metrics,
+        time: time,
         logger: logger),
       // Replicas of earlier versions use this name too.
       election: LeaderElection(
@@ -139,7 +142,12 @@ struct ClusterServices: Sendable {
         try ResourcePolicy(quota: $0)
       },
     ]
-    services = [cache, controller] + policies
+    services = [cache, statuses.objects, controller] + policies
+  }
+
+  /// What the operator's page shows beside the store.
+  var snapshot: ClusterSnapshot {
+    ClusterSnapshot(queue: cache.queue ?? QueueSnapshot(), controller.actions.statuses.objects.all)
   }
 
   /// The LimitRanges and ResourceQuotas of a namespace. Until they are listed, there are none.

@@ -46,6 +46,8 @@ enum KeyAction: Sendable, Equatable {
   case publish(PodEvent)
   /// Replaces the key's series of a gauge.
   case export(KeyGauges.Name, [KeyGauges.Series: Int])
+  /// Replaces the key's `Lock` or `Semaphore` objects, by namespace.
+  case setStatus([String: KeyStatus])
 
   enum Server { case store, apiServer }
 
@@ -93,7 +95,7 @@ enum KeyAction: Sendable, Equatable {
     case .setHolderLabel, .setCondition, .evict, .delete, .fail, .orphan, .removeGate, .setState,
       .clearStartTime, .dequeue:
       .apiServer
-    case .collectClaims, .wake, .lookUp, .report, .publish, .export: nil
+    case .collectClaims, .wake, .lookUp, .report, .publish, .export, .setStatus: nil
     }
   }
 }

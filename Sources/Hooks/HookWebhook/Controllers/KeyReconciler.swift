@@ -47,7 +47,7 @@ final class KeyReconciler: Sendable {
     var events = EventRule()
     var queueReport = QueueReportRule()
     var cannotStart = CannotStartRule()
-    var runningPods = RunningPodsRule()
+    var status = StatusRule()
     var noSidecar = NoSidecarRule()
   }
 
@@ -138,7 +138,11 @@ final class KeyReconciler: Sendable {
     await apply(&rules.queueReport, &pass)
     await apply(&rules.cannotStart, &pass)
     pass.view.isServedUnguarded = rules.deferral.isServedUnguarded
-    await apply(&rules.runningPods, &pass)
+    pass.view.explanations = [
+      pass.view.holds.reasons, rules.fallback.failures, rules.cannotStart.notes,
+    ]
+    .reduce([:]) { $0.merging($1) { $1 } }
+    await apply(&rules.status, &pass)
     await apply(&rules.noSidecar, &pass)
   }
 

@@ -80,10 +80,22 @@ struct KeyView: Sendable {
   /// See ``CannotStartRule/jobsOverQuota``.
   var jobsOverQuota: Set<String> = []
 
+  /// What the rules have found against Deployments and entries of the queue, for ``StatusRule``.
+  var explanations: [WorkloadReference: String] = [:]
+
   var reads = StoreReads()
   /// Whether a write has timed out at the API server. No further one is sent for this view, so that an
   /// outage does not hold up what needs only the store.
   var isAPIServerDown = false
+
+  /// Whether all Pods, workloads and entries have been listed.
+  var isComplete: Bool { hasAllPods && hasAllWorkloads && queue != nil }
+  /// Whether the key has a workload, an entry, or a Pod that has not ended.
+  var isInUse: Bool {
+    isGuardOff || !workloads.isEmpty || !podsWithoutSidecar.isEmpty
+      || queue?.entries.isEmpty == false
+      || pods.contains { !$0.hasEnded }
+  }
 
   func isStranded(_ pod: ManagedPod) -> Bool { pod.node.map(unreadyNodes.contains) ?? false }
   func isOnDeadNode(_ pod: ManagedPod) -> Bool { pod.node.map(deadNodes.contains) ?? false }

@@ -144,7 +144,7 @@ package struct WebhookProcess {
         identity, replica: replica, store: hook.store, backends: stores,
         history: hook.gauges?.history, time: time
       ) { [control] in
-        control?.cache.queue ?? QueueSnapshot()
+        control?.snapshot ?? ClusterSnapshot()
       }
     let admissionServer = AdmissionServer(
       socket: try ListenSocket(.tcp(host: options.host, port: options.port), option: "port"),

@@ -34,6 +34,13 @@ struct CannotStartRule: KeyRule {
     Set(stalled.filter { $1.reported?.note.contains("exceeded quota") == true }.keys)
   }
 
+  /// Why each of those entries does not run, if that is known.
+  var notes: [WorkloadReference: String] {
+    stalled.values.reduce(into: [:]) {
+      $0[WorkloadReference($1.turn.entry.kind, $1.turn.entry.reference)] = $1.reported?.note
+    }
+  }
+
   mutating func decide(_ view: KeyView) -> Decision {
     var decision = Decision()
     var next: [String: Progress] = [:]
@@ -120,7 +127,6 @@ struct CannotStartRule: KeyRule {
     }
     guard let time = turn.givesWayAt else { return "It keeps its turn for now." }
     if time <= view.unixMilliseconds { return "It gives way as soon as another waits." }
-    let second = RFC3339Timestamp.text(unixMilliseconds: time).dropLast(".000Z".count)
-    return "It gives way at \(second)Z if others wait."
+    return "It gives way at \(RFC3339Timestamp.text(seconds: time / 1000)) if others wait."
   }
 }

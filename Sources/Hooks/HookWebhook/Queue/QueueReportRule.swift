@@ -88,7 +88,7 @@ struct QueueReportRule: KeyRule {
   }
 
   /// The note is nil for an ordinary wait, and for an entry that does not wait.
-  private static func reason(
+  static func reason(
     for entry: QueueEntry, permanentCount: Int, _ view: KeyView
   ) -> (reason: String, note: String?) {
     if let refusal = view.refusedEntries[entry.reference.uid] {

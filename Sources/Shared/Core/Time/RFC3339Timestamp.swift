@@ -21,6 +21,9 @@ package enum RFC3339Timestamp {
     return dateAndTime(seconds) + (separator + String(milliseconds) + "Z")
   }
 
+  /// Returns a Unix time without a fraction, as Kubernetes writes it.
+  package static func text(seconds: Int) -> String { dateAndTime(seconds) + "Z" }
+
   /// The text up to the seconds, without a time zone.
   private static func dateAndTime(_ seconds: Int) -> String {
     if let last = lastSecond.withLock({ $0 }), last.seconds == seconds { return last.text }

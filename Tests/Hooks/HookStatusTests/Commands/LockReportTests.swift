@@ -81,7 +81,7 @@ import Testing
       StatusTables(of: .lock, now: Self.now).text(Self.reports) == """
         KEY             POD                NODE     AGE   TIME LEFT   FENCING TOKEN
         demo/web        web-1              node-1   62m   41s         7
-        demo/starting   job-… (starting)   -        0s    2m          12
+        demo/starting   job-… (reserved)   -        0s    2m          12
         demo/foreign    (no name)          -        -     no expiry   -
         demo/free       (free)             -        -     -           3
 

@@ -51,7 +51,7 @@ import Testing
 
         KEY        POD                NODE     AGE   LAST RENEWAL
         demo/web   web-1              node-1   62m   2m1s ago
-        demo/web   web-… (starting)   -        0s    0s ago
+        demo/web   web-… (reserved)   -        0s    0s ago
         demo/web   (no name)          -        -     7s ago
 
         """)
@@ -78,7 +78,7 @@ import Testing
 
         KEY        POD                NODE     AGE   LAST RENEWAL   OWNER            POD UID
         demo/web   web-1              node-1   62m   2m1s ago       ReplicaSet/web   uid
-        demo/web   web-… (starting)   -        0s    0s ago         -                -
+        demo/web   web-… (reserved)   -        0s    0s ago         -                -
         demo/web   (no name)          -        -     7s ago         -                -
 
         """)

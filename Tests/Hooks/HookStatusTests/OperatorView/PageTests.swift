@@ -71,11 +71,11 @@ import Testing
 
   @Test func reportsOmittedEntries() {
     let html = page(.locks, [key()], matching: 1200, total: 10_000)
-    #expect(html.contains("1,200 held locks of 10,000, the first 1 shown."))
+    #expect(html.contains("1,200 locks of 10,000, the first 1 shown."))
     var many = key()
     many.holders.total = 1001
     #expect(page(.semaphores, [many]).contains("1,000 more holding"))
-    #expect(page(.locks, [], matching: 0, total: 3).contains("None of 3 held locks matches."))
+    #expect(page(.locks, [], matching: 0, total: 3).contains("None of 3 locks matches."))
   }
 
   /// An outage must not look like a free lock.

@@ -33,6 +33,8 @@ struct RuleRunner<Rule: KeyRule> {
   private(set) var queries: [KeyView.Query] = []
   private(set) var lookups: [Lookup] = []
   private(set) var dueAt: Duration?
+  /// The last reports, by namespace.
+  private(set) var reports: [String: KeyStatus] = [:]
 
   init(_ rule: Rule, _ pods: [ManagedPod] = [], resource: ResourceKind = .lock) {
     self.rule = rule
@@ -60,6 +62,7 @@ struct RuleRunner<Rule: KeyRule> {
         if case .post(let notice) = action, notice.kind == .failed {
           failures.insert(notice.subject)
         }
+        if case .setStatus(let next) = action { reports = next }
         log.append(action.summary)
       }
     } while !view.answers.isEmpty
@@ -225,6 +228,10 @@ extension KeyAction {
     case .dequeue(let job): "dequeue \(job.reference.name)"
     case .clearStartTime(let job): "clear \(job.reference.name)"
     case .publish(let event): "\(event.pod.name) \(event.reason)"
+    case .setStatus(let reports):
+      reports.isEmpty
+        ? "no report"
+        : reports.map { "\($0) is \($1.state.rawValue)" }.sorted().joined(separator: ", ")
     case .export(_, let values):
       values.isEmpty
         ? "no series"

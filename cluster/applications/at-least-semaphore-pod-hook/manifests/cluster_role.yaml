@@ -1,4 +1,19 @@
 # Generated from cluster/charts/hippocampus by `make hook-manifests`. Do not edit.
+# Adds reading to the roles view, edit and admin.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: at-least-semaphore-pod-hook-view
+  labels:
+    app.kubernetes.io/name: at-least-semaphore-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
+    rbac.authorization.k8s.io/aggregate-to-view: "true"
+rules:
+  - apiGroups: [hippocampus.kaidotio.github.io]
+    resources: [semaphores]
+    verbs: [get, list, watch]
+---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -68,6 +83,10 @@ rules:
   - apiGroups: [events.k8s.io]
     resources: [events]
     verbs: [create, patch]
+  # Reports each key in its namespace.
+  - apiGroups: [hippocampus.kaidotio.github.io]
+    resources: [semaphores]
+    verbs: [list, watch, create, patch, delete]
   # A policy limits `patch` to the secret path.
   - apiGroups: [admissionregistration.k8s.io]
     resources: [mutatingwebhookconfigurations]

@@ -7,6 +7,7 @@ resources:
   - certificate.yaml
   - cluster_role.yaml
   - cluster_role_binding.yaml
+  - custom_resource_definition.yaml
   - deployment.yaml
   - issuer.yaml
   - mutating_webhook_configuration.yaml

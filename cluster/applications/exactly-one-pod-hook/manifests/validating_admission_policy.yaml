@@ -570,6 +570,35 @@ spec:
         without the guard, all replicas run their application at once and overlap, and no Pod gets the holder label: to
         run one unguarded Pod instead, undo this and use the script `guard off`
 ---
+# A finalizer would let the webhook's service account keep any namespace from being deleted.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: exactly-one-pod-hook-reports
+  labels:
+    app.kubernetes.io/name: exactly-one-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [hippocampus.kaidotio.github.io]
+        apiVersions: ["*"]
+        operations: [CREATE, UPDATE]
+        resources: [locks]
+        scope: "*"
+  matchConditions:
+    # In any namespace, so that the policy still applies if an overlay moves the webhook.
+    - name: by-the-webhook
+      expression: request.userInfo.username.matches('^system:serviceaccount:[^:]+:exactly-one-pod-hook$')
+  validations:
+    - expression: >-
+        ['finalizers', 'ownerReferences'].all(name, !(name in dyn(object).metadata) || (oldObject != null &&
+        name in dyn(oldObject).metadata && dyn(object).metadata[name] == dyn(oldObject).metadata[name]))
+      message: exactly-one-pod-hook may give its reports no finalizer and no owner
+      reason: Forbidden
+---
 # RBAC cannot limit `patch` to one annotation. Without this policy, the webhook's service account could
 # run anything in any namespace.
 apiVersion: admissionregistration.k8s.io/v1

@@ -82,6 +82,10 @@ rules:
   - apiGroups: [events.k8s.io]
     resources: [events]
     verbs: [create, patch]
+  # Reports each key in its namespace.
+  - apiGroups: [hippocampus.kaidotio.github.io]
+    resources: [{{ include "hippocampus.reportResource" . }}]
+    verbs: [list, watch, create, patch, delete]
   {{- if $usesLeases }}
   # Authenticates sidecars.
   - apiGroups: [authentication.k8s.io]

@@ -100,7 +100,7 @@ webhooks:
           name in object.metadata.labels))
       - name: not-a-replica-set-unless-it-loses-unavailable-pods
         expression: >-
-          request.resource.resource != 'replicasets' || (object.spec.replicas < oldObject.spec.replicas &&
+          !has(object.kind) || object.kind != 'ReplicaSet' || (object.spec.replicas < oldObject.spec.replicas &&
           (!has(oldObject.status.availableReplicas) || oldObject.status.availableReplicas < oldObject.spec.replicas))
       # The queue moves its Jobs without calling itself. The leader of revision cbb56f70 needs its dry runs.
       - name: not-by-the-webhook

@@ -30,6 +30,8 @@ struct FallbackRule: KeyRule {
   private static let recordInterval = Duration.seconds(300)
 
   private(set) var holds = RolloutHolds()
+  /// What is wrong with each Deployment whose newest revision has failed.
+  private(set) var failures: [WorkloadReference: String] = [:]
   /// By ``GuardedWorkload/revisionID``.
   private var attempts: [String: Attempt] = [:]
   /// When each Pod's label may be written again, by UID.
@@ -41,6 +43,7 @@ struct FallbackRule: KeyRule {
   mutating func decide(_ view: KeyView) throws(KeyView.Query) -> Decision {
     var decision = Decision()
     holds = RolloutHolds()
+    failures = [:]
     // `AdoptionRule` holds all Pods back meanwhile.
     guard view.hasAllPods, view.hasAllWorkloads else { return decision }
     let rollouts = Rollout.all(in: view).filter {
@@ -181,7 +184,7 @@ struct FallbackRule: KeyRule {
     return hasFailed
   }
 
-  private func publish(
+  private mutating func publish(
     _ attempt: inout Attempt, of revision: GuardedWorkload, _ rollout: Rollout, _ view: KeyView,
     _ decision: inout Decision
   ) {
@@ -190,11 +193,7 @@ struct FallbackRule: KeyRule {
       attempt.recordAt = view.now + Self.interval
       decision.decideAgain(at: attempt.recordAt)
     }
-    guard let deployment = rollout.deployment, rollout.revisions.last == revision,
-      decision.hasReached(attempt.reportAt, now: view.now)
-    else { return }
-    attempt.reportAt = view.now + PodEventReporter.repeatInterval
-    decision.decideAgain(at: attempt.reportAt)
+    guard let deployment = rollout.deployment, rollout.revisions.last == revision else { return }
     let pods = rollout.pods(of: revision.workload)
     var cause =
       pods.contains(where: \.lacksApplication)
@@ -208,6 +207,10 @@ struct FallbackRule: KeyRule {
       "Revision \(revision.revision ?? 0) \(cause), so the Deployment falls back to revision "
       + "\(rollout.revisions.first?.revision ?? 0). \(logs)Correct the release, go back with kubectl rollout "
       + "undo --to-revision, or give it another try with kubectl rollout restart."
+    failures[rollout.workload] = note
+    guard decision.hasReached(attempt.reportAt, now: view.now) else { return }
+    attempt.reportAt = view.now + PodEventReporter.repeatInterval
+    decision.decideAgain(at: attempt.reportAt)
     decision.actions.append(
       .publish(
         PodEvent(

@@ -116,6 +116,9 @@ package final class Informer<Object: Sendable>: Service {
     state.withLock { $0.objects[namespace] ?? [:] }
   }
 
+  /// The objects of all namespaces.
+  package var all: [Object] { state.withLock { $0.objects.values.flatMap(\.values) } }
+
   /// Calls `receive` with each later change, in order. It must not block.
   package func subscribe(_ receive: @escaping @Sendable (Change) -> Void) {
     subscribers.withLock { $0.append(receive) }

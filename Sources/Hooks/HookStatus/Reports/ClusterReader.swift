@@ -5,8 +5,8 @@ package import PodContract
 package import ServiceKit
 package import StoreAccess
 
-/// Reads a hook's queue from the API server, for the `status` command.
-package struct QueueReader: Sendable {
+/// Reads a hook's queue and reports from the API server, for the `status` command.
+package struct ClusterReader: Sendable {
   private static let timeout = Duration.seconds(10)
 
   private let identity: HookIdentity
@@ -24,23 +24,26 @@ package struct QueueReader: Sendable {
     namespace = access.namespace
   }
 
-  /// Adds the suspended Jobs and gated Pods to the waiters, or a warning if they cannot be listed.
-  package func complete(
-    _ result: StatusResult
-  ) async -> StatusResult {
-    guard let client, !result.reports.isEmpty else { return result }
+  /// Reads the selected keys from the store and the API server. The result has a warning if only the store responds.
+  ///
+  /// - Throws: `StoreError` if the store is unavailable.
+  package func status(_ selector: KeySelector, of inspection: KeyInspection) async throws
+    -> StatusResult
+  {
+    guard let client else { return try await inspection.status(selector) }
     let time = SystemTime()
+    let cluster: ClusterSnapshot
     do {
-      return result.adding(
-        try await time.withDeadline(time.now + Self.timeout) { try await read(client) })
+      cluster = try await time.withDeadline(time.now + Self.timeout) { try await read(client) }
     } catch {
-      var result = result
-      result.queueFailure = "suspended Jobs and gated Pods could not be listed: \(error)"
+      var result = try await inspection.status(selector)
+      result.queueFailure = "suspended Jobs, gated Pods and states could not be listed: \(error)"
       return result
     }
+    return try await inspection.status(selector, beside: cluster)
   }
 
-  private func read(_ client: KubernetesClient) async throws -> QueueSnapshot {
+  private func read(_ client: KubernetesClient) async throws -> ClusterSnapshot {
     var queue = QueueSnapshot()
     if !identity.isLock {
       queue.setLimits(
@@ -58,6 +61,15 @@ package struct QueueReader: Sendable {
     _ = try await client.list(.priorityClasses) { object in
       if let found = try? PriorityClass(object) { queue.setPriorityClass(found.name, to: found) }
     }
-    return queue
+    var objects: [KeyStatusResource.Object] = []
+    do {
+      _ = try await client.list(KeyStatusResource(of: identity).objects.all) {
+        objects.append(KeyStatusResource.decode($0))
+      }
+    } catch {
+      // Their definition can be absent.
+      guard error.kind == .notFound else { throw error }
+    }
+    return ClusterSnapshot(queue: queue, objects)
   }
 }

@@ -1,0 +1,216 @@
+import Coordination
+import Core
+import HookStatus
+import Kubernetes
+import PodContract
+
+/// What one namespace has of a key. Its ``status(explain:)`` shows nothing of other namespaces but counts.
+struct NamespaceView {
+  /// The longest lists of a report.
+  private static let limits = (holders: 50, queue: 20, problems: 10)
+
+  let namespace: String
+  private let view: KeyView
+  /// Nil while the store cannot be read.
+  private let record: KeyRecord?
+  private let waiters: [Holder]
+  /// Its Pods that have not ended, in the order of their names.
+  private let pods: [ManagedPod]
+  private let workloads: [GuardedWorkload]
+  /// Its entries that have their turn.
+  private let turns: [AdmittedEntry]
+
+  /// Returns one for each namespace with a Pod or a workload of the key.
+  ///
+  /// - Parameter waiters: The waiting Pods and Jobs of each namespace, in their order.
+  static func all(in view: KeyView, _ record: KeyRecord?, waiters: [String: [Holder]]) -> [Self] {
+    let pods = Dictionary(grouping: view.pods.filter { !$0.hasEnded }, by: \.reference.namespace)
+    let workloads = Dictionary(grouping: view.workloads, by: \.reference.namespace)
+    let turns = Dictionary(grouping: view.turns, by: \.entry.reference.namespace)
+    let others =
+      view.podsWithoutSidecar.map(\.reference.namespace)
+      + (view.isGuardOff ? [view.key.namespace] : [])
+    return Set(others + pods.keys + workloads.keys + turns.keys + waiters.keys).map { namespace in
+      NamespaceView(
+        namespace: namespace, view: view, record: record, waiters: waiters[namespace] ?? [],
+        pods: pods[namespace]?.sorted { $0.reference.name < $1.reference.name } ?? [],
+        workloads: workloads[namespace]?.sorted { $0.reference.name < $1.reference.name } ?? [],
+        turns: turns[namespace]?.sorted { $0.entry.reference.name < $1.entry.reference.name } ?? [])
+    }
+  }
+
+  /// How many Pods run their application with the key.
+  var runningCount: Int { pods.count(where: isRunning) }
+
+  /// Whether a Pod of another cluster holds the key.
+  var isHeldElsewhere: Bool { record?.holders.contains(where: isOfOtherCluster) == true }
+
+  /// Whether the application runs in a Pod without the key.
+  var isServedUnguarded: Bool {
+    if view.isGuardOff || view.isServedUnguarded && pods.contains(where: { !$0.isLetThrough }) {
+      return true
+    }
+    return view.podsWithoutSidecar.contains { $0.reference.namespace == namespace }
+      || workloads.contains { workload in
+        guard workload.kind != .replicaSet, workload.availableCount > 0 else { return false }
+        let own = pods.filter { $0.controller?.workload == workload.workload }
+        return workload.podCount > own.count
+          && workload.availableCount > own.count(where: \.isReady)
+      }
+  }
+
+  /// Whether something would run but for this key, or a fault.
+  var isWanted: Bool {
+    let wantedByPod = pods.contains { pod in
+      // Only a StatefulSet has no other Pod while this one terminates.
+      let isStaying = !pod.isBeingDeleted || pod.controller?.kind == "StatefulSet"
+      return isStaying && !pod.lacksPrerequisite && !isBlocked(pod.reference.uid)
+    }
+    return wantedByPod || (pods.isEmpty && !workloads.isEmpty) || !missing.isEmpty
+      || turns.contains(where: \.lacksPod) || waiters.contains { !isBlocked($0.podUID) }
+  }
+
+  /// Returns the report.
+  ///
+  /// - Parameter explain: Returns the answer to a lookup, or nil until there is one.
+  func status(explain: (Lookup) -> Lookup.Answer?) -> KeyStatus {
+    var status = KeyStatus(key: view.key.key)
+    let holders = (record?.grants ?? []).filter { !$0.isStale && !$0.isClaim }.compactMap(\.holder)
+    let own = holders.filter { $0.namespace ?? view.key.namespace == namespace }
+      .sorted { ($0.since, $0.pod) < ($1.since, $1.pod) }
+    if runningCount > 0 || own.contains(where: isOfOtherCluster) {
+      status.since = own.first.map { RFC3339Timestamp.text(seconds: $0.since) }
+    } else if isServedUnguarded {
+      status.state = .unguarded
+    } else {
+      let runsElsewhere = isHeldElsewhere || view.pods.contains(where: isRunning)
+      status.state = isWanted && !runsElsewhere ? .down : .waiting
+    }
+    status.holders = own.prefix(Self.limits.holders).map {
+      .init(name: $0.pod, node: $0.node, state: state(of: $0))
+    }
+    status.held = holders.count
+    status.limit = record?.length ?? pods.first?.capacity
+    if case .replica(let name) = record?.witness { status.witness = name }
+    // A Pod can wait before the store knows of it, and a workload before it has a Pod.
+    let unlisted = pods.filter { pod in
+      let isListed =
+        record?.hasWaiter(pod.reference.uid) == true
+        || view.queue?.entries[pod.reference.uid] != nil
+      return pod.isStaying && pod.condition != .withdrawn && !holds(pod) && !isListed
+    }
+    let queue =
+      waiters.prefix(Self.limits.queue).map(Self.name) + unlisted.map { "Pod/\($0.reference.name)" }
+      + missing.map { Self.name(of: $0.owner ?? $0.workload) }
+    status.queue = Array(queue.prefix(Self.limits.queue))
+    status.waiting = waiters.count + unlisted.count + missing.count
+    status.problems = problems(explain).prefix(Self.limits.problems).map {
+      .init(object: $0, message: Self.steady($1).replacing("\(view.key)", with: view.key.key))
+    }
+    return status
+  }
+
+  private var missing: [GuardedWorkload] { workloads.filter { $0.isMissingPods(beside: pods) } }
+
+  /// Returns each object that is in trouble, with the reason.
+  private func problems(_ explain: (Lookup) -> Lookup.Answer?) -> [(String, String)] {
+    var found = view.explanations.filter { $0.key.namespace == namespace }
+      .map { (Self.name(of: $0.key), $0.value) }.sorted(by: <)
+    for workload in missing.prefix(Self.limits.problems) {
+      guard let answer = explain(.warning(workload.reference, filter: "reason=FailedCreate")) else {
+        continue
+      }
+      let reason = answer.message ?? "No Event says why."
+      found.append(
+        (Self.name(of: workload.owner ?? workload.workload), "It lacks a Pod. \(reason)"))
+    }
+    var controllers: Set<WorkloadReference?> = []
+    let stalled = pods.filter { isStalled($0) && controllers.insert($0.controller).inserted }
+    for pod in stalled.prefix(Self.limits.problems) {
+      var reason = explain(.warning(about: pod))?.message
+      if let container = pod.crashedContainer, pod.isFailing || reason != nil {
+        reason = "Its container \(container) has crashed."
+      }
+      if view.isStranded(pod) { reason = "Its node \(pod.node ?? "") is not ready." }
+      if let reason { found.append(("Pod/\(pod.reference.name)", reason)) }
+    }
+    let permanentCount = record.map(view.permanentCount) ?? 0
+    for waiter in waiters.prefix(Self.limits.queue) {
+      guard let entry = view.queue?.entries[waiter.podUID ?? ""],
+        let note = QueueReportRule.reason(for: entry, permanentCount: permanentCount, view).note,
+        !found.contains(where: { $1 == note })
+      else { continue }
+      found.append((Self.name(of: waiter), note))
+    }
+    let notes = [
+      (record == nil, "The store cannot be read, so the holders are unknown."),
+      (view.isGuardOff, "The guard is off, so one unguarded Pod has the key."),
+      (
+        view.podsWithoutSidecar.contains { $0.reference.namespace == namespace },
+        "A Pod has no sidecar: see the Event NotGuarded."
+      ),
+    ]
+    return found + notes.filter(\.0).map { ("Key", $0.1) }
+  }
+
+  /// Whether a Pod that is not in the queue lacks more than its turn.
+  private func isStalled(_ pod: ManagedPod) -> Bool {
+    guard pod.isStaying, !pod.isGated, pod.condition != .withdrawn, !isRunning(pod),
+      view.queue?.entries[pod.reference.uid] == nil
+    else { return false }
+    let waitsForTurn =
+      pod.condition == .deferred || pod.lacksPrerequisite || record?.role(of: pod) == .waiter
+    return !(pod.isPrepared && waitsForTurn) || view.isStranded(pod)
+  }
+
+  private func holds(_ pod: ManagedPod) -> Bool {
+    record.map { $0.role(of: pod) == .holder } ?? (pod.stage == .started)
+  }
+
+  private func isRunning(_ pod: ManagedPod) -> Bool {
+    // A standby's status shows only its label.
+    let hasStarted = pod.stage == .started || pod.stage == .starting && pod.isStandbyReady
+    let runs = (pod.mayRunApplication || pod.isReady) && !pod.isFailing && !pod.lacksApplication
+    // A permit's holder runs on when it cannot renew.
+    let runsOn = view.resource == .permit && pod.stage == .started && !view.isStranded(pod)
+    return hasStarted && runs && (runsOn || holds(pod))
+  }
+
+  /// Whether an entry of the queue waits for something else, which is not this key's fault.
+  private func isBlocked(_ uid: String?) -> Bool {
+    view.queue?.entries[uid ?? ""].map { $0.size == 0 || $0.obstacle != nil } ?? false
+  }
+
+  private func isOfOtherCluster(_ holder: Holder) -> Bool {
+    view.issuer != nil && holder.podUID != nil && holder.issuer != view.issuer
+  }
+
+  private func state(of holder: Holder) -> String {
+    guard let pod = pods.first(where: { $0.reference.uid == holder.podUID }) else {
+      return isOfOtherCluster(holder) ? "OtherCluster" : "Gone"
+    }
+    if view.isStranded(pod) { return "NodeNotReady" }
+    if pod.isBeingDeleted { return "Terminating" }
+    if isRunning(pod) { return pod.isReady ? "Running" : "NotReady" }
+    return pod.isFailing ? "Failing" : "NotStarted"
+  }
+
+  private static func name(of waiter: Holder) -> String {
+    waiter.pod.hasPrefix("job/") ? "J" + waiter.pod.dropFirst() : "Pod/\(waiter.pod)"
+  }
+
+  private static func name(of workload: WorkloadReference) -> String {
+    "\(workload.kind)/\(workload.name)"
+  }
+
+  /// Leaves out the parts of an Event's message that change with each attempt, such as a generated name.
+  private static func steady(_ message: String) -> String {
+    var message = message.replacing("(combined from similar events): ", with: "")
+    if let start = message.firstRange(of: "Error creating: pods \""),
+      let end = message[start.upperBound...].firstRange(of: "\" is forbidden: ")
+    {
+      message.removeSubrange(start.lowerBound..<end.upperBound)
+    }
+    return message
+  }
+}

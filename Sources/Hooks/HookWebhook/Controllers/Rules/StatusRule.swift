@@ -1,0 +1,100 @@
+import Coordination
+import HookStatus
+import Kubernetes
+import PodContract
+
+/// Reports what runs for a key, what waits and what is wrong: as ``KeyStatus``, and in the gauge of running
+/// applications, whose 0 alerts.
+struct StatusRule: KeyRule {
+  /// What Kubernetes' Events say about a workload or a Pod that does not run.
+  private struct Explanation {
+    let since: Duration
+    var dueAt: Duration
+    var answer: Lookup.Answer?
+  }
+
+  /// The least time between two reports.
+  static let interval = Duration.seconds(2)
+  /// How often a store is read that is not watched, or has failed. A Pod that has ended counts for as long in the
+  /// gauge, because a short Job can run between two scrapes.
+  private static let quietInterval = Duration.seconds(15)
+  private static let lookupIntervals = Duration.seconds(4)...Duration.seconds(60)
+
+  private var reportAt = Duration.zero
+  private var readAt = Duration.zero
+  private var explanations: [Lookup: Explanation] = [:]
+  /// Sorting a long queue is the only cost that grows with it.
+  private var queue: (revision: Int?, stored: [Holder], waiters: [String: [Holder]])?
+  private var stoppedUIDs: Set<String> = []
+  private var lastStopAt: Duration?
+
+  mutating func decide(_ view: KeyView) throws(KeyView.Query) -> Decision {
+    var decision = Decision()
+    let hasJustStopped = hasJustStopped(view, &decision)
+    for (lookup, answer) in view.answers where answer != .unknown {
+      guard explanations[lookup] != nil, explanations[lookup]?.answer != answer else { continue }
+      explanations[lookup]?.answer = answer
+      reportAt = .zero
+    }
+    guard decision.hasReached(reportAt, now: view.now) else { return decision }
+    reportAt = view.now + Self.interval
+    var record: KeyRecord?
+    if view.isInUse, decision.hasReached(readAt, now: view.now) {
+      record = try view.record(allowsCached: true)
+      if record == nil { readAt = view.now + Self.quietInterval }
+      let mustPoll =
+        record == nil || !view.isStoreWatched || view.pods.contains(where: view.isStranded)
+      if mustPoll { decision.decideAgain(at: view.now + Self.quietInterval) }
+    }
+    let namespaces = NamespaceView.all(in: view, record, waiters: waiters(view, record))
+    let known = exchange(&explanations, with: [:])
+    var reports: [String: KeyStatus] = [:]
+    for each in namespaces {
+      reports[each.namespace] = each.status { explain($0, known[$0], view, &decision) }
+    }
+    let isServed =
+      hasJustStopped || namespaces.contains { $0.isServedUnguarded || $0.isHeldElsewhere }
+    let count = max(namespaces.map(\.runningCount).reduce(0, +), isServed ? 1 : 0)
+    let hasSeries = count > 0 || namespaces.contains(where: \.isWanted)
+    decision.actions.append(.export(.runningPods, hasSeries ? [.init(view.key): count] : [:]))
+    if view.isComplete { decision.actions.append(.setStatus(reports)) }
+    return decision
+  }
+
+  private mutating func hasJustStopped(_ view: KeyView, _ decision: inout Decision) -> Bool {
+    func stopped(_ pods: [ManagedPod]) -> Set<String> {
+      Set(pods.filter { $0.stage == .stopped }.map(\.reference.uid))
+    }
+    if !stopped(view.pods + view.deletedPods).isSubset(of: stoppedUIDs) { lastStopAt = view.now }
+    stoppedUIDs = stopped(view.pods)
+    return lastStopAt.map { !decision.hasReached($0 + Self.quietInterval, now: view.now) } ?? false
+  }
+
+  /// Returns the waiting Pods and Jobs of each namespace, in their order.
+  private mutating func waiters(_ view: KeyView, _ record: KeyRecord?) -> [String: [Holder]] {
+    let stored = (record?.holders ?? []) + (record?.waiters ?? [])
+    if let queue, queue.revision == view.queue?.revision, queue.stored == stored {
+      return queue.waiters
+    }
+    let all = view.queue?.waiters(
+      for: view.key, after: record?.waiters ?? [], holders: record?.holders ?? [])
+    let waiters = Dictionary(grouping: all ?? []) { $0.namespace ?? view.key.namespace }
+    queue = (view.queue?.revision, stored, waiters)
+    return waiters
+  }
+
+  /// Returns the last answer to a lookup, and repeats that ever less often. Most Pods start before the first.
+  private mutating func explain(
+    _ lookup: Lookup, _ known: Explanation?, _ view: KeyView, _ decision: inout Decision
+  ) -> Lookup.Answer? {
+    var explanation = known ?? Explanation(since: view.now, dueAt: view.now + Self.interval)
+    if view.now >= explanation.dueAt {
+      let pause = max((view.now - explanation.since) / 4, Self.lookupIntervals.lowerBound)
+      explanation.dueAt = view.now + min(pause, Self.lookupIntervals.upperBound)
+      decision.actions.append(.lookUp(lookup))
+    }
+    decision.decideAgain(at: explanation.dueAt)
+    explanations[lookup] = explanation
+    return explanation.answer
+  }
+}

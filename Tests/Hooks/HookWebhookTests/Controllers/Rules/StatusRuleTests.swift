@@ -1,0 +1,214 @@
+import Coordination
+import JSON
+import Kubernetes
+import PodContract
+import Testing
+
+@testable import HookStatus
+@testable import HookWebhook
+
+@Suite struct StatusRuleTests {
+  enum Pod {
+    case holder, waiter, standby, stranded, terminating, terminatingOfStatefulSet
+    case crashing, pulling, placeholder
+
+    var value: ManagedPod {
+      get throws {
+        switch self {
+        case .holder, .stranded: try .ofRevision(1, "a", isReady: true)
+        case .waiter: try .ofRevision(1, "a")
+        case .standby:
+          try .ofRevision(1, "a", isReady: true) {
+            $0["metadata"]?["annotations"]?[WatchedPods.identity.standbyAnnotation] = "ready"
+          }
+        case .terminating: try .ofRevision(1, "a", isBeingDeleted: true)
+        case .terminatingOfStatefulSet:
+          try .running(owner: "StatefulSet/db", holds: false, isBeingDeleted: true)
+        case .crashing: try Self.holding(.crashing, hasCrashed: true)
+        case .pulling: try Self.holding(.waiting("ContainerCreating"))
+        case .placeholder: try .ofRevision(1, "a", isReady: true, isPlaceholder: true)
+        }
+      }
+    }
+
+    private static func holding(_ application: WatchedPods.Report, hasCrashed: Bool = false) throws
+      -> ManagedPod
+    {
+      try .ofRevision(1, "a", isReady: true, application: application, hasCrashed: hasCrashed) {
+        $0["status"]?["conditions"] = [["type": "Initialized", "status": "True"]]
+      }
+    }
+  }
+
+  private static let held = KeyRecord(held: ["a"], issuer: "own")
+
+  /// The Pod `a`, the store, the gauge's series and the state.
+  static let cases: [(Pod, KeyRecord?, String, KeyStatus.State)] = [
+    (.holder, held, "k 1", .running), (.holder, nil, "k 1", .running),
+    (.holder, KeyRecord(held: []), "k 0", .down), (.waiter, KeyRecord(held: []), "k 0", .down),
+    (.waiter, KeyRecord(held: ["b"], issuer: "another"), "k 1", .running),
+    (.waiter, KeyRecord(held: ["b"], issuer: "own"), "k 0", .down),
+    (.waiter, KeyRecord(held: [], claimed: ["a"]), "k 0", .down),
+    (.standby, held, "k 1", .running), (.standby, KeyRecord(held: []), "k 0", .down),
+    (.stranded, held, "k 1", .running), (.stranded, KeyRecord(held: []), "k 0", .down),
+    (.stranded, nil, "k 1", .running), (.terminating, KeyRecord(held: []), "no series", .waiting),
+    (.terminatingOfStatefulSet, KeyRecord(held: []), "k 0", .down),
+    (.crashing, held, "k 0", .down), (.pulling, held, "k 0", .down),
+    (.placeholder, held, "k 0", .down),
+  ]
+
+  private func runner(_ pods: [ManagedPod] = []) -> RuleRunner<StatusRule> {
+    var runner = RuleRunner(StatusRule(), pods)
+    runner.view.queue = KeyQueue()
+    runner.view.isStoreWatched = true
+    return runner
+  }
+
+  private func queue(of names: [String]) throws -> KeyQueue {
+    let identity = WatchedPods.identity
+    var snapshot = QueueSnapshot()
+    for name in names {
+      let annotations: JSONValue = [identity.guardAnnotation: "true", identity.keyAnnotation: "k"]
+      let job: JSONValue = [
+        "metadata": [
+          "namespace": "demo", "name": .string(name), "uid": .string(name),
+          "labels": [identity.queueLabel: "waiting"],
+        ],
+        "spec": ["suspend": true, "template": ["metadata": ["annotations": annotations]]],
+      ]
+      snapshot.setEntry(
+        name, to: try QueueEntry(JSONDocument(parsing: job.encoded).root, kind: .job, of: identity))
+    }
+    return snapshot[RuleRunner<StatusRule>.key]
+  }
+
+  @Test(arguments: cases)
+  func theGaugeAndTheStateSayWhetherAnApplicationRuns(
+    pod: Pod, record: KeyRecord?, series: String, state: KeyStatus.State
+  ) throws {
+    var runner = runner([try pod.value])
+    runner.view.issuer = "own"
+    runner.view.unreadyNodes = pod == .stranded ? ["node-1"] : []
+    runner.record = record
+    #expect(runner.decide() == [series, "demo is \(state.rawValue)"])
+  }
+
+  @Test(arguments: [
+    (1, 0, 0, ["k 0", "demo is Down"]), (0, 0, 0, ["no series", "no report"]),
+    (1, 1, 0, ["k 0", "demo is Down"]), (1, 1, 1, ["k 1", "demo is Unguarded"]),
+  ])
+  func aDeploymentWithoutAGuardedPodWantsItsKey(
+    replicas: Int, pods: Int, available: Int, expected: [String]
+  ) throws {
+    var runner = runner()
+    runner.view.workloads = try Deployments.rollout(replicas: replicas, pods: pods) {
+      $0["status"]?["availableReplicas"] = .number(String(available))
+    }
+    #expect(runner.decide() == expected)
+  }
+
+  @Test func aWorkloadThatLacksAPodHasKubernetesReasonWhateverThePodsName() throws {
+    var runner = runner()
+    runner.view.workloads = try Deployments.rollout(
+      replicas: 1, pods: 0, [.init(number: 1, replicas: 1)])
+    runner.warning = #"Error creating: pods "web-1-x7k2p" is forbidden: exceeded quota: q"#
+    _ = runner.run(until: 2)
+    let first = try #require(runner.reports["demo"])
+    #expect(
+      first.problems == [
+        .init(object: "Deployment/web", message: "It lacks a Pod. exceeded quota: q")
+      ])
+    #expect(first.queue == ["Deployment/web"])
+    runner.warning =
+      #"(combined from similar events): Error creating: pods "web-1-b" is forbidden: exceeded quota: q"#
+    _ = runner.run(until: 3600)
+    #expect(runner.reports["demo"] == first)
+    #expect(runner.lookups.count < 80)
+  }
+
+  @Test func aPodThatStartsInTimeCostsNoLookup() throws {
+    var runner = runner([try Pod.pulling.value])
+    runner.record = Self.held
+    runner.decide()
+    runner.view.pods = [try Pod.holder.value]
+    runner.decide(at: 1.5)
+    _ = runner.run(until: 60)
+    #expect(runner.lookups == [])
+    #expect(runner.reports["demo"]?.holders == [.init(name: "a", node: nil, state: "Running")])
+  }
+
+  @Test func changesAreReportedEveryTwoSecondsAtMost() throws {
+    var runner = runner([try Pod.holder.value])
+    runner.record = Self.held
+    runner.decide()
+    runner.view.pods = []
+    #expect(runner.decide(at: 0.5) == [])
+    #expect(runner.run(until: 60) == ["2: no series", "2: no report"])
+  }
+
+  @Test func nothingIsPublishedUntilAllIsListed() throws {
+    var runner = runner()
+    runner.view.hasAllWorkloads = false
+    #expect(runner.decide() == ["no series"])
+  }
+
+  @Test func aKeyWhoseGuardIsOffCountsAsRunning() throws {
+    var runner = runner()
+    runner.view.isGuardOff = true
+    #expect(runner.decide() == ["k 1", "demo is Unguarded"])
+  }
+
+  @Test func aShortJobCountsUntilTheNextScrape() throws {
+    var runner = runner([try ManagedPod(WatchedPods.stopped())])
+    #expect(runner.run(until: 60) == ["0: k 1", "0: no report", "15: no series", "15: no report"])
+  }
+
+  @Test func anIdleKeyInWatchedLeasesNeedsNoTimer() throws {
+    var runner = runner([try Pod.holder.value, try .ofRevision(1, "b")])
+    runner.record = KeyRecord(held: ["a"], waiting: ["b"])
+    runner.decide()
+    #expect(runner.reports["demo"]?.queue == ["Pod/b"])
+    #expect(runner.dueAt == nil)
+  }
+
+  @Test func aStoreThatFailsIsReadRarely() throws {
+    var runner = runner([try Pod.holder.value])
+    runner.record = nil
+    for second in 0..<30 { runner.decide(at: Double(second)) }
+    #expect(runner.queries.count == 2)
+    #expect(runner.reports["demo"]?.problems.first?.message.contains("store") == true)
+  }
+
+  @Test func aFullQueueIsCountedAndItsFirstEntriesAreListedInOrder() throws {
+    let names = (1000..<5096).map { "report-\($0)" }
+    var runner = runner()
+    runner.view.queue = try queue(of: names)
+    runner.decide()
+    #expect(runner.reports["demo"]?.waiting == 4096)
+    #expect(runner.reports["demo"]?.queue == names.prefix(20).map { "Job/\($0)" })
+  }
+
+  @Test func aSharedSemaphoreShowsANamespaceOnlyTheCountOfTheOthers() throws {
+    let guest = try ManagedPod.ofRevision(1, "guest", of: "api") {
+      $0["metadata"]?["namespace"] = "lab"
+    }
+    var waiter = Holder(pod: "guest", podUID: "uid-guest", since: 0)
+    waiter.setNamespace("lab", for: RuleRunner<StatusRule>.key)
+    var runner = runner([try Pod.holder.value, guest])
+    runner.record = KeyRecord(grants: Self.held.grants, waiters: [waiter])
+    runner.view.explanations = [
+      WorkloadReference("Deployment/api", in: "lab"): "It waits for demo/k."
+    ]
+    #expect(runner.decide() == ["k 1", "demo is Running, lab is Waiting"])
+    var expected = KeyStatus(key: "k")
+    expected.state = .waiting
+    expected.held = 1
+    expected.limit = 1
+    expected.waiting = 1
+    expected.queue = ["Pod/guest"]
+    expected.problems = [.init(object: "Deployment/api", message: "It waits for k.")]
+    #expect(runner.reports["lab"] == expected)
+    #expect(runner.reports["demo"]?.waiting == 0)
+    #expect(runner.reports["demo"]?.problems == [])
+  }
+}

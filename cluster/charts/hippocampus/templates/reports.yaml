@@ -1,0 +1,154 @@
+{{- include "hippocampus.forEachHook" (list . "hippocampus.reports") }}
+{{- define "hippocampus.reports" -}}
+{{- $isLock := eq .key "exactlyOne" }}
+{{- $plural := include "hippocampus.reportResource" . -}}
+# The definition is a template, because Helm neither upgrades nor removes those in crds/. Its objects only report,
+# so nothing is lost with them.
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  name: {{ $plural }}.hippocampus.kaidotio.github.io
+  labels: {{- include "hippocampus.labels" . | nindent 4 }}
+spec:
+  group: hippocampus.kaidotio.github.io
+  scope: Namespaced
+  names:
+    kind: {{ $isLock | ternary "Lock" "Semaphore" }}
+    plural: {{ $plural }}
+    singular: {{ trimSuffix "s" $plural }}
+  versions:
+    - name: v1alpha1
+      served: true
+      storage: true
+      additionalPrinterColumns:
+        - {name: State, type: string, jsonPath: .status.state}
+        {{- if $isLock }}
+        - {name: Holder, type: string, jsonPath: ".status.holders[0].name"}
+        {{- else }}
+        - {name: Held, type: integer, jsonPath: .status.held}
+        - {name: Limit, type: integer, jsonPath: .status.limit}
+        {{- end }}
+        - {name: Waiting, type: integer, jsonPath: .status.waiting}
+        - {name: Since, type: date, jsonPath: .status.since}
+        - {name: Problem, type: string, jsonPath: ".status.conditions[0].message", priority: 1}
+      schema:
+        openAPIV3Schema:
+          description: >-
+            What runs and what waits for one key of {{ .name }}. The webhook writes it, and nothing decides by it.
+          type: object
+          properties:
+            status:
+              type: object
+              properties:
+                key:
+                  description: The annotation key, up to 1,024 bytes. The name ends in a hash if the key is no valid name.
+                  type: string
+                state:
+                  description: >-
+                    Running: an application runs with the key. Down: a workload wants the key, and no application runs.
+                    Unguarded: the application runs only in Pods without the key. Waiting: other namespaces use the key,
+                    or its Pods wait for something else.
+                  type: string
+                since:
+                  description: When the oldest holder got the key if the state is Running, and otherwise when the state began.
+                  type: string
+                  format: date-time
+                holders:
+                  description: The first holders in this namespace. The oldest comes first.
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      name: {type: string}
+                      node: {type: string}
+                      state:
+                        description: Running, NotReady, NotStarted, Failing, Terminating, NodeNotReady, Gone or OtherCluster.
+                        type: string
+                witness:
+                  description: The webhook replica that keeps a lock through an outage of the API server.
+                  type: string
+                held:
+                  description: How many Pods hold the key, in all namespaces that share it.
+                  type: integer
+                limit:
+                  description: How many Pods may hold the key.
+                  type: integer
+                waiting:
+                  description: How many Pods, Jobs and workloads without a Pod wait in this namespace.
+                  type: integer
+                queue:
+                  description: The first of those that wait, in their order.
+                  type: array
+                  items: {type: string}
+                problems:
+                  description: The first workloads and Pods that lack more than their turn, with the reason.
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      object: {type: string}
+                      message: {type: string}
+                conditions:
+                  description: Ready is True while the state is Running. Its message is the first problem.
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      type: {type: string}
+                      status: {type: string}
+                      reason: {type: string}
+                      message: {type: string}
+                      lastTransitionTime: {type: string, format: date-time}
+---
+# Adds reading to the roles view, edit and admin.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: {{ .name }}-view
+  labels:
+    {{- include "hippocampus.labels" . | nindent 4 }}
+    rbac.authorization.k8s.io/aggregate-to-view: "true"
+rules:
+  - apiGroups: [hippocampus.kaidotio.github.io]
+    resources: [{{ $plural }}]
+    verbs: [get, list, watch]
+---
+# A finalizer would let the webhook's service account keep any namespace from being deleted.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: {{ .name }}-reports
+  labels: {{- include "hippocampus.labels" . | nindent 4 }}
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [hippocampus.kaidotio.github.io]
+        apiVersions: ["*"]
+        operations: [CREATE, UPDATE]
+        resources: [{{ $plural }}]
+        scope: "*"
+  matchConditions:
+    # In any namespace, so that the policy still applies if an overlay moves the webhook.
+    - name: by-the-webhook
+      expression: request.userInfo.username.matches('^system:serviceaccount:[^:]+:{{ .name }}$')
+  validations:
+    - expression: >-
+        ['finalizers', 'ownerReferences'].all(name, !(name in dyn(object).metadata) || (oldObject != null &&
+        name in dyn(oldObject).metadata && dyn(object).metadata[name] == dyn(oldObject).metadata[name]))
+      message: {{ .name }} may give its reports no finalizer and no owner
+      reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: {{ .name }}-reports
+  labels: {{- include "hippocampus.labels" . | nindent 4 }}
+spec:
+  policyName: {{ .name }}-reports
+  validationActions: [Deny]
+{{- end }}
+
+{{- define "hippocampus.reportResource" -}}
+{{ eq .key "exactlyOne" | ternary "locks" "semaphores" }}
+{{- end }}
