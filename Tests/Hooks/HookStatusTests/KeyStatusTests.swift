@@ -43,6 +43,7 @@ import Testing
     status.complete(after: nil, now: "2026-11-21T09:00:00Z")
     // The API server writes `<` as six bytes.
     #expect(status.encoded.count + 5 * status.encoded.count { $0 == UInt8(ascii: "<") } < 14 << 10)
+    #expect(!status.holders.isEmpty)
     #expect(try JSONValue(parsing: status.encoded).decode(KeyStatus.self) == status)
   }
 
@@ -58,6 +59,13 @@ import Testing
     #expect(report(.running, after: first, at: "2").since == "2")
   }
 
+  @Test func anOldReportDoesNotMakeAFreeKeyHealthy() {
+    var report = KeyReport(
+      key: .init(namespace: "demo", key: "k"), record: KeyRecord(grants: [], waiters: []))
+    report.statuses = [KeyStatus(key: "k")]
+    #expect(report.summary == .down)
+  }
+
   @Test func aKeyThatIsDownIsListedFirstAlthoughTheStoreLacksIt() {
     var down = KeyStatus(key: "site")
     down.state = .down
@@ -66,16 +74,20 @@ import Testing
     let site = NamespacedKey(namespace: "demo", key: "site")
     let cluster = ClusterSnapshot([(ledger, KeyStatus(key: "ledger")), (site, down)])
     #expect(cluster.keys(beside: [ledger]) == [site, ledger])
-    let reports = [ledger, site].map {
-      KeyReport(key: $0, record: KeyRecord(grants: [], waiters: []))
-    }
+    let holder = Holder(pod: "ledger-0", podUID: "1", since: 0)
+    let reports = [
+      KeyReport(
+        key: ledger,
+        record: KeyRecord(grants: [.init(token: Token("t"), holder: holder)], waiters: [])),
+      KeyReport(key: site, record: KeyRecord(grants: [], waiters: [])),
+    ]
     let text = StatusTables(of: .lock, now: 0).text(
       StatusResult(.lock, reports).adding(cluster).reports)
     #expect(
       text == """
-        KEY           STATE     POD      NODE   AGE   TIME LEFT   FENCING TOKEN
-        demo/site     Down      (free)   -      -     -           -
-        demo/ledger   Running   (free)   -      -     -           -
+        KEY           STATE     POD        NODE   AGE   TIME LEFT   FENCING TOKEN
+        demo/site     Down      (free)     -      -     -           -
+        demo/ledger   Running   ledger-0   -      0s    no expiry   -
 
         KEY         OBJECT            PROBLEM
         demo/site   Deployment/site   exceeded quota

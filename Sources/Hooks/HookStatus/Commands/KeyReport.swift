@@ -31,7 +31,9 @@ package struct KeyReport: Sendable {
 
   /// Whether the application runs in any namespace. Nil without a report.
   var summary: KeyStatus.State? {
-    [.running, .down, .unguarded, .waiting].first(where: statuses.map(\.state).contains)
+    let state = [.running, .down, .unguarded, .waiting].first(where: statuses.map(\.state).contains)
+    // A report stands still without a leader.
+    return state == .running && record.grantCount == 0 ? .down : state
   }
   var isDown: Bool { summary == .down }
   var problems: [KeyStatus.Problem] { statuses.flatMap(\.problems) }

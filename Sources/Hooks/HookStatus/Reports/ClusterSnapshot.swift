@@ -4,7 +4,7 @@ import PodContract
 /// What `status` and the operator's page take from the API server: the queue, and the leader's reports.
 package struct ClusterSnapshot: Sendable {
   let queue: QueueSnapshot
-  /// A shared semaphore has one for each namespace.
+  /// The reports of each key. A shared semaphore has one for each namespace.
   private let statuses: [NamespacedKey: [KeyStatus]]
 
   package init(queue: QueueSnapshot = QueueSnapshot(), _ objects: [KeyStatusResource.Object] = []) {

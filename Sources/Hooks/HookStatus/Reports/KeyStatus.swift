@@ -36,16 +36,20 @@ package struct KeyStatus: Sendable, Equatable, Codable {
 
     package init(object: String, message: String) {
       self.object = object
-      self.message = message.oneLine(to: 800)
+      self.message = message.oneLine(to: 640)
     }
   }
 
   /// A `metav1.Condition`.
   private struct Condition: Equatable, Codable {
-    let type, status, reason, message, lastTransitionTime: String
+    let type: String
+    let status: String
+    let reason: String
+    let message: String
+    let lastTransitionTime: String
   }
 
-  static let maximumKeyBytes = 1024
+  static let maximumKeyBytes = 512
   /// An object must stay below 16 KiB, with its metadata.
   private static let maximumBytes = 10 << 10
 
@@ -84,10 +88,12 @@ package struct KeyStatus: Sendable, Equatable, Codable {
         type: "Ready", status: status, reason: state.rawValue, message: message ?? "",
         lastTransitionTime: last?.lastTransitionTime ?? now)
     ]
-    while size > Self.maximumBytes, holders.count + queue.count + problems.count > 0 {
-      holders = Array(holders.prefix(holders.count * 2 / 3))
-      queue = Array(queue.prefix(queue.count * 2 / 3))
-      problems = Array(problems.prefix(problems.count * 2 / 3))
+    var length = max(holders.count, queue.count, problems.count)
+    while size > Self.maximumBytes, length > 1 {
+      length = length * 2 / 3
+      holders = Array(holders.prefix(length))
+      queue = Array(queue.prefix(length))
+      problems = Array(problems.prefix(length))
     }
   }
 }

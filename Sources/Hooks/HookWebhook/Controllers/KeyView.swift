@@ -128,8 +128,12 @@ struct KeyView: Sendable {
 
   /// Whether a Pod of another cluster holds the key. False if the store cannot tell.
   func isHeldElsewhere() throws(Query) -> Bool {
-    guard let issuer, let record = try record(allowsCached: true) else { return false }
-    return record.holders.contains { $0.podUID != nil && $0.issuer != issuer }
+    guard issuer != nil else { return false }
+    return try record(allowsCached: true)?.holders.contains(where: isOfOtherCluster) == true
+  }
+
+  func isOfOtherCluster(_ holder: Holder) -> Bool {
+    issuer != nil && holder.podUID != nil && holder.issuer != issuer
   }
 
   private func require<Answer>(_ answer: Answer??, _ query: Query) throws(Query) -> Answer? {

@@ -14,10 +14,10 @@ struct NamespaceView {
   /// Nil while the store cannot be read.
   private let record: KeyRecord?
   private let waiters: [Holder]
-  /// Its Pods that have not ended, in the order of their names.
+  /// The namespace's Pods that have not ended, in the order of their names.
   private let pods: [ManagedPod]
   private let workloads: [GuardedWorkload]
-  /// Its entries that have their turn.
+  /// The namespace's entries that have their turn.
   private let turns: [AdmittedEntry]
 
   /// Returns one for each namespace with a Pod or a workload of the key.
@@ -43,31 +43,27 @@ struct NamespaceView {
   var runningCount: Int { pods.count(where: isRunning) }
 
   /// Whether a Pod of another cluster holds the key.
-  var isHeldElsewhere: Bool { record?.holders.contains(where: isOfOtherCluster) == true }
+  var isHeldElsewhere: Bool { record?.holders.contains(where: view.isOfOtherCluster) == true }
 
   /// Whether the application runs in a Pod without the key.
   var isServedUnguarded: Bool {
-    if view.isGuardOff || view.isServedUnguarded && pods.contains(where: { !$0.isLetThrough }) {
-      return true
+    let isAdopting = view.isServedUnguarded && pods.contains { !$0.isLetThrough }
+    if view.isGuardOff || isAdopting { return true }
+    let byWorkload = Dictionary(grouping: pods, by: \.controller?.workload)
+    return workloads.contains { workload in
+      let own = byWorkload[workload.workload] ?? []
+      return workload.kind != .replicaSet && workload.podCount > own.count
+        && workload.availableCount > own.count(where: \.isReady)
     }
-    return view.podsWithoutSidecar.contains { $0.reference.namespace == namespace }
-      || workloads.contains { workload in
-        guard workload.kind != .replicaSet, workload.availableCount > 0 else { return false }
-        let own = pods.filter { $0.controller?.workload == workload.workload }
-        return workload.podCount > own.count
-          && workload.availableCount > own.count(where: \.isReady)
-      }
   }
 
   /// Whether something would run but for this key, or a fault.
   var isWanted: Bool {
-    let wantedByPod = pods.contains { pod in
-      // Only a StatefulSet has no other Pod while this one terminates.
-      let isStaying = !pod.isBeingDeleted || pod.controller?.kind == "StatefulSet"
-      return isStaying && !pod.lacksPrerequisite && !isBlocked(pod.reference.uid)
-    }
-    return wantedByPod || (pods.isEmpty && !workloads.isEmpty) || !missing.isEmpty
-      || turns.contains(where: \.lacksPod) || waiters.contains { !isBlocked($0.podUID) }
+    let staying = pods.filter(\.isStaying)
+    let lacksAllPods = staying.isEmpty && !workloads.isEmpty
+    return lacksAllPods || !missing.isEmpty || turns.contains(where: \.lacksPod)
+      || staying.contains { !$0.lacksPrerequisite && !isBlocked($0.reference.uid) }
+      || waiters.contains { !isBlocked($0.podUID) }
   }
 
   /// Returns the report.
@@ -78,13 +74,16 @@ struct NamespaceView {
     let holders = (record?.grants ?? []).filter { !$0.isStale && !$0.isClaim }.compactMap(\.holder)
     let own = holders.filter { $0.namespace ?? view.key.namespace == namespace }
       .sorted { ($0.since, $0.pod) < ($1.since, $1.pod) }
-    if runningCount > 0 || own.contains(where: isOfOtherCluster) {
+    if isFailoverDelayed {
+      status.state = .down
+    } else if runningCount > 0 || own.contains(where: view.isOfOtherCluster) {
       status.since = own.first.map { RFC3339Timestamp.text(seconds: $0.since) }
     } else if isServedUnguarded {
       status.state = .unguarded
+    } else if isWanted {
+      status.state = isHeldElsewhere || view.pods.contains(where: isRunning) ? .waiting : .down
     } else {
-      let runsElsewhere = isHeldElsewhere || view.pods.contains(where: isRunning)
-      status.state = isWanted && !runsElsewhere ? .down : .waiting
+      status.state = hasPodWithoutSidecar ? .unguarded : .waiting
     }
     status.holders = own.prefix(Self.limits.holders).map {
       .init(name: $0.pod, node: $0.node, state: state(of: $0))
@@ -111,28 +110,33 @@ struct NamespaceView {
   }
 
   private var missing: [GuardedWorkload] { workloads.filter { $0.isMissingPods(beside: pods) } }
+  private var isFailoverDelayed: Bool { if case .silent = record?.witness { true } else { false } }
+  private var hasPodWithoutSidecar: Bool {
+    view.podsWithoutSidecar.contains { $0.reference.namespace == namespace }
+  }
 
   /// Returns each object that is in trouble, with the reason.
   private func problems(_ explain: (Lookup) -> Lookup.Answer?) -> [(String, String)] {
     var found = view.explanations.filter { $0.key.namespace == namespace }
       .map { (Self.name(of: $0.key), $0.value) }.sorted(by: <)
-    for workload in missing.prefix(Self.limits.problems) {
-      guard let answer = explain(.warning(workload.reference, filter: "reason=FailedCreate")) else {
-        continue
-      }
-      let reason = answer.message ?? "No Event says why."
+    let jobs = turns.filter(\.lacksPod).map {
+      (WorkloadReference(.job, $0.entry.reference), $0.entry.reference)
+    }
+    .filter { view.explanations[$0.0] == nil }
+    for (workload, object) in (missing.map { ($0.owner ?? $0.workload, $0.reference) } + jobs)
+      .prefix(Self.limits.problems)
+    {
+      guard let answer = explain(.warning(object, filter: "reason=FailedCreate")) else { continue }
       found.append(
-        (Self.name(of: workload.owner ?? workload.workload), "It lacks a Pod. \(reason)"))
+        (Self.name(of: workload), "It lacks a Pod. \(answer.message ?? "No Event says why.")"))
     }
     var controllers: Set<WorkloadReference?> = []
     let stalled = pods.filter { isStalled($0) && controllers.insert($0.controller).inserted }
     for pod in stalled.prefix(Self.limits.problems) {
-      var reason = explain(.warning(about: pod))?.message
-      if let container = pod.crashedContainer, pod.isFailing || reason != nil {
-        reason = "Its container \(container) has crashed."
-      }
-      if view.isStranded(pod) { reason = "Its node \(pod.node ?? "") is not ready." }
-      if let reason { found.append(("Pod/\(pod.reference.name)", reason)) }
+      let crash = pod.crashedContainer.map { "Its container \($0) has crashed." }
+      let reason = view.isStranded(pod) ? "Its node \(pod.node ?? "") is not ready." : crash
+      guard let reason = reason ?? explain(.warning(about: pod))?.message else { continue }
+      found.append(("Pod/\(pod.reference.name)", reason))
     }
     let permanentCount = record.map(view.permanentCount) ?? 0
     for waiter in waiters.prefix(Self.limits.queue) {
@@ -145,22 +149,29 @@ struct NamespaceView {
     let notes = [
       (record == nil, "The store cannot be read, so the holders are unknown."),
       (view.isGuardOff, "The guard is off, so one unguarded Pod has the key."),
+      (hasPodWithoutSidecar, "A Pod has no sidecar: see the Event NotGuarded."),
       (
-        view.podsWithoutSidecar.contains { $0.reference.namespace == namespace },
-        "A Pod has no sidecar: see the Event NotGuarded."
+        isFailoverDelayed,
+        "Failover is delayed, because the holder and its witness are both silent."
       ),
     ]
     return found + notes.filter(\.0).map { ("Key", $0.1) }
   }
 
-  /// Whether a Pod that is not in the queue lacks more than its turn.
+  /// Whether a Pod lacks more than its turn.
   private func isStalled(_ pod: ManagedPod) -> Bool {
-    guard pod.isStaying, !pod.isGated, pod.condition != .withdrawn, !isRunning(pod),
-      view.queue?.entries[pod.reference.uid] == nil
-    else { return false }
+    guard pod.isStaying, !pod.isGated, pod.condition != .withdrawn, !isRunning(pod) else {
+      return false
+    }
+    let hasFailure = pod.isFailing || pod.isUnschedulable || view.isStranded(pod)
+    if view.queue?.entries[pod.reference.uid] != nil {
+      // `CannotStartRule` explains the rest, later, so that an ordinary start costs no lookup.
+      return hasFailure
+        && view.explanations[pod.controller ?? WorkloadReference(.pod, pod.reference)] == nil
+    }
     let waitsForTurn =
       pod.condition == .deferred || pod.lacksPrerequisite || record?.role(of: pod) == .waiter
-    return !(pod.isPrepared && waitsForTurn) || view.isStranded(pod)
+    return hasFailure || !pod.isPrepared || !waitsForTurn
   }
 
   private func holds(_ pod: ManagedPod) -> Bool {
@@ -169,11 +180,14 @@ struct NamespaceView {
 
   private func isRunning(_ pod: ManagedPod) -> Bool {
     // A standby's status shows only its label.
-    let hasStarted = pod.stage == .started || pod.stage == .starting && pod.isStandbyReady
-    let runs = (pod.mayRunApplication || pod.isReady) && !pod.isFailing && !pod.lacksApplication
+    let isStandby = pod.stage == .starting && pod.isStandbyReady
+    let hasStarted = pod.stage == .started || isStandby
+    let hasContainer = pod.mayRunApplication || pod.isReady
+    let runs = hasContainer && !pod.isFailing && !pod.lacksApplication
     // A permit's holder runs on when it cannot renew.
     let runsOn = view.resource == .permit && pod.stage == .started && !view.isStranded(pod)
-    return hasStarted && runs && (runsOn || holds(pod))
+    let hasKey = runsOn || holds(pod)
+    return hasStarted && runs && hasKey
   }
 
   /// Whether an entry of the queue waits for something else, which is not this key's fault.
@@ -181,13 +195,9 @@ struct NamespaceView {
     view.queue?.entries[uid ?? ""].map { $0.size == 0 || $0.obstacle != nil } ?? false
   }
 
-  private func isOfOtherCluster(_ holder: Holder) -> Bool {
-    view.issuer != nil && holder.podUID != nil && holder.issuer != view.issuer
-  }
-
   private func state(of holder: Holder) -> String {
     guard let pod = pods.first(where: { $0.reference.uid == holder.podUID }) else {
-      return isOfOtherCluster(holder) ? "OtherCluster" : "Gone"
+      return view.isOfOtherCluster(holder) ? "OtherCluster" : "Gone"
     }
     if view.isStranded(pod) { return "NodeNotReady" }
     if pod.isBeingDeleted { return "Terminating" }
@@ -203,12 +213,17 @@ struct NamespaceView {
     "\(workload.kind)/\(workload.name)"
   }
 
-  /// Leaves out the parts of an Event's message that change with each attempt, such as a generated name.
+  /// Leaves out the parts of an Event's message that change with each attempt: a generated name, and the times
+  /// in a ``RefusalMessage``.
   private static func steady(_ message: String) -> String {
-    var message = message.replacing("(combined from similar events): ", with: "")
-    if let start = message.firstRange(of: "Error creating: pods \""),
-      let end = message[start.upperBound...].firstRange(of: "\" is forbidden: ")
-    {
+    var message = message
+    for (first, last) in [
+      ("(combined from similar events)", ": "), ("Error creating: pods \"", "\" is forbidden: "),
+      (" (acquired ", ")"), (" (oldest renewal: ", ")"),
+    ] {
+      guard let start = message.firstRange(of: first),
+        let end = message[start.upperBound...].firstRange(of: last)
+      else { continue }
       message.removeSubrange(start.lowerBound..<end.upperBound)
     }
     return message

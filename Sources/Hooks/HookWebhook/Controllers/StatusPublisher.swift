@@ -10,12 +10,19 @@ import Synchronization
 /// It writes nothing while their definition is absent. An object's ID is its namespace and name.
 final class StatusPublisher: Sendable {
   private struct State {
-    var wanted: [NamespacedKey: KeyStatus] = [:]
+    /// By ID and key. Two keys share an ID while Pods remain from before a semaphore was shared.
+    var reports: [NamespacedKey: [NamespacedKey: KeyStatus]] = [:]
     /// The IDs of each key's objects.
     var ids: [NamespacedKey: [NamespacedKey]] = [:]
     var nextWriteAt: [NamespacedKey: Duration] = [:]
     /// Whether every key has had the time for its report.
     var mayDelete = false
+
+    func wanted(_ id: NamespacedKey) -> KeyStatus? {
+      reports[id]?.max {
+        ($0.value.holders.count, "\($0.key)") < ($1.value.holders.count, "\($1.key)")
+      }?.value
+    }
   }
 
   private static let retryInterval = Duration.seconds(10)
@@ -42,7 +49,7 @@ final class StatusPublisher: Sendable {
       guard let self, state.withLock({ $0 != nil }) else { return }
       switch change {
       case .updated(let object, _), .deleted(let object): queue.add(object.id)
-      case .listed: state.withLock { $0.map { Array($0.wanted.keys) } }?.forEach(queue.add)
+      case .listed: state.withLock { $0.map { Array($0.reports.keys) } }?.forEach(queue.add)
       }
     }
   }
@@ -53,14 +60,15 @@ final class StatusPublisher: Sendable {
     var next: [NamespacedKey: KeyStatus] = [:]
     for (namespace, var report) in reports {
       let id = NamespacedKey(namespace: namespace, key: name)
-      let earlier = state.withLock { $0?.wanted[id] } ?? object(id)?.status
+      let earlier = state.withLock { $0?.reports[id]?[key] } ?? object(id)?.status
       report.complete(after: earlier, now: RFC3339Timestamp.text(seconds: time.unixSeconds))
       next[id] = report
     }
     state.withLock { state in
       for id in (state?.ids[key] ?? []) + next.keys
-      where state != nil && state?.wanted[id] != next[id] {
-        state?.wanted[id] = next[id]
+      where state != nil && state?.reports[id]?[key] != next[id] {
+        state?.reports[id, default: [:]][key] = next[id]
+        if state?.reports[id]?.isEmpty == true { state?.reports[id] = nil }
         queue.add(id)
       }
       state?.ids[key] = next.isEmpty ? nil : Array(next.keys)
@@ -88,7 +96,7 @@ final class StatusPublisher: Sendable {
   /// Writes an object if it differs from its report, and returns when to compare them again.
   @Sendable private func reconcile(_ id: NamespacedKey) async -> Duration? {
     let (wanted, nextWriteAt, mayDelete) = state.withLock {
-      ($0?.wanted[id], $0?.nextWriteAt[id], $0?.mayDelete == true)
+      ($0?.wanted(id), $0?.nextWriteAt[id], $0?.mayDelete == true)
     }
     if let nextWriteAt, time.now < nextWriteAt { return nextWriteAt }
     state.withLock { $0?.nextWriteAt[id] = nil }

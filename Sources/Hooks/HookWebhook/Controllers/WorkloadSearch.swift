@@ -70,7 +70,7 @@ struct WorkloadSearch: Sendable {
       found.append(
         .init(
           number: Self.number(of: replicaSet), replicas: Self.replicas(of: replicaSet),
-          availableCount: available, isGuarded: key(of: replicaSet) != nil))
+          availableCount: available, key: key(of: replicaSet)))
     }
     return found
   }

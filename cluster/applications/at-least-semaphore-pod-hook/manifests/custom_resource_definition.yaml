@@ -37,7 +37,7 @@ spec:
               type: object
               properties:
                 key:
-                  description: The annotation key, up to 1,024 bytes. The name ends in a hash if the key is no valid name.
+                  description: The annotation key, up to 512 bytes. The name ends in a hash if the key is no valid name.
                   type: string
                 state:
                   description: >-

@@ -53,7 +53,23 @@ package struct StateLockStore<Storage: StateStorage<LockState>>: StateStore, Loc
   package func inspect(
     _ key: NamespacedKey, deadline: Duration
   ) async throws(StoreError) -> LockSnapshot {
-    let state = try await storage.read(key, deadline: deadline)
+    await snapshot(of: try await storage.read(key, deadline: deadline)) {
+      try? await storage.readRecent($0, deadline: deadline)
+    }
+  }
+
+  package func inspectRecent(_ key: NamespacedKey, deadline: Duration) async throws(StoreError)
+    -> LockSnapshot
+  {
+    await snapshot(of: try await storage.readRecent(key, deadline: deadline), storage.cached)
+  }
+
+  /// Returns a snapshot with the lock's witness.
+  ///
+  /// - Parameter read: Returns the lock that the witness holds as its heartbeat, or nil if that is unknown.
+  private func snapshot(of state: LockState, _ read: (NamespacedKey) async -> LockState?) async
+    -> LockSnapshot
+  {
     var snapshot = snapshot(of: state)
     snapshot.supportsWitness = true
     guard snapshot.owner != nil, let owner = state.owner, let witness = owner.witness else {
@@ -61,18 +77,10 @@ package struct StateLockStore<Storage: StateStorage<LockState>>: StateStore, Loc
     }
     snapshot.witness = witness.replica
     // A live holder renews at once when its witness fails.
-    if owner.renewal.expiresAt <= time.now,
-      let heartbeat = try? await storage.readRecent(witness.heartbeatKey, deadline: deadline)
-    {
+    if owner.renewal.expiresAt <= time.now, let heartbeat = await read(witness.heartbeatKey) {
       snapshot.isFailoverDelayed = heartbeat.ownership(now: time.now) == nil
     }
     return snapshot
-  }
-
-  package func inspectRecent(_ key: NamespacedKey, deadline: Duration) async throws(StoreError)
-    -> LockSnapshot
-  {
-    snapshot(of: try await storage.readRecent(key, deadline: deadline))
   }
 
   package func wasHeld(_ key: NamespacedKey, deadline: Duration) -> Bool {

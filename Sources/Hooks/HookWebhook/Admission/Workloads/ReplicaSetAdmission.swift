@@ -1,3 +1,4 @@
+import Coordination
 import Core
 import JSON
 import Kubernetes
@@ -16,7 +17,8 @@ struct ReplicaSetAdmission: Sendable {
     var number: Int
     var replicas: Int
     var availableCount: Int
-    var isGuarded: Bool
+    /// The value of the key annotation, or nil without the guard.
+    var key: String?
   }
 
   /// How long an update waits for one step of a handover or a fallback.
@@ -29,20 +31,35 @@ struct ReplicaSetAdmission: Sendable {
 
   let pods: PodAdmission
 
-  /// Returns until when a ReplicaSet may still take over from a newer one, in Unix milliseconds, or 0.
+  /// Returns for how long a ReplicaSet may still take over from a newer one, which is negative once that is over.
   ///
-  /// - Parameter pods: The Pods of its key.
-  static func keptUntil(_ replicaSet: WorkloadReference, among pods: [ManagedPod]) -> Int {
-    let related = pods.filter { !$0.hasEnded && $0.deployment == replicaSet.workload }
-    let own = related.filter { $0.controller == replicaSet }
-    let lastCrashAt = related.filter(\.hasCrashed).compactMap(\.runs.endedAt).max() ?? 0
-    let shutdown = own.first(where: \.isBeingDeleted)?.gracePeriod.components.seconds ?? 0
-    let starting = own.filter { $0.isStaying && !$0.isReady && !$0.hasCrashed && !$0.isFailing }
-    return starting.map { pod in
-      let since =
-        pod.isGated ? max(pod.startedAt + Int(shutdown) * 1000, lastCrashAt) : pod.startedAt
-      return since + stepMilliseconds
-    }.max() ?? 0
+  /// The time begins anew with each step: the old Pod's end, the new Pod's start, its crash, and the start of the
+  /// old revision's fresh Pod.
+  ///
+  /// - Parameters:
+  ///   - pods: The Pods of its key.
+  ///   - record: Nil if the store cannot be read.
+  ///   - now: In Unix milliseconds.
+  static func timeLeft(
+    for replicaSet: WorkloadReference, among pods: [ManagedPod], _ record: KeyRecord?, now: Int
+  ) -> Duration {
+    let unready = pods.filter { !$0.hasEnded && $0.deployment == replicaSet.workload }
+      .filter { !$0.isReady || $0.isBeingDeleted }
+    let fresh = unready.filter { $0.controller == replicaSet && $0.isStaying }
+    if !fresh.isEmpty, fresh.allSatisfy({ $0.hasCrashed || $0.isFailing }) { return .seconds(-1) }
+    let isFree = record.map { $0.usedCount < $0.length ?? 0 } == true
+    var steps = fresh.map(\.startedAt)
+    for pod in unready {
+      let holder = record?.grant(boundTo: pod.reference.uid)?.holder
+      if pod.controller == replicaSet {
+        if pod.isBeingDeleted, holder != nil { steps.append(now) }
+      } else {
+        if isFree, record?.hasWaiter(pod.reference.uid) == true { steps.append(now) }
+        steps += [holder.map { $0.since * 1000 }, pod.hasCrashed ? pod.runs.endedAt : nil]
+          .compactMap(\.self)
+      }
+    }
+    return .milliseconds((steps.max() ?? 0) + stepMilliseconds - now)
   }
 
   /// Reviews an update of a ReplicaSet. Whatever cannot be read in time lets it pass.
@@ -56,16 +73,19 @@ struct ReplicaSetAdmission: Sendable {
       Self.size(in: new) ?? (0, 0) == size,
       (try? new.field("spec", "replicas"))?.integer ?? 1 < before.replicas,
       let revisions = try? await pods.searches?.revisions(before.workload, old, deadline),
-      let current = revisions.max(by: { $0.number < $1.number }), current.isGuarded,
+      let current = revisions.max(by: { $0.number < $1.number }), current.key != nil,
       revisions.map(\.availableCount).reduce(0, +) < size.desired
     else { return .allowed }
     let superseded = revisions.first {
-      number < $0.number && $0.number < current.number && $0.availableCount < $0.replicas
+      let isBetween = number < $0.number && $0.number < current.number
+      return isBetween && $0.key == before.key.key && $0.availableCount < $0.replicas
     }
-    let key = pods.claims.hook.limits?.current.aliases[before.key] ?? before.key
-    guard let superseded,
-      pods.time.unixMilliseconds < Self.keptUntil(before.workload, among: pods.existingPods(key))
-    else { return .allowed }
+    guard let superseded else { return .allowed }
+    let key = pods.claims.hook.annotationRules.limits.resolve(before.key.key, in: request.namespace)
+    let record = try? await pods.claims.hook.store.read(key, .recent, deadline: deadline)
+    let left = Self.timeLeft(
+      for: before.workload, among: pods.existingPods(key), record, now: pods.time.unixMilliseconds)
+    guard left > .zero else { return .allowed }
     return .denied(
       "revision \(superseded.number) is not available yet, and revision \(number) runs again if it fails"
     )

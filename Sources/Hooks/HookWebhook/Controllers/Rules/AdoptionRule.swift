@@ -139,8 +139,12 @@ struct AdoptionRule: KeyRule {
     // A Deployment whose template has lost the key can still have revisions with it.
     let former = rollouts.filter { $0.deployment == nil }.flatMap(\.revisions)
     let present = view.workloads.filter { [.deployment, .statefulSet].contains($0.kind) }
-    for other in (present + former).sorted(by: { $0.reference.name < $1.reference.name })
-    where other != deployment {
+    // The reason should name a workload that holds the key, and not one that is refused too.
+    let started = Set(view.pods.filter { $0.stage == .started }.compactMap(\.replacingWorkload))
+    func rank(_ other: GuardedWorkload) -> (Int, String) {
+      (started.contains(other.owner ?? other.workload) ? 0 : 1, other.reference.name)
+    }
+    for other in (present + former).sorted(by: { rank($0) < rank($1) }) where other != deployment {
       let rollout = rollouts.first { $0.workload == other.workload }
       guard let usesKey = rollout.map({ usesKey($0, view, &decision) }) ?? true else {
         return false

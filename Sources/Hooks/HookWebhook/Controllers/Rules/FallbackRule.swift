@@ -59,7 +59,7 @@ struct FallbackRule: KeyRule {
     let wasFreeSince = freeSince.take()
     let earlierWakes = exchange(&wakes, with: [:])
     for rollout in rollouts {
-      followUpdate(of: rollout, earlierWakes[rollout.workload], view, &decision)
+      try followUpdate(of: rollout, earlierWakes[rollout.workload], view, &decision)
       for index in rollout.revisions.indices {
         try judge(rollout.revisions[index], of: rollout, after: index, view, &decision)
       }
@@ -78,16 +78,21 @@ struct FallbackRule: KeyRule {
   private mutating func followUpdate(
     of rollout: Rollout, _ earlier: (since: Duration, dueAt: Duration)?, _ view: KeyView,
     _ decision: inout Decision
-  ) {
-    guard rollout.current == nil, rollout.revisions.count > 1, let old = rollout.revisions.first,
-      old.availableCount < old.replicas
+  ) throws(KeyView.Query) {
+    // With a large surge, the further update has Pods already.
+    let hasFurtherUpdate = rollout.revisions.count > (rollout.current == nil ? 1 : 2)
+    guard hasFurtherUpdate, let old = rollout.revisions.first, old.availableCount < old.replicas
     else { return }
-    let left = ReplicaSetAdmission.keptUntil(old.workload, among: view.pods) - view.unixMilliseconds
-    guard left <= 0 else {
-      holds.reasons[rollout.workload] =
-        "This update waits for the handover of the last one, so that revision \(old.revision ?? 0) can run "
-        + "again if that fails. It goes on by itself."
-      return decision.decideAgain(at: view.now + .milliseconds(left))
+    let left = ReplicaSetAdmission.timeLeft(
+      for: old.workload, among: view.pods, try view.record(allowsCached: true),
+      now: view.unixMilliseconds)
+    guard left <= .zero else {
+      if rollout.current == nil {
+        holds.reasons[rollout.workload] =
+          "This update waits for the handover of the last one, so that revision \(old.revision ?? 0) can run "
+          + "again if that fails. It goes on by itself."
+      }
+      return decision.decideAgain(at: view.now + left)
     }
     var wake = earlier ?? (view.now, view.now + Self.interval)
     if decision.hasReached(wake.dueAt, now: view.now) {

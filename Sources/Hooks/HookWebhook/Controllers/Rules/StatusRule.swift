@@ -18,7 +18,7 @@ struct StatusRule: KeyRule {
   /// How often a store is read that is not watched, or has failed. A Pod that has ended counts for as long in the
   /// gauge, because a short Job can run between two scrapes.
   private static let quietInterval = Duration.seconds(15)
-  private static let lookupIntervals = Duration.seconds(4)...Duration.seconds(60)
+  private static let lookupIntervals = Duration.seconds(4)...Duration.seconds(120)
 
   private var reportAt = Duration.zero
   private var readAt = Duration.zero
@@ -41,23 +41,35 @@ struct StatusRule: KeyRule {
     var record: KeyRecord?
     if view.isInUse, decision.hasReached(readAt, now: view.now) {
       record = try view.record(allowsCached: true)
-      if record == nil { readAt = view.now + Self.quietInterval }
-      let mustPoll =
-        record == nil || !view.isStoreWatched || view.pods.contains(where: view.isStranded)
-      if mustPoll { decision.decideAgain(at: view.now + Self.quietInterval) }
+      // One failure should not hide the holders for long.
+      let pause = readAt == .zero ? Self.interval : Self.quietInterval
+      readAt = record == nil ? view.now + pause : .zero
+      if record == nil { decision.decideAgain(at: readAt) }
     }
     let namespaces = NamespaceView.all(in: view, record, waiters: waiters(view, record))
+    let runningCount = namespaces.map(\.runningCount).reduce(0, +)
+    // No watch reports an expiry, or any change in Redis or etcd.
+    if let record, !view.isStoreWatched || view.pods.contains(where: view.isStranded) {
+      decision.decideAgain(
+        at: view.now + (runningCount > 0 ? Self.quietInterval : Self.interval * 2))
+      decision.decideAgain(at: record.expiresAt.map { max($0, reportAt) })
+    }
     let known = exchange(&explanations, with: [:])
     var reports: [String: KeyStatus] = [:]
     for each in namespaces {
       reports[each.namespace] = each.status { explain($0, known[$0], view, &decision) }
     }
-    let isServed =
+    let isServed = {
       hasJustStopped || namespaces.contains { $0.isServedUnguarded || $0.isHeldElsewhere }
-    let count = max(namespaces.map(\.runningCount).reduce(0, +), isServed ? 1 : 0)
+    }
+    let count = runningCount == 0 && isServed() ? 1 : runningCount
     let hasSeries = count > 0 || namespaces.contains(where: \.isWanted)
     decision.actions.append(.export(.runningPods, hasSeries ? [.init(view.key): count] : [:]))
-    if view.isComplete { decision.actions.append(.setStatus(reports)) }
+    if view.isComplete {
+      decision.actions.append(.setStatus(reports))
+    } else {
+      decision.decideAgain(at: reportAt)
+    }
     return decision
   }
 

@@ -1,6 +1,8 @@
+import Coordination
 import Core
 import JSON
 import Kubernetes
+import PodContract
 import TestSupport
 import Testing
 
@@ -10,12 +12,14 @@ import Testing
 struct ReplicaSetAdmissionTests {
   private typealias Revision = ReplicaSetAdmission.Revision
 
+  private static let key = Pods.pod()["metadata"]?["annotations"]?[
+    WatchedPods.identity.keyAnnotation]?.string
   private static let old = WorkloadReference("ReplicaSet/web-1", in: "demo")
   /// Revision 2 has the key, and revision 3 has no room yet.
   private static let handover = [
-    Revision(number: 1, replicas: 1, availableCount: 0, isGuarded: true),
-    Revision(number: 2, replicas: 1, availableCount: 0, isGuarded: true),
-    Revision(number: 3, replicas: 0, availableCount: 0, isGuarded: true),
+    Revision(number: 1, replicas: 1, availableCount: 0, key: Self.key),
+    Revision(number: 2, replicas: 1, availableCount: 0, key: Self.key),
+    Revision(number: 3, replicas: 0, availableCount: 0, key: Self.key),
   ]
 
   private static func pod(
@@ -43,7 +47,7 @@ struct ReplicaSetAdmissionTests {
       ]
     }
     var fixture = AdmissionFixture()
-    let pod = try Self.pod(since: fixture.hook.time.unixMilliseconds - age * 1000)
+    let pod = try Self.pod(since: fixture.hook.time.unixMilliseconds - age * 1000, isGated: false)
     fixture.hook.existingPods = { _ in [pod] }
     fixture.hook.searches = .init(
       unguardedPods: { _, _ in .init() }, replicas: { _, _, _ in [:] },
@@ -81,23 +85,48 @@ struct ReplicaSetAdmissionTests {
 
   @Test func anUpdateThatRemovesTheGuardDoesNotWait() async throws {
     var revisions = Self.handover
-    revisions[2].isGuarded = false
+    revisions[2].key = nil
     #expect(try await isAllowed(revisions))
   }
 
-  @Test func aRevisionThatCrashesItselfIsNotKept() throws {
-    let pod = try Self.pod(since: 1000, isGated: false, hasCrashed: true)
-    #expect(ReplicaSetAdmission.keptUntil(Self.old, among: [pod]) == 0)
+  @Test func aRevisionWithAnotherKeyIsNoHandover() async throws {
+    var revisions = Self.handover
+    revisions[1].key = "other"
+    #expect(try await isAllowed(revisions))
   }
 
-  @Test func theMinuteBeginsAfterASlowShutdownAndALateCrash() throws {
-    let replacement = try Self.pod(since: 0)
+  /// The seconds that revision 1 has left, 300 seconds after its Pod was deleted.
+  private func secondsLeft(_ pods: [ManagedPod], holder: String? = nil, since: Int = 0) -> Int64 {
+    let grant = holder.map {
+      KeyRecord.Grant(token: Token($0), holder: Holder(pod: $0, podUID: "uid-\($0)", since: since))
+    }
+    let record = KeyRecord(
+      grants: [grant].compactMap(\.self), waiters: [Holder(pod: "new", podUID: "uid-new", since: 0)]
+    )
+    return ReplicaSetAdmission.timeLeft(for: Self.old, among: pods, record, now: 300_000).components
+      .seconds
+  }
+
+  @Test func aRevisionThatCrashesItselfIsNotKept() throws {
+    #expect(secondsLeft([try Self.pod(since: 299_000, isGated: false, hasCrashed: true)]) < 0)
+  }
+
+  @Test(arguments: [true, false])
+  func theMinuteBeginsAnewWithEachStep(hasReplacement: Bool) throws {
+    let fresh = hasReplacement ? [try Self.pod(since: 0)] : []
+    let new = try ManagedPod.ofRevision(2, "new")
     let leaving = try ManagedPod.ofRevision(1, "old", isBeingDeleted: true)
-    #expect(ReplicaSetAdmission.keptUntil(Self.old, among: [replacement, leaving]) == 90_000)
+    #expect(secondsLeft(fresh + [leaving, new], holder: "old") == 60)
+    #expect(secondsLeft(fresh + [new], holder: "new", since: 290) == 50)
+    #expect(secondsLeft(fresh + [new], holder: "new", since: 200) == -40)
     let crashed = try ManagedPod.ofRevision(2, "new") {
-      let end: JSONValue = ["exitCode": 1, "finishedAt": "1970-01-01T00:02:00Z"]
+      let end: JSONValue = ["exitCode": 1, "finishedAt": "1970-01-01T00:04:40Z"]
       $0["status"]?["containerStatuses"] = [["name": "app", "lastState": ["terminated": end]]]
     }
-    #expect(ReplicaSetAdmission.keptUntil(Self.old, among: [replacement, crashed]) == 180_000)
+    #expect(secondsLeft(fresh + [crashed], holder: "new") == 40)
+  }
+
+  @Test func itIsKeptWhileTheKeyIsBetweenTwoPods() throws {
+    #expect(secondsLeft([try Self.pod(since: 0), try .ofRevision(2, "new")]) == 60)
   }
 }

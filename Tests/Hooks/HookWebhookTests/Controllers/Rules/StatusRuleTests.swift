@@ -88,6 +88,9 @@ import Testing
   ) throws {
     var runner = runner([try pod.value])
     runner.view.issuer = "own"
+    if pod == .terminatingOfStatefulSet {
+      runner.view.workloads = [try #require(try Deployments.workload(.statefulSet, "db", pods: 1))]
+    }
     runner.view.unreadyNodes = pod == .stranded ? ["node-1"] : []
     runner.record = record
     #expect(runner.decide() == [series, "demo is \(state.rawValue)"])
@@ -126,6 +129,51 @@ import Testing
     #expect(runner.lookups.count < 80)
   }
 
+  @Test func aDeploymentThatWaitsForItsOldPodToGoIsDown() throws {
+    var runner = runner([try Pod.terminating.value])
+    runner.view.workloads = try Deployments.rollout(replicas: 1, pods: 0)
+    #expect(runner.decide() == ["k 0", "demo is Down"])
+  }
+
+  @Test(arguments: [(0, "k 0", "Down"), (1, "k 1", "Unguarded")])
+  func aPodWithoutASidecarServesOnlyIfItIsAvailable(available: Int, series: String, state: String)
+    throws
+  {
+    let pod = try WatchedPods.pod {
+      $0["metadata"]?["annotations"]?[WatchedPods.identity.guardAnnotation] = "true"
+    }
+    var runner = runner()
+    runner.view.podsWithoutSidecar = [
+      try #require(try PodWithoutSidecar(pod, of: WatchedPods.identity))
+    ]
+    runner.view.workloads = try Deployments.rollout(replicas: 1, pods: 1) {
+      $0["status"]?["availableReplicas"] = .number(String(available))
+    }
+    #expect(runner.decide() == [series, "demo is \(state)"])
+  }
+
+  @Test(arguments: [true, false])
+  func theTimesInTheHooksOwnRefusalChangeNoReport(isLock: Bool) throws {
+    var runner = runner()
+    runner.view.workloads = try Deployments.rollout(
+      replicas: 1, pods: 0, [.init(number: 1, replicas: 1)])
+    var messages: Set<String> = []
+    for age in [1, 200] {
+      var grant = KeyRecord.Grant(
+        token: Token("t"), holder: Holder(pod: "a", podUID: "1", since: 0))
+      grant.timeLeft = .seconds(age)
+      grant.renewalAge = .seconds(age)
+      let record = KeyRecord(grants: [grant], waiters: [])
+      runner.warning =
+        isLock
+        ? RefusalMessage.lockTaken(record, podOwner: nil, now: age)
+        : RefusalMessage.noPermit(record, length: 1, for: Holder(pod: "b", since: 0))
+      _ = runner.run(until: Double(age * 5))
+      messages.insert(try #require(runner.reports["demo"]?.problems.first?.message))
+    }
+    #expect(messages.count == 1)
+  }
+
   @Test func aPodThatStartsInTimeCostsNoLookup() throws {
     var runner = runner([try Pod.pulling.value])
     runner.record = Self.held
@@ -150,6 +198,8 @@ import Testing
     var runner = runner()
     runner.view.hasAllWorkloads = false
     #expect(runner.decide() == ["no series"])
+    runner.view.hasAllWorkloads = true
+    #expect(runner.run(until: 60) == ["2: no series", "2: no report"])
   }
 
   @Test func aKeyWhoseGuardIsOffCountsAsRunning() throws {
@@ -175,7 +225,7 @@ import Testing
     var runner = runner([try Pod.holder.value])
     runner.record = nil
     for second in 0..<30 { runner.decide(at: Double(second)) }
-    #expect(runner.queries.count == 2)
+    #expect(runner.queries.count == 3)
     #expect(runner.reports["demo"]?.problems.first?.message.contains("store") == true)
   }
 
