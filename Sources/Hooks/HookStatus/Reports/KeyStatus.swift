@@ -53,7 +53,7 @@ package struct KeyStatus: Sendable, Equatable, Codable {
   /// An object must stay below 16 KiB, with its metadata.
   private static let maximumBytes = 10 << 10
 
-  let key: String
+  package let key: String
   package var state = State.running
   /// In RFC 3339.
   package var since: String?
@@ -80,7 +80,9 @@ package struct KeyStatus: Sendable, Equatable, Codable {
   ///   - now: In RFC 3339.
   package mutating func complete(after earlier: KeyStatus?, now: String) {
     since = since ?? (earlier?.state == state ? earlier?.since : nil) ?? now
-    let status = state == .running ? "True" : "False"
+    let isOnlyUnready = Set(holders.map(\.state)) == ["NotReady"]
+    let isReady = state == .running && !isOnlyUnready
+    let status = isReady ? "True" : "False"
     let last = earlier?.conditions.first { $0.status == status }
     let message = problems.first.map { "\($0.object): \($0.message)" }
     conditions = [

@@ -139,8 +139,10 @@ final class ClusterCache: Service {
   /// When this replica became the leader, if it is that.
   var leaderSince: Duration? { state.withLock { $0.leaderSince } }
 
-  /// Whether this replica is the leader, and has listed everything that a view has.
-  var isComplete: Bool { isQueueKnown && !pods.isListing && state.withLock { $0.hasAllWorkloads } }
+  /// See ``KeyLimits/resolve(_:in:)``.
+  func resolve(_ key: String, in namespace: String) -> NamespacedKey {
+    hook.annotationRules.limits.resolve(key, in: namespace)
+  }
 
   /// Returns the present view of a key. Only one view shows a deleted Pod, or the answer to a lookup.
   func takeView(of key: NamespacedKey) -> KeyView {
@@ -170,6 +172,9 @@ final class ClusterCache: Service {
   func noteRefusal(of key: NamespacedKey, until: Duration) {
     update { $0.noteRefusal(of: key, until: until) }
   }
+
+  /// Has the leader apply the rules to a key.
+  func mark(_ key: NamespacedKey) { update { $0.mark(key) } }
 
   func forgetRefusals(of key: NamespacedKey) { update { $0.forgetRefusals(of: key) } }
 

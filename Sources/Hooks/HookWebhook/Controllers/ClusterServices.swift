@@ -116,7 +116,7 @@ struct ClusterServices: Sendable {
       }
     }
     let statuses = StatusPublisher(
-      client: backgroundClient, identity: identity, time: time, logger: logger)
+      client: backgroundClient, cache: cache, identity: identity, time: time, logger: logger)
     controller = KeyController(
       cache: cache,
       lookups: LookupResolver(

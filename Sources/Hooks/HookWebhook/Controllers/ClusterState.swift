@@ -37,11 +37,6 @@ struct ClusterState: Sendable {
   private var limits = KeyLimits()
   private var changedKeys: Set<NamespacedKey> = []
 
-  /// See ``KeyView/hasAllWorkloads``.
-  var hasAllWorkloads: Bool {
-    listedKinds.isSuperset(of: [.deployment, .replicaSet, .statefulSet])
-  }
-
   /// Returns the keys that have changed since the last call, as far as this replica looks after them.
   mutating func takeChangedKeys() -> Set<NamespacedKey> { exchange(&changedKeys, with: []) }
 
@@ -58,7 +53,7 @@ struct ClusterState: Sendable {
     if lookups[key]?.isEmpty == true { lookups[key] = nil }
     guard leaderSince != nil else { return view }
     view.workloads = workloads[key]
-    view.hasAllWorkloads = hasAllWorkloads
+    view.hasAllWorkloads = listedKinds.isSuperset(of: [.deployment, .replicaSet, .statefulSet])
     view.isGuardOff = offSwitches.byKey[key] != nil
     view.pods = pods[key]
     view.deletedPods = deletedPods.removeValue(forKey: key) ?? []

@@ -54,7 +54,7 @@ struct KeyController: Service {
     defer { actions.metrics.leader.record(0) }
     var sweptAt = cache.gaps.current
     try await withThrowingDiscardingTaskGroup { group in
-      group.addTask { try await actions.statuses.lead(with: cache) }
+      group.addTask { try await actions.statuses.lead() }
       // Releases the claims of Pods that were deleted while no leader watched.
       while true {
         sweptAt = try await cache.gaps.first { [sweptAt] in $0 > sweptAt ? $0 : nil }

@@ -74,6 +74,8 @@ struct ManagedPod: Sendable, Hashable {
   let hasPrerequisite: Bool
   /// Whether such a sidecar is not ready yet.
   let lacksPrerequisite: Bool
+  /// Whether any other hook's sidecar is not ready.
+  let lacksOtherKey: Bool
   /// How many Pods of its key may run.
   private(set) var capacity: Int
   /// Whether nothing but its key keeps its application from starting.
@@ -86,6 +88,8 @@ struct ManagedPod: Sendable, Hashable {
   let hasFinished: Bool
   /// A guarded container whose log shows a crash.
   let crashedContainer: String?
+  /// Why a container cannot be created, such as `ImagePullBackOff`.
+  let waitingReason: String?
   /// Whether its sidecar has found that another Pod has had the lock since this one ran.
   let isOutdated: Bool
   /// Whether its application runs, provided that it holds its key.
@@ -156,7 +160,7 @@ struct ManagedPod: Sendable, Hashable {
     hasStatus = !pod.containers.isEmpty
     isSidecarRunning = sidecar?.state == .running
     hasPrerequisite = settings?.prerequisiteDirectories.isEmpty == false
-    let lacksOtherKey = pod.containers.contains {
+    lacksOtherKey = pod.containers.contains {
       HookIdentity.isSidecarName($0.name) && $0.name != identity.containerName && !$0.isReady
     }
     lacksPrerequisite = hasPrerequisite && lacksOtherKey
@@ -172,6 +176,7 @@ struct ManagedPod: Sendable, Hashable {
     crashedContainer = try pod.crashedContainer(
       under: identity.supervisorPath,
       ownCodes: [SupervisorDirectory.fencedExitCode, SupervisorDirectory.restartExitCode])
+    waitingReason = pod.containers.first { $0.hasFailed }?.waitingReason?.truncated(toBytes: 63)
     isOutdated = sidecar?.latestTermination?.exitCode == Int(RunRecord.outdatedExitCode)
     isWithdrawable = isSidecarRunning || !pod.containers.contains { $0.state == .running }
     canComplete = !pod.restartsAlways

@@ -6,6 +6,9 @@ import PodContract
 
 /// What one namespace has of a key. Its ``status(explain:)`` shows nothing of other namespaces but counts.
 struct NamespaceView {
+  /// Returns the answer to a lookup, or nil until there is one. `isUrgent` is false for what may be an ordinary start.
+  typealias Explain = (Lookup, _ isUrgent: Bool) -> Lookup.Answer?
+
   /// The longest lists of a report.
   private static let limits = (holders: 50, queue: 20, problems: 10)
 
@@ -59,17 +62,13 @@ struct NamespaceView {
 
   /// Whether something would run but for this key, or a fault.
   var isWanted: Bool {
-    let staying = pods.filter(\.isStaying)
-    let lacksAllPods = staying.isEmpty && !workloads.isEmpty
     return lacksAllPods || !missing.isEmpty || turns.contains(where: \.lacksPod)
-      || staying.contains { !$0.lacksPrerequisite && !isBlocked($0.reference.uid) }
+      || pods.contains { $0.isStaying && !waitsForOtherHook($0) && !isBlocked($0.reference.uid) }
       || waiters.contains { !isBlocked($0.podUID) }
   }
 
   /// Returns the report.
-  ///
-  /// - Parameter explain: Returns the answer to a lookup, or nil until there is one.
-  func status(explain: (Lookup) -> Lookup.Answer?) -> KeyStatus {
+  func status(explain: Explain) -> KeyStatus {
     var status = KeyStatus(key: view.key.key)
     let holders = (record?.grants ?? []).filter { !$0.isStale && !$0.isClaim }.compactMap(\.holder)
     let own = holders.filter { $0.namespace ?? view.key.namespace == namespace }
@@ -109,14 +108,23 @@ struct NamespaceView {
     return status
   }
 
-  private var missing: [GuardedWorkload] { workloads.filter { $0.isMissingPods(beside: pods) } }
+  /// The workloads that would create a Pod. Their status can lag behind the Pods.
+  private var missing: [GuardedWorkload] {
+    let byController = Dictionary(grouping: pods, by: \.controller)
+    return workloads.filter {
+      let own = byController[$0.workload] ?? []
+      return own.count < $0.replicas && $0.isMissingPods(beside: own)
+    }
+  }
+
+  private var lacksAllPods: Bool { !workloads.isEmpty && !pods.contains(where: \.isStaying) }
   private var isFailoverDelayed: Bool { if case .silent = record?.witness { true } else { false } }
   private var hasPodWithoutSidecar: Bool {
     view.podsWithoutSidecar.contains { $0.reference.namespace == namespace }
   }
 
   /// Returns each object that is in trouble, with the reason.
-  private func problems(_ explain: (Lookup) -> Lookup.Answer?) -> [(String, String)] {
+  private func problems(_ explain: Explain) -> [(String, String)] {
     var found = view.explanations.filter { $0.key.namespace == namespace }
       .map { (Self.name(of: $0.key), $0.value) }.sorted(by: <)
     let jobs = turns.filter(\.lacksPod).map {
@@ -126,17 +134,25 @@ struct NamespaceView {
     for (workload, object) in (missing.map { ($0.owner ?? $0.workload, $0.reference) } + jobs)
       .prefix(Self.limits.problems)
     {
-      guard let answer = explain(.warning(object, filter: "reason=FailedCreate")) else { continue }
+      guard let answer = explain(.warning(object, filter: "reason=FailedCreate"), true) else {
+        continue
+      }
       found.append(
         (Self.name(of: workload), "It lacks a Pod. \(answer.message ?? "No Event says why.")"))
+    }
+    if lacksAllPods, missing.isEmpty, !isServedUnguarded, let first = workloads.first {
+      found.append(
+        (
+          Self.name(of: first.workload),
+          "It has no Pod. It is paused, or waits for an old Pod to end."
+        ))
     }
     var controllers: Set<WorkloadReference?> = []
     let stalled = pods.filter { isStalled($0) && controllers.insert($0.controller).inserted }
     for pod in stalled.prefix(Self.limits.problems) {
-      let crash = pod.crashedContainer.map { "Its container \($0) has crashed." }
-      let reason = view.isStranded(pod) ? "Its node \(pod.node ?? "") is not ready." : crash
-      guard let reason = reason ?? explain(.warning(about: pod))?.message else { continue }
-      found.append(("Pod/\(pod.reference.name)", reason))
+      if let reason = reason(for: pod, explain) {
+        found.append(("Pod/\(pod.reference.name)", reason))
+      }
     }
     let permanentCount = record.map(view.permanentCount) ?? 0
     for waiter in waiters.prefix(Self.limits.queue) {
@@ -158,11 +174,26 @@ struct NamespaceView {
     return found + notes.filter(\.0).map { ("Key", $0.1) }
   }
 
+  /// Says what is wrong with a stalled Pod, if that is known.
+  private func reason(for pod: ManagedPod, _ explain: Explain) -> String? {
+    if view.isStranded(pod) { return "Its node \(pod.node ?? "") is not ready." }
+    if isRunning(pod) { return "Its application runs, but is not Ready." }
+    if let container = pod.crashedContainer { return "Its container \(container) has crashed." }
+    if pod.isPrepared, waitsForOtherHook(pod) { return "It waits for the key of the other hook." }
+    let answer = explain(.warning(about: pod), pod.isFailing || pod.isUnschedulable)
+    // Failed probes can use up the Events that the kubelet sends for a Pod.
+    if let message = answer?.message ?? pod.waitingReason { return message }
+    return answer == .no && pod.node == nil ? "It has no node. See its schedulingGates." : nil
+  }
+
+  private func waitsForOtherHook(_ pod: ManagedPod) -> Bool {
+    pod.lacksOtherKey && (pod.hasPrerequisite || holds(pod)) && !pod.isFailing
+  }
+
   /// Whether a Pod lacks more than its turn.
   private func isStalled(_ pod: ManagedPod) -> Bool {
-    guard pod.isStaying, !pod.isGated, pod.condition != .withdrawn, !isRunning(pod) else {
-      return false
-    }
+    guard pod.isStaying, !pod.isGated, pod.condition != .withdrawn else { return false }
+    if isRunning(pod) { return !pod.isReady && !pod.canComplete }
     let hasFailure = pod.isFailing || pod.isUnschedulable || view.isStranded(pod)
     if view.queue?.entries[pod.reference.uid] != nil {
       // `CannotStartRule` explains the rest, later, so that an ordinary start costs no lookup.
@@ -170,7 +201,7 @@ struct NamespaceView {
         && view.explanations[pod.controller ?? WorkloadReference(.pod, pod.reference)] == nil
     }
     let waitsForTurn =
-      pod.condition == .deferred || pod.lacksPrerequisite || record?.role(of: pod) == .waiter
+      pod.condition == .deferred || record?.role(of: pod) == .waiter
     return hasFailure || !pod.isPrepared || !waitsForTurn
   }
 
@@ -182,7 +213,9 @@ struct NamespaceView {
     // A standby's status shows only its label.
     let isStandby = pod.stage == .starting && pod.isStandbyReady
     let hasStarted = pod.stage == .started || isStandby
-    let hasContainer = pod.mayRunApplication || pod.isReady
+    // Otherwise each restart in a crash loop would count.
+    let isStarting = pod.mayRunApplication && !pod.hasCrashed
+    let hasContainer = pod.isReady || isStarting
     let runs = hasContainer && !pod.isFailing && !pod.lacksApplication
     // A permit's holder runs on when it cannot renew.
     let runsOn = view.resource == .permit && pod.stage == .started && !view.isStranded(pod)

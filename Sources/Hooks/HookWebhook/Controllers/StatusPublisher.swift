@@ -10,13 +10,12 @@ import Synchronization
 /// It writes nothing while their definition is absent. An object's ID is its namespace and name.
 final class StatusPublisher: Sendable {
   private struct State {
-    /// By ID and key. Two keys share an ID while Pods remain from before a semaphore was shared.
+    /// By ID and key, and empty for an object that must go. Two keys share an ID while Pods remain from before a
+    /// semaphore was shared.
     var reports: [NamespacedKey: [NamespacedKey: KeyStatus]] = [:]
     /// The IDs of each key's objects.
-    var ids: [NamespacedKey: [NamespacedKey]] = [:]
+    var ids: [NamespacedKey: Set<NamespacedKey>] = [:]
     var nextWriteAt: [NamespacedKey: Duration] = [:]
-    /// Whether every key has had the time for its report.
-    var mayDelete = false
 
     func wanted(_ id: NamespacedKey) -> KeyStatus? {
       reports[id]?.max {
@@ -29,6 +28,7 @@ final class StatusPublisher: Sendable {
 
   /// Every replica runs it, for the operator's page.
   let objects: Informer<KeyStatusResource.Object>
+  private let cache: ClusterCache
   private let resource: KeyStatusResource
   private let client: KubernetesClient
   private let queue: WorkQueue<NamespacedKey>
@@ -37,12 +37,16 @@ final class StatusPublisher: Sendable {
   /// Nil unless this replica is the leader.
   private let state = Mutex<State?>(nil)
 
-  init(client: KubernetesClient, identity: HookIdentity, time: any TimeSource, logger: Logger) {
+  init(
+    client: KubernetesClient, cache: ClusterCache, identity: HookIdentity, time: any TimeSource,
+    logger: Logger
+  ) {
     resource = KeyStatusResource(of: identity)
     objects = Informer(
       client, resource.objects.all, time: time, logger: logger, decode: KeyStatusResource.decode)
     queue = WorkQueue(time: time, namespace: \.namespace)
     self.client = client
+    self.cache = cache
     self.time = time
     self.logger = logger
     objects.subscribe { [weak self] change in
@@ -65,28 +69,23 @@ final class StatusPublisher: Sendable {
       next[id] = report
     }
     state.withLock { state in
-      for id in (state?.ids[key] ?? []) + next.keys
-      where state != nil && state?.reports[id]?[key] != next[id] {
+      guard let earlier = state.map({ $0.ids[key] ?? [] }) else { return }
+      for id in earlier.union(next.keys)
+      where next[id] == nil || state?.reports[id]?[key] != next[id] {
         state?.reports[id, default: [:]][key] = next[id]
-        if state?.reports[id]?.isEmpty == true { state?.reports[id] = nil }
         queue.add(id)
       }
-      state?.ids[key] = next.isEmpty ? nil : Array(next.keys)
+      state?.ids[key] = next.isEmpty ? nil : Set(next.keys)
     }
   }
 
-  /// Makes `cache` lead, and publishes the reports until the task is cancelled.
-  func lead(with cache: ClusterCache) async throws {
+  /// Makes the cache lead, and publishes the reports until the task is cancelled.
+  func lead() async throws {
     state.withLock { $0 = State() }
     defer { state.withLock { $0 = nil } }
-    try await withThrowingDiscardingTaskGroup { group in
-      group.addTask { try await cache.lead() }
-      group.addTask { try await self.queue.run(self.reconcile) }
-      while !cache.isComplete { try await time.sleep(for: .seconds(1)) }
-      try await time.sleep(for: StatusRule.interval * 2)
-      state.withLock { $0?.mayDelete = true }
-      for object in objects.all { queue.add(object.id) }
-    }
+    for object in objects.all { queue.add(object.id) }
+    async let _ = queue.run(reconcile)
+    try await cache.lead()
   }
 
   private func object(_ id: NamespacedKey) -> KeyStatusResource.Object? {
@@ -95,14 +94,25 @@ final class StatusPublisher: Sendable {
 
   /// Writes an object if it differs from its report, and returns when to compare them again.
   @Sendable private func reconcile(_ id: NamespacedKey) async -> Duration? {
-    let (wanted, nextWriteAt, mayDelete) = state.withLock {
-      ($0?.wanted(id), $0?.nextWriteAt[id], $0?.mayDelete == true)
-    }
+    let nextWriteAt = state.withLock { $0?.nextWriteAt[id] }
     if let nextWriteAt, time.now < nextWriteAt { return nextWriteAt }
-    state.withLock { $0?.nextWriteAt[id] = nil }
     let found = object(id)
-    let differs = wanted == nil ? found != nil && mayDelete : found?.status != wanted
-    guard differs, objects.isSynced else { return nil }
+    let (wanted, isReported) = state.withLock { state in
+      state?.nextWriteAt[id] = nil
+      if found == nil, state?.reports[id]?.isEmpty == true { state?.reports[id] = nil }
+      return (state?.wanted(id), state?.reports[id] != nil)
+    }
+    guard isReported else {
+      guard let found else { return nil }
+      // Only a report deletes an object, so a slow leader deletes none that is still wanted.
+      let name =
+        (found.status?.key).flatMap { resource.name(of: $0) == id.key ? $0 : nil } ?? id.key
+      let key = cache.resolve(name, in: id.namespace)
+      state.withLock { _ = $0?.ids[key, default: []].insert(id) }
+      cache.mark(key)
+      return time.now + StatusRule.interval
+    }
+    guard wanted == nil || found?.status != wanted, objects.isSynced else { return nil }
     guard objects.isCurrent else { return time.now + StatusRule.interval }
     var pause = StatusRule.interval
     do {

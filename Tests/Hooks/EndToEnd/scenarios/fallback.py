@@ -102,6 +102,22 @@ def second_release_during_the_handover(case):
 
 
 @scenario(limit=360)
+def second_release_with_a_large_surge(case):
+    """Kubernetes then has room for it at once, but the Pod that is starting may be migrating data."""
+    good = release(case)
+    good["spec"]["strategy"] = {"rollingUpdate": {"maxSurge": 2, "maxUnavailable": 0}}
+    old = start(case, good)
+    slow = application(readinessProbe=probe({"exec": {"command": ["true"]}}, initialDelaySeconds=25))
+    replace(case, release(case, slow), "release")
+    starting, = case.wait("the handover", lambda: running(case) - {old})
+    replace(case, release(case, EXITS), "release again")
+    case.wait_for_pod(starting, "to be Ready", lambda pod: has_condition(pod, "Ready"))
+    wait_for_fallback(case, {starting})
+    case.history().require_no_overlap(pods=3)
+    return "the first release became available, and the second fell back to it; overlap 0"
+
+
+@scenario(limit=360)
 def correction_of_a_pod_that_is_never_ready(case):
     """Nothing changes at the end of the wait, so the hook has to wake the Deployment controller."""
     old = start(case, release(case))

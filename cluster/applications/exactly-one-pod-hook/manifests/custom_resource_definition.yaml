@@ -84,7 +84,7 @@ spec:
                       object: {type: string}
                       message: {type: string}
                 conditions:
-                  description: Ready is True while the state is Running. Its message is the first problem.
+                  description: Ready is True while the state is Running, unless no holder is Ready. Its message is the first problem.
                   type: array
                   items:
                     type: object

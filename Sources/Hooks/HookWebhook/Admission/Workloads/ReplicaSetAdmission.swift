@@ -33,8 +33,8 @@ struct ReplicaSetAdmission: Sendable {
 
   /// Returns for how long a ReplicaSet may still take over from a newer one, which is negative once that is over.
   ///
-  /// The time begins anew with each step: the old Pod's end, the new Pod's start, its crash, and the start of the
-  /// old revision's fresh Pod.
+  /// The time begins anew with each step: the old Pod's end, the new Pod's start and its first crash, and the old
+  /// revision's fresh Pod getting a node and the key.
   ///
   /// - Parameters:
   ///   - pods: The Pods of its key.
@@ -51,12 +51,13 @@ struct ReplicaSetAdmission: Sendable {
     var steps = fresh.map(\.startedAt)
     for pod in unready {
       let holder = record?.grant(boundTo: pod.reference.uid)?.holder
-      if pod.controller == replicaSet {
-        if pod.isBeingDeleted, holder != nil { steps.append(now) }
-      } else {
-        if isFree, record?.hasWaiter(pod.reference.uid) == true { steps.append(now) }
-        steps += [holder.map { $0.since * 1000 }, pod.hasCrashed ? pod.runs.endedAt : nil]
-          .compactMap(\.self)
+      let isLeaving = pod.controller == replicaSet && pod.isBeingDeleted && holder != nil
+      let isNext = isFree && record?.hasWaiter(pod.reference.uid) == true
+      if isLeaving || isNext { steps.append(now) }
+      if let holder { steps.append(holder.since * 1000) }
+      // Only the first crash counts, because that lets the fresh Pod start.
+      if pod.hasCrashed, fresh.contains(where: { $0.node == nil && !$0.isUnschedulable }) {
+        steps.append(pod.runs.endedAt ?? 0)
       }
     }
     return .milliseconds((steps.max() ?? 0) + stepMilliseconds - now)
@@ -74,6 +75,7 @@ struct ReplicaSetAdmission: Sendable {
       (try? new.field("spec", "replicas"))?.integer ?? 1 < before.replicas,
       let revisions = try? await pods.searches?.revisions(before.workload, old, deadline),
       let current = revisions.max(by: { $0.number < $1.number }), current.key != nil,
+      !revisions.contains(where: { $0.number < number && $0.replicas > 0 }),
       revisions.map(\.availableCount).reduce(0, +) < size.desired
     else { return .allowed }
     let superseded = revisions.first {

@@ -87,11 +87,9 @@ struct FallbackRule: KeyRule {
       for: old.workload, among: view.pods, try view.record(allowsCached: true),
       now: view.unixMilliseconds)
     guard left <= .zero else {
-      if rollout.current == nil {
-        holds.reasons[rollout.workload] =
-          "This update waits for the handover of the last one, so that revision \(old.revision ?? 0) can run "
-          + "again if that fails. It goes on by itself."
-      }
+      holds.reasons[rollout.workload] =
+        "This update waits for the handover of the last one, so that revision \(old.revision ?? 0) can run "
+        + "again if that fails. It goes on by itself."
       return decision.decideAgain(at: view.now + left)
     }
     var wake = earlier ?? (view.now, view.now + Self.interval)

@@ -9,7 +9,7 @@ struct StatusRule: KeyRule {
   /// What Kubernetes' Events say about a workload or a Pod that does not run.
   private struct Explanation {
     let since: Duration
-    var dueAt: Duration
+    var repeatAt: Duration?
     var answer: Lookup.Answer?
   }
 
@@ -18,6 +18,8 @@ struct StatusRule: KeyRule {
   /// How often a store is read that is not watched, or has failed. A Pod that has ended counts for as long in the
   /// gauge, because a short Job can run between two scrapes.
   private static let quietInterval = Duration.seconds(15)
+  /// Most Pods start within this time, and so cost no list of Events.
+  private static let startTime = Duration.seconds(10)
   private static let lookupIntervals = Duration.seconds(4)...Duration.seconds(120)
 
   private var reportAt = Duration.zero
@@ -57,7 +59,9 @@ struct StatusRule: KeyRule {
     let known = exchange(&explanations, with: [:])
     var reports: [String: KeyStatus] = [:]
     for each in namespaces {
-      reports[each.namespace] = each.status { explain($0, known[$0], view, &decision) }
+      reports[each.namespace] = each.status {
+        explain($0, isUrgent: $1, known[$0], view, &decision)
+      }
     }
     let isServed = {
       hasJustStopped || namespaces.contains { $0.isServedUnguarded || $0.isHeldElsewhere }
@@ -95,17 +99,20 @@ struct StatusRule: KeyRule {
     return waiters
   }
 
-  /// Returns the last answer to a lookup, and repeats that ever less often. Most Pods start before the first.
+  /// Returns the last answer to a lookup, and repeats that ever less often.
   private mutating func explain(
-    _ lookup: Lookup, _ known: Explanation?, _ view: KeyView, _ decision: inout Decision
+    _ lookup: Lookup, isUrgent: Bool, _ known: Explanation?, _ view: KeyView,
+    _ decision: inout Decision
   ) -> Lookup.Answer? {
-    var explanation = known ?? Explanation(since: view.now, dueAt: view.now + Self.interval)
-    if view.now >= explanation.dueAt {
-      let pause = max((view.now - explanation.since) / 4, Self.lookupIntervals.lowerBound)
-      explanation.dueAt = view.now + min(pause, Self.lookupIntervals.upperBound)
+    var explanation = known ?? Explanation(since: view.now)
+    let dueAt =
+      explanation.repeatAt ?? explanation.since + (isUrgent ? Self.interval : Self.startTime)
+    if decision.hasReached(dueAt, now: view.now) {
+      let pause = max((view.now - explanation.since) / 2, Self.lookupIntervals.lowerBound)
+      explanation.repeatAt = view.now + min(pause, Self.lookupIntervals.upperBound)
+      decision.decideAgain(at: explanation.repeatAt)
       decision.actions.append(.lookUp(lookup))
     }
-    decision.decideAgain(at: explanation.dueAt)
     explanations[lookup] = explanation
     return explanation.answer
   }

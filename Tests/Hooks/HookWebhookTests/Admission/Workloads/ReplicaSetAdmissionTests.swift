@@ -89,6 +89,11 @@ struct ReplicaSetAdmissionTests {
     #expect(try await isAllowed(revisions))
   }
 
+  @Test func onlyTheOldestRevisionThatWantsPodsIsKept() async throws {
+    #expect(
+      try await isAllowed([Revision(number: 0, replicas: 1, availableCount: 0)] + Self.handover))
+  }
+
   @Test func aRevisionWithAnotherKeyIsNoHandover() async throws {
     var revisions = Self.handover
     revisions[1].key = "other"
@@ -123,7 +128,10 @@ struct ReplicaSetAdmissionTests {
       let end: JSONValue = ["exitCode": 1, "finishedAt": "1970-01-01T00:04:40Z"]
       $0["status"]?["containerStatuses"] = [["name": "app", "lastState": ["terminated": end]]]
     }
-    #expect(secondsLeft(fresh + [crashed], holder: "new") == 40)
+    #expect((secondsLeft(fresh + [crashed], holder: "new") == 40) == hasReplacement)
+    let started = try Self.pod(since: 200_000, isGated: false)
+    #expect(secondsLeft([started, crashed], holder: "new") == -40)
+    #expect(secondsLeft([started, crashed], holder: "replacement", since: 295) == 55)
   }
 
   @Test func itIsKeptWhileTheKeyIsBetweenTwoPods() throws {

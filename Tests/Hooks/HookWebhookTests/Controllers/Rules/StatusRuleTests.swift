@@ -174,12 +174,37 @@ import Testing
     #expect(messages.count == 1)
   }
 
+  @Test func aPodsOwnStatusExplainsItWhereNoEventDoes() throws {
+    let unready = try ManagedPod.ofRevision(1, "a", isReady: true) {
+      $0["status"]?["conditions"] = [["type": "Initialized", "status": "True"]]
+    }
+    let withOtherHook = try ManagedPod.ofRevision(1, "a") {
+      let other = HookIdentity.atLeastSemaphore(variant: nil).containerName
+      $0["status"]?["containerStatuses"] = [WatchedPods.Report.running.status(other)]
+    }
+    let cases: [(ManagedPod, KeyStatus.State, String)] = [
+      (unready, .running, "is not Ready"), (withOtherHook, .waiting, "the other hook"),
+      (
+        try .ofRevision(1, "a", application: .waiting("ImagePullBackOff")), .down,
+        "ImagePullBackOff"
+      ),
+      (try .ofRevision(1, "a", hasCrashed: true), .down, "app has crashed"),
+      (try ManagedPod(WatchedPods.unscheduled()), .down, "schedulingGates"),
+    ]
+    for (pod, state, text) in cases {
+      var runner = runner([pod])
+      runner.record = Self.held
+      _ = runner.run(until: 10)
+      #expect(runner.reports["demo"]?.state == state)
+      #expect(runner.reports["demo"]?.problems.first?.message.contains(text) == true, "\(text)")
+    }
+  }
+
   @Test func aPodThatStartsInTimeCostsNoLookup() throws {
     var runner = runner([try Pod.pulling.value])
     runner.record = Self.held
-    runner.decide()
+    _ = runner.run(until: 9)
     runner.view.pods = [try Pod.holder.value]
-    runner.decide(at: 1.5)
     _ = runner.run(until: 60)
     #expect(runner.lookups == [])
     #expect(runner.reports["demo"]?.holders == [.init(name: "a", node: nil, state: "Running")])
