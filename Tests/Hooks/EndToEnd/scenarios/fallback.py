@@ -111,8 +111,8 @@ def second_release_with_a_large_surge(case):
     replace(case, release(case, slow), "release")
     starting, = case.wait("the handover", lambda: running(case) - {old})
     replace(case, release(case, EXITS), "release again")
-    case.wait_for_pod(starting, "to be Ready", lambda pod: has_condition(pod, "Ready"))
     wait_for_fallback(case, {starting})
+    require(case.history().of(starting)[0].seconds > 15, f"it was stopped while it started: {case.history().runs}")
     case.history().require_no_overlap(pods=3)
     return "the first release became available, and the second fell back to it; overlap 0"
 

@@ -124,7 +124,11 @@ struct FallbackRule: KeyRule {
     let wanted = rollout.revisions.prefix(count).map(\.replicas).reduce(0, +)
     let room = max((pods.first?.capacity ?? 1) - others - wanted, 0)
     // A Pod that takes nothing from an old one restarts as it would without the guard.
-    if try hasFailedPod(among: pods, of: revision, &attempt, view, &decision), pods.count > room {
+    let isSuperseded = rollout.deployment?.revision ?? .max > revision.revision ?? 0
+    if try hasFailedPod(
+      among: pods, of: revision, isSuperseded: isSuperseded, &attempt, view, &decision),
+      pods.count > room
+    {
       attempt.hasFailed = true
     }
     var withdrawn: [ManagedPod] = []
@@ -151,7 +155,8 @@ struct FallbackRule: KeyRule {
 
   /// Whether a Pod keeps crashing that has not been available.
   private mutating func hasFailedPod(
-    among pods: [ManagedPod], of revision: GuardedWorkload, _ attempt: inout Attempt,
+    among pods: [ManagedPod], of revision: GuardedWorkload, isSuperseded: Bool,
+    _ attempt: inout Attempt,
     _ view: KeyView, _ decision: inout Decision
   ) throws(KeyView.Query) -> Bool {
     let uids = Set(pods.map(\.reference.uid))
@@ -181,6 +186,8 @@ struct FallbackRule: KeyRule {
       guard let since = attempt.crashedAt[uid] else { continue }
       // A Pod that has given way by itself would need another handover.
       if !holdsKey { holds.revisions.insert(revision.workload) }
+      // Kubernetes removes such a revision as soon as the old one is available, which would leave no Event.
+      if !holdsKey, isSuperseded { hasFailed = true }
       let isDown = cannotRun || !holdsKey
       if decision.hasReached(since + Self.crashTime, now: view.now), isDown { hasFailed = true }
     }

@@ -45,6 +45,16 @@ import Testing
     #expect(runner.rule.holds.reasons.isEmpty)
   }
 
+  @Test func aSupersededRevisionFailsAsSoonAsItHasGivenWay() throws {
+    var runner = try afterHandover(crashing())
+    runner.view.workloads = try Deployments.rollout(
+      replicas: 1, pods: 2, [Revision(number: 1, replicas: 1), Revision(number: 2, replicas: 1)],
+      current: 3)
+    #expect(runner.run(until: 10) == [])
+    runner.record = KeyRecord(held: ["fresh"])
+    #expect(runner.decide() == ["post failed", "web RevisionFailed", "new is withdrawn"])
+  }
+
   @Test func theFirstCrashLetsTheReplacementPrepareAndALastingOneFailsTheRevision() throws {
     var runner = try afterHandover(crashing())
     #expect(runner.run(until: 14) == [])
