@@ -36,7 +36,10 @@ def expect_version(case, done, version, since, component="web"):
 
 def guarded_pods(case):
     """Returns the Pods that run their application under the guard."""
-    running = {run.pod for name in ("web", "streaming", "worker") for run in case.history(name).since(time.time() - 1)}
+    # A Pod that has handed over a moment ago has recent heartbeats too.
+    began = time.time()
+    case.sleep(1)
+    running = {run.pod for name in ("web", "streaming", "worker") for run in case.history(name).since(began)}
     return [pod for pod in case.list("pods", f"{LOCK_DOMAIN}/managed") if pod["metadata"]["name"] in running]
 
 

@@ -120,7 +120,7 @@ def four_jobs(case):
 def job_cannot_start(case):
     view = viewer(case)
     case.apply(job(case.template(application(image=MISSING_IMAGE), annotations=annotations(), restartPolicy="Never")))
-    return f"after {expect(case, view, 'State: Down', 'Job/workload', 'does not run'):.1f} s"
+    return f"after {expect(case, view, 'State: Down', 'Object:', 'ImagePull'):.1f} s"
 
 
 @scenario(limit=360)
