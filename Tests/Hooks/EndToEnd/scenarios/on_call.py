@@ -64,9 +64,9 @@ def healthy_keys_page_nobody(case):
     case.create("small", application(key="small", resources={"limits": {"cpu": "100m", "memory": "32Mi"}}),
                 annotations=lock("small"))
     case.sleep(DELAY - 40)
-    done = run_command(case, "docs/how-to/inspect.md", "kubectl get pods", {"kubectl": f"kubectl {as_viewer(case)}"})
-    rows = {line.split()[0]: line.split()[1:3] for line in done.stdout.splitlines()}
-    require((rows.get(holder), rows.get("standby")) == ([KEY, "true"], [KEY, "false"]), f"it printed {done.stdout}{done.stderr}")
+    done = run_command(case, "docs/how-to/inspect.md", "kubectl get locks", {"kubectl": f"kubectl {as_viewer(case)}"})
+    rows = {line.split()[0]: line.split()[1:4] for line in done.stdout.splitlines()}
+    require(rows.get(KEY) == ["Running", holder, "2"], f"it printed {done.stdout}{done.stderr}")
     done = run_command(case, "docs/how-to/inspect.md", "kubectl events", {"kubectl": "kubectl --as=viewer"})
     for text in (f"held by Pod {holder}", f"lock already taken by Pod {holder}"):
         require(text in done.stdout, f"no Event says {text!r}: {done.stdout}{done.stderr}")
