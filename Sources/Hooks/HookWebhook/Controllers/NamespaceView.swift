@@ -123,7 +123,7 @@ struct NamespaceView {
     view.podsWithoutSidecar.contains { $0.reference.namespace == namespace }
   }
 
-  /// Returns each object that is in trouble, with the reason.
+  /// Returns each workload or Pod that has a problem, with the reason.
   private func problems(_ explain: Explain) -> [(String, String)] {
     var found = view.explanations.filter { $0.key.namespace == namespace }
       .map { (Self.name(of: $0.key), $0.value) }.sorted(by: <)
