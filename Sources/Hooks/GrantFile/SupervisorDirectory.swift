@@ -10,11 +10,13 @@ import Glibc
 /// and *then* checks ``hasRunningApplication``. At least one of them therefore sees the other.
 package struct SupervisorDirectory: Sendable {
   /// What the supervisor of one container is doing.
-  package enum State: Int64, Sendable, CaseIterable {
+  package enum State: Int64, Sendable {
     /// The application may be running.
     case running
     /// The application has not started, because there is no valid grant.
     case waiting
+    /// The application has outlasted its start, which takes at least a second. This is reported in addition to ``running``.
+    case settled
   }
 
   /// The supervisor's file name, both in the sidecar's image and in this directory.
@@ -113,8 +115,8 @@ package struct SupervisorDirectory: Sendable {
 
   /// The state of a container, or `nil` if its supervisor reports none.
   package func state(of container: String) throws(GrantFileError) -> State? {
-    for state in State.allCases where try isLocked(start: Self.offset(state, container), length: 1)
-    {
+    for state in [State.settled, .running, .waiting]
+    where try isLocked(start: Self.offset(state, container), length: 1) {
       return state
     }
     return nil

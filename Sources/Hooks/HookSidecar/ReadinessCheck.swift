@@ -2,46 +2,33 @@ import Core
 
 /// What the sidecar's readiness probe asks for in a rollout, where a Ready Pod makes Kubernetes end an old one.
 struct ReadinessCheck: Sendable {
-  /// How long applications must run without a break.
-  private static let settlingTime = Duration.seconds(1)
-  /// The kubelet needs longer than this to restart a container.
   private static let interval = Duration.milliseconds(50)
-  /// A probe that waits for the start makes the next one unnecessary.
-  private static let startTimeout = Duration.milliseconds(900)
+  /// A probe that waits for the start and the first second makes the next one unnecessary.
+  private static let timeout = Duration.milliseconds(1900)
 
   let status: SidecarStatus
   let supervisors: any SupervisorLink
   let store: any SidecarStore
   let time: any TimeSource
-  private let hasSettled = Observed(false)
   private let hasReachedStore = Observed(false)
 
   /// Returns whether the applications of these containers run, and have done so for a second. The kubelet counts a
   /// container without a readiness probe as ready until it has noticed a crash. This can take two seconds.
   func areRunning(_ containers: [String]) async -> Bool {
-    func isRunning() -> Bool { containers.allSatisfy(supervisors.isRunning(container:)) }
-    if hasSettled.current, isRunning() { return true }
-    hasSettled.update { $0 = false }
+    let start = time.now
     do {
-      let start = time.now
-      if status.grant(at: start) == nil {
-        try await time.withDeadline(start + Self.startTimeout) {
-          try await status.waitForGrant(validAt: start, after: nil)
+      while !containers.allSatisfy(supervisors.hasSettled(container:)) {
+        guard time.now < start + Self.timeout else { return false }
+        if status.grant(at: time.now) == nil {
+          try await time.withDeadline(start + Self.timeout) {
+            try await status.waitForGrant(validAt: time.now, after: nil)
+          }
         }
-      }
-      while !isRunning() {
-        guard time.now < start + Self.startTimeout else { return false }
         try await time.sleep(for: Self.interval)
-      }
-      let end = time.now + Self.settlingTime
-      while time.now < end {
-        try await time.sleep(for: Self.interval)
-        guard isRunning() else { return false }
       }
     } catch {
       return false
     }
-    hasSettled.update { $0 = true }
     return true
   }
 

@@ -39,7 +39,7 @@ struct SupervisorFiles: SupervisorLink {
   var firstTerm: UInt64? { directory.runRecord.firstTerm }
   var isOutdated: Bool { directory.runRecord.isOutdated }
 
-  func isRunning(container: String) -> Bool { (try? directory.state(of: container)) == .running }
+  func hasSettled(container: String) -> Bool { (try? directory.state(of: container)) == .settled }
 
   /// After a failure, the next sidecar asks the store again.
   func markOutdated() { try? directory.runRecord.markOutdated() }

@@ -25,8 +25,8 @@ protocol SupervisorLink: Sendable {
   /// Whether a sidecar has found that another Pod has had the lock since then.
   var isOutdated: Bool { get }
 
-  /// Whether the application of this container runs.
-  func isRunning(container: String) -> Bool
+  /// Whether the application of this container runs, and has outlasted its start.
+  func hasSettled(container: String) -> Bool
 
   /// Sets ``isOutdated``, if that is possible.
   func markOutdated()
@@ -46,5 +46,5 @@ protocol SupervisorLink: Sendable {
 
 extension SupervisorLink {
   var runsOnlyHelpers: Bool { !hasRunningApplication }
-  func isRunning(container: String) -> Bool { hasRunningApplication }
+  func hasSettled(container: String) -> Bool { hasRunningApplication }
 }

@@ -52,7 +52,7 @@ enum PodSupervisor {
         throw Failure(error.description)
       }
       switch state {
-      case .running: throw options.command.execute()
+      case .running, .settled: throw options.command.execute()
       case .waiting where options.failsWhileWaiting:
         throw Failure("the application waits until the Pod holds its lock or permit")
       case .waiting: return

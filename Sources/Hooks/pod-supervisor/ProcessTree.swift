@@ -78,6 +78,22 @@ enum ProcessTree {
     return isSent
   }
 
+  /// Returns whether a thread of a descendant runs or waits for the CPU or a disk, and the CPU time of all
+  /// descendants, past and present. What /proc does not show counts as nothing. See proc_pid_stat(5).
+  static func usage() -> (isBusy: Bool, cpuTime: Duration) {
+    var isBusy = false
+    var ticks = 0
+    for pid in descendants() {
+      // `utime`, `stime`, `cutime` and `cstime`.
+      ticks += statFields("/proc/\(pid)").dropFirst(11).prefix(4).compactMap { Int($0) }.reduce(
+        0, +)
+      for thread in numbers(in: "/proc/\(pid)/task") where !isBusy {
+        isBusy = ["R", "D"].contains(statFields("/proc/\(pid)/task/\(thread)").first)
+      }
+    }
+    return (isBusy, .seconds(ticks) / sysconf(Int32(_SC_CLK_TCK)))
+  }
+
   private static func hasLiveChildren() -> Bool {
     while true {
       let pid = waitpid(-1, nil, WNOHANG)
@@ -89,15 +105,13 @@ enum ProcessTree {
   private static func descendants() -> [pid_t] {
     // The numbers in another PID namespace's /proc would name the wrong processes.
     var link = [CChar](repeating: 0, count: 16)
-    guard readlink("/proc/self", &link, link.count - 1) > 0, atoi(link) == getpid(),
-      let directory = opendir("/proc")
-    else { return [] }
-    defer { closedir(directory) }
+    guard readlink("/proc/self", &link, link.count - 1) > 0, atoi(link) == getpid() else {
+      return []
+    }
 
     var children: [pid_t: [pid_t]] = [:]
-    while let entry = readdir(directory) {
-      let pid = withUnsafePointer(to: &entry.pointee.d_name.0) { atoi($0) }
-      guard pid > 0, let parent = statusField("PPid", of: pid) else { continue }
+    for pid in numbers(in: "/proc") {
+      guard let parent = statusField("PPid", of: pid) else { continue }
       children[pid_t(parent), default: []].append(pid)
     }
     var found: [pid_t] = []
@@ -110,16 +124,42 @@ enum ProcessTree {
     return found
   }
 
+  /// The IDs of the processes or threads in a directory of /proc.
+  private static func numbers(in path: String) -> [pid_t] {
+    guard let directory = opendir(path) else { return [] }
+    defer { closedir(directory) }
+    var found: [pid_t] = []
+    while let entry = readdir(directory) {
+      let number = withUnsafePointer(to: &entry.pointee.d_name.0) { atoi($0) }
+      if number > 0 { found.append(number) }
+    }
+    return found
+  }
+
   /// The first number of a line near the start of `/proc/PID/status`.
   private static func statusField(_ name: String, of pid: pid_t) -> Int? {
-    let file = open("/proc/\(pid)/status", O_RDONLY)
-    guard file >= 0 else { return nil }
-    defer { close(file) }
-    return withUnsafeTemporaryAllocation(of: CChar.self, capacity: 512) { buffer in
-      guard let text = buffer.baseAddress else { return nil }
-      text[max(0, read(file, text, buffer.count - 1))] = 0
-      let label = "\n\(name):"
-      return strstr(text, label).map { atol($0 + label.utf8.count) }
+    let text = start(of: "/proc/\(pid)/status")
+    let label = "\n\(name):"
+    return text.withUnsafeBufferPointer { buffer in
+      buffer.baseAddress.flatMap { strstr($0, label) }.map { atol($0 + label.utf8.count) }
     }
+  }
+
+  /// The fields of the file `stat` in a directory that follow the program's name, which can contain anything.
+  private static func statFields(_ directory: String) -> [String] {
+    let text = start(of: "\(directory)/stat").map(UInt8.init(bitPattern:))
+    guard let end = text.lastIndex(of: UInt8(ascii: ")")) else { return [] }
+    return text[(end + 1)...].split(separator: UInt8(ascii: " "))
+      .map { String(decoding: $0, as: UTF8.self) }
+  }
+
+  /// The first bytes of a file as a C string, which is empty if the file cannot be read.
+  private static func start(of path: String) -> [CChar] {
+    var text = [CChar](repeating: 0, count: 512)
+    let file = open(path, O_RDONLY)
+    guard file >= 0 else { return text }
+    defer { close(file) }
+    _ = read(file, &text, text.count - 1)
+    return text
   }
 }

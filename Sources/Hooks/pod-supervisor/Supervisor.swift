@@ -103,12 +103,15 @@ struct Supervisor {
     Int32, Failure
   > {
     var fence = FenceState(term: term)
-    supervisor_release_code_pages()
+    var settling = Settling(now: LocalGrant.now)
+    var settledReport: Int32?
+    defer { if let settledReport { close(settledReport) } }
     while true {
       for signal in signals.takePending() {
         if [SIGTERM, options.stopSignal].contains(signal.number) { isTerminating = true }
         if signal.isAboutChild { watchdog.resume() } else { watchdog.forward(signal.number) }
       }
+      let hasSettled = settling.advance(now: LocalGrant.now)
       // The grant is read after the exit is seen, so that an exit past the deadline is fenced.
       let termination = ProcessTree.reap(watching: watchdog.pid)
       let now = LocalGrant.now
@@ -119,7 +122,11 @@ struct Supervisor {
       case (_, .signaled): return .failure(.fenced(.watchdogEnded, by: options.directory))
       case (_, .exited(let code)): return .success(code)
       case (.stop, nil): watchdog.forward(options.stopSignal)
-      case (.wait(let instant), nil): watch.wait(until: instant)
+      case (.wait(let instant), nil):
+        // Without the report, the Pod is not Ready, which is no reason to kill its application.
+        if hasSettled { settledReport = try? options.report(.settled) }
+        supervisor_release_code_pages()
+        watch.wait(until: [instant, settling.dueAt].compactMap(\.self).min())
       }
     }
   }

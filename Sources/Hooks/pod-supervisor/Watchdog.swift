@@ -54,7 +54,6 @@ struct Watchdog {
     let application =
       if let nested { nested.pid } else { try startApplication(options, launch, signals) }
     options.command.hideFromProcessList()
-    supervisor_release_code_pages()
     let termination = watch(
       application, options.directory, term: launch.term, channel: channel,
       signals: signals)
@@ -118,6 +117,7 @@ struct Watchdog {
       var action = fence.nextAction(grant: grant, now: now)
       if case .stop = action { action = fence.nextAction(grant: grant, now: now) }
       guard case .wait(let instant) = action else { return nil }
+      supervisor_release_code_pages()
       watch.wait(orFor: [channel], until: instant)
     }
   }

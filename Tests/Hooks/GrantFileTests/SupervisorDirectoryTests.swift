@@ -32,6 +32,10 @@ import Testing
     let running = try ["a", "b"].map { try directory.report(.running, container: $0) }
     try directory.createStateFile()
     #expect(try directory.state(of: "a") == .running)
+    let settled = try directory.report(.settled, container: "a")
+    #expect(try directory.state(of: "a") == .settled)
+    #expect(try directory.state(of: "b") == .running)
+    close(settled)
     close(waiting)
     close(running[0])
     #expect(try directory.state(of: "a") == nil)

@@ -9,7 +9,7 @@ import Testing
 @testable import HookTestSupport
 
 @Suite struct ReadinessCheckTests {
-  /// Supervisors whose applications run for a part of the time.
+  /// Supervisors whose applications are settled for a part of the time.
   private struct Runs: SupervisorLink {
     let time: ManualTime
     /// In milliseconds, by container.
@@ -24,7 +24,7 @@ import Testing
     let isOutdated = false
     let origin: Duration
 
-    func isRunning(container: String) -> Bool {
+    func hasSettled(container: String) -> Bool {
       periods[container]?.contains { $0.contains(Int((time.now - origin).inMilliseconds)) } == true
     }
 
@@ -45,11 +45,8 @@ import Testing
       time: time)
   }
 
-  @Test(arguments: [
-    ([0..<9999], true), ([500..<9999], true), ([], false), ([0..<900], false),
-    ([0..<10, 990..<1010], false), ([0..<400, 500..<9999], false),
-  ])
-  func anApplicationMustRunForASecondWithoutABreak(periods: [Range<Int>], isReady: Bool) async {
+  @Test(arguments: [([0..<9999], true), ([1800..<9999], true), ([], false), ([2000..<9999], false)])
+  func aProbeWaitsForTheApplicationToSettle(periods: [Range<Int>], isReady: Bool) async {
     #expect(await check(["app": periods]).areRunning(["app"]) == isReady)
   }
 
@@ -57,12 +54,15 @@ import Testing
     #expect(await !check(["helper": [0..<9999]]).areRunning(["app", "helper"]))
   }
 
-  @Test func aRestartBeginsTheSecondAgain() async {
-    let check = check(["app": [0..<2000, 3500..<4000]])
+  @Test func containersMustBeSettledAtTheSameTime() async {
+    #expect(
+      await !check(["app": [0..<500], "helper": [600..<9999]]).areRunning(["app", "helper"]))
+  }
+
+  @Test func aCrashEndsReadiness() async {
+    let check = check(["app": [0..<1000]])
     #expect(await check.areRunning(["app"]))
     time.advance(by: .seconds(1))
-    #expect(await !check.areRunning(["app"]))
-    time.advance(by: .milliseconds(700))
     #expect(await !check.areRunning(["app"]))
   }
 }

@@ -42,9 +42,9 @@ class GrantVolume:
         (self.path / "grant").unlink()
 
     def reports(self, state):
-        """Whether any supervisor reports that it is `running` or `waiting`."""
+        """Whether any supervisor reports that it is `running`, `waiting` or `settled`."""
         length = 1 << 60
-        start = ["running", "waiting"].index(state) * length
+        start = ["running", "waiting", "settled"].index(state) * length
         with open(self.path / "state", "rb") as file:
             request = struct.pack("hhqqi4x", fcntl.F_WRLCK, os.SEEK_SET, start, length, 0)
             return struct.unpack_from("h", fcntl.fcntl(file, fcntl.F_OFD_GETLK, request))[0] != fcntl.F_UNLCK

@@ -112,3 +112,4 @@ class SupervisorTest(unittest.TestCase):
         self.assertEqual(container.finish(), (FENCED, output))
         self.assertRegex(self.termination_log.read_text(), f"^fenced: .*{reason}")
         self.assertFalse(self.volume.reports("running"))
+        self.assertFalse(self.volume.reports("settled"))

@@ -32,6 +32,28 @@ class AsPID1(SupervisorTest):
             self.addCleanup(os.close, process)
         return processes
 
+    def test_an_application_settles_after_a_second_of_rest_or_work(self):
+        for script in (STUBBORN, "echo started; while :; do :; done"):
+            with self.subTest(script):
+                began = now()
+                container = self.start_holding(shell(script))
+                eventually(lambda: self.volume.reports("settled"), "the application has settled")
+                self.assertGreaterEqual(now() - began, 1)
+                self.volume.revoke()
+                self.assert_fenced(container, "revoked")
+
+    def test_an_application_that_cannot_get_on_does_not_settle(self):
+        """Until its child has opened the pipe, `posix_spawn` waits as for a disk, and uses no CPU time."""
+        pipe = self.volume.path / "pipe"
+        os.mkfifo(pipe)
+        self.start_holding(python(f"""print("started")
+os.posix_spawn("/bin/true", ["true"], {{}}, file_actions=[(os.POSIX_SPAWN_OPEN, 0, "{pipe}", os.O_RDONLY, 0)])
+signal.pause()"""))
+        time.sleep(2)
+        self.assertFalse(self.volume.reports("settled"))
+        pipe.write_text("")
+        eventually(lambda: self.volume.reports("settled"), "the application has settled")
+
     def test_stops_and_then_kills_at_the_deadlines(self):
         container = self.start_holding(shell(DAEMONS + STUBBORN))
         stop, _ = self.volume.grant(stop=0.3)

@@ -211,6 +211,8 @@ class Namespace(SupervisorTest):
         eventually(lambda: kibibytes(container.supervisor, "Rss") < 3072, "a waiting supervisor is small")
         self.volume.grant()
         self.assertEqual(container.line(), "started")
+        eventually(lambda: kibibytes(container.supervisor, "Rss") < 3072, "a starting supervisor is small")
+        eventually(lambda: self.volume.reports("settled"), "the application has settled")
         processes = [container.supervisor, container.watchdog]
         for _ in range(5):
             wakeups = {pid: status(pid, "voluntary_ctxt_switches") for pid in processes}

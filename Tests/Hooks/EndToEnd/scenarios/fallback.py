@@ -80,6 +80,14 @@ def command_exits(case):
     return f"{figures}; a restart fell back again, and a correction rolled out"
 
 
+@scenario(limit=420)
+def command_exits_in_a_starved_container(case):
+    """A hundredth of a core stretches the moment until it exits to more than a second, as an overloaded node does."""
+    script = "i=0; while [ $i -lt 6000 ]; do i=$((i + 1)); done; exit 1"
+    slow = container(command=shell(script), resources={"limits": {"cpu": "10m"}})
+    return fall_back(case, release(case), release(case, slow))[0]
+
+
 @scenario(limit=480)
 def second_release_during_the_handover(case):
     """Kubernetes would make room for it by giving up the old revision, which has no available Pod then."""
