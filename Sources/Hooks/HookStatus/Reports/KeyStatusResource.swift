@@ -49,10 +49,10 @@ package struct KeyStatusResource: Sendable {
   /// Creates or changes an object, or deletes it if `status` is nil.
   ///
   /// - Throws: `KubernetesError` if the request is refused or takes more than 5 seconds.
-  package func write(
-    _ status: KeyStatus?, to id: NamespacedKey, exists: Bool, with client: KubernetesClient
-  ) async throws {
+  package func write(_ status: KeyStatus?, to id: NamespacedKey, with client: KubernetesClient)
+    async throws
+  {
     let value = try status.map { try JSONValue(parsing: $0.encoded) }
-    try await objects.setStatus(value, of: id.key, in: id.namespace, exists: exists, with: client)
+    try await objects.setStatus(value, of: id.key, in: id.namespace, with: client)
   }
 }

@@ -62,7 +62,7 @@ struct NamespaceView {
 
   /// Whether something would run but for this key, or a fault.
   var isWanted: Bool {
-    return lacksAllPods || !missing.isEmpty || turns.contains(where: \.lacksPod)
+    lacksAllPods || !missing.isEmpty || turns.contains(where: \.lacksPod)
       || pods.contains { $0.isStaying && !waitsForOtherHook($0) && !isBlocked($0.reference.uid) }
       || waiters.contains { !isBlocked($0.podUID) }
   }
@@ -180,7 +180,7 @@ struct NamespaceView {
     if isRunning(pod) { return "Its application runs, but is not Ready." }
     if let container = pod.crashedContainer { return "Its container \(container) has crashed." }
     if pod.isPrepared, waitsForOtherHook(pod) { return "It waits for the key of the other hook." }
-    let answer = explain(.warning(about: pod), pod.isFailing || pod.isUnschedulable)
+    let answer = explain(.warning(about: pod), hasFailure(pod))
     // Failed probes can use up the Events that the kubelet sends for a Pod.
     if let message = answer?.message ?? pod.waitingReason { return message }
     return answer == .no && pod.node == nil ? "It has no node. See its schedulingGates." : nil
@@ -194,15 +194,18 @@ struct NamespaceView {
   private func isStalled(_ pod: ManagedPod) -> Bool {
     guard pod.isStaying, !pod.isGated, pod.condition != .withdrawn else { return false }
     if isRunning(pod) { return !pod.isReady && !pod.canComplete }
-    let hasFailure = pod.isFailing || pod.isUnschedulable || view.isStranded(pod)
     if view.queue?.entries[pod.reference.uid] != nil {
       // `CannotStartRule` explains the rest, later, so that an ordinary start costs no lookup.
-      return hasFailure
+      return hasFailure(pod)
         && view.explanations[pod.controller ?? WorkloadReference(.pod, pod.reference)] == nil
     }
     let waitsForTurn =
       pod.condition == .deferred || record?.role(of: pod) == .waiter
-    return hasFailure || !pod.isPrepared || !waitsForTurn
+    return hasFailure(pod) || !pod.isPrepared || !waitsForTurn
+  }
+
+  private func hasFailure(_ pod: ManagedPod) -> Bool {
+    pod.isFailing || pod.waitingReason != nil || pod.isUnschedulable || view.isStranded(pod)
   }
 
   private func holds(_ pod: ManagedPod) -> Bool {

@@ -116,7 +116,7 @@ final class StatusPublisher: Sendable {
     guard objects.isCurrent else { return time.now + StatusRule.interval }
     var pause = StatusRule.interval
     do {
-      try await resource.write(wanted, to: id, exists: found != nil, with: client)
+      try await resource.write(wanted, to: id, with: client)
     } catch {
       pause = Self.retryInterval
       logger.warning(

@@ -23,43 +23,28 @@ package struct CustomObjects: Sendable {
       path: "/apis/\(apiVersion)/\(kind.lowercased())s", label: "\(Self.label)=\(manager)")
   }
 
-  /// Replaces the status and the labels of an object, or deletes the object if `status` is nil.
+  /// Sets the status of an object with a server-side apply, or deletes the object if `status` is nil.
   ///
-  /// - Parameter exists: If false, this first tries to create the object.
-  /// - Throws: `KubernetesError` if a request is refused or takes more than 5 seconds.
+  /// The definition must declare the status as atomic, so that no field of another writer stays.
+  ///
+  /// - Throws: `KubernetesError` if the request is refused or takes more than 5 seconds.
   package func setStatus(
-    _ status: JSONValue?, of name: String, in namespace: String, exists: Bool,
-    with client: KubernetesClient
+    _ status: JSONValue?, of name: String, in namespace: String, with client: KubernetesClient
   ) async throws(KubernetesError) {
-    let collection =
-      "/apis/\(apiVersion)/namespaces/\(PercentEncoding.encode(namespace))/\(all.resource)"
-    let path = "\(collection)/\(PercentEncoding.encode(name))"
+    let path =
+      "/apis/\(apiVersion)/namespaces/\(PercentEncoding.encode(namespace))/\(all.resource)/"
+      + PercentEncoding.encode(name)
     guard let status else {
       try await client.change(.init(method: .DELETE, target: path, timeout: .seconds(5)))
       return
     }
-    let labels: JSONValue = [Self.label: .string(manager)]
-    if !exists {
-      let object: JSONValue = [
-        "apiVersion": .string(apiVersion), "kind": .string(kind),
-        "metadata": ["name": .string(name), "labels": labels], "status": status,
-      ]
-      do throws(KubernetesError) {
-        _ = try await client.perform(
-          .init(method: .POST, target: collection, body: object.encoded, timeout: .seconds(5)))
-        return
-      } catch {
-        guard error.kind == .conflict else { throw error }
-      }
-    }
-    let patch: JSONValue = [
-      ["op": "add", "path": "/metadata/labels", "value": labels],
-      ["op": "add", "path": "/status", "value": status],
+    let object: JSONValue = [
+      "apiVersion": .string(apiVersion), "kind": .string(kind), "status": status,
+      "metadata": ["name": .string(name), "labels": [Self.label: .string(manager)]],
     ]
-    try await client.change(
+    _ = try await client.perform(
       .init(
-        method: .PATCH, target: path, body: patch.encoded,
-        contentType: "application/json-patch+json",
-        timeout: .seconds(5)))
+        method: .PATCH, target: "\(path)?fieldManager=\(manager)&force=true", body: object.encoded,
+        contentType: "application/apply-patch+yaml", timeout: .seconds(5)))
   }
 }

@@ -120,7 +120,10 @@ def four_jobs(case):
 def job_cannot_start(case):
     view = viewer(case)
     case.apply(job(case.template(application(image=MISSING_IMAGE), annotations=annotations(), restartPolicy="Never")))
-    return f"after {expect(case, view, 'State: Down', 'Object:', 'ImagePull'):.1f} s"
+    case.wait("the pull to fail", lambda: "ImagePull" in json.dumps([pod["status"] for pod in case.list("pods")]), interval=0.2)
+    seconds = expect(case, view, "State: Down", "Object:", "ImagePull")
+    require(seconds <= DELAY, f"it took {seconds:.1f} s")
+    return f"{seconds:.1f} s after the Pod's status"
 
 
 @scenario(limit=360)

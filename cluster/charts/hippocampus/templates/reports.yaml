@@ -39,6 +39,7 @@ spec:
           properties:
             status:
               type: object
+              x-kubernetes-map-type: atomic
               properties:
                 key:
                   description: The annotation key, up to 512 bytes. The name ends in a hash if the key is no valid name.

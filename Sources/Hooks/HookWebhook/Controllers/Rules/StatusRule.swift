@@ -15,7 +15,7 @@ struct StatusRule: KeyRule {
 
   /// The least time between two reports.
   static let interval = Duration.seconds(2)
-  /// How often a store is read that is not watched, or has failed. A Pod that has ended counts for as long in the
+  /// How often a store is read that has failed. A Pod that has ended counts for as long in the
   /// gauge, because a short Job can run between two scrapes.
   private static let quietInterval = Duration.seconds(15)
   /// Most Pods start within this time, and so cost no list of Events.
@@ -25,8 +25,6 @@ struct StatusRule: KeyRule {
   private var reportAt = Duration.zero
   private var readAt = Duration.zero
   private var explanations: [Lookup: Explanation] = [:]
-  /// Sorting a long queue is the only cost that grows with it.
-  private var queue: (revision: Int?, stored: [Holder], waiters: [String: [Holder]])?
   private var stoppedUIDs: Set<String> = []
   private var lastStopAt: Duration?
 
@@ -52,8 +50,7 @@ struct StatusRule: KeyRule {
     let runningCount = namespaces.map(\.runningCount).reduce(0, +)
     // No watch reports an expiry, or any change in Redis or etcd.
     if let record, !view.isStoreWatched || view.pods.contains(where: view.isStranded) {
-      decision.decideAgain(
-        at: view.now + (runningCount > 0 ? Self.quietInterval : Self.interval * 2))
+      decision.decideAgain(at: view.now + Self.interval * 2)
       decision.decideAgain(at: record.expiresAt.map { max($0, reportAt) })
     }
     let known = exchange(&explanations, with: [:])
@@ -87,16 +84,10 @@ struct StatusRule: KeyRule {
   }
 
   /// Returns the waiting Pods and Jobs of each namespace, in their order.
-  private mutating func waiters(_ view: KeyView, _ record: KeyRecord?) -> [String: [Holder]] {
-    let stored = (record?.holders ?? []) + (record?.waiters ?? [])
-    if let queue, queue.revision == view.queue?.revision, queue.stored == stored {
-      return queue.waiters
-    }
+  private func waiters(_ view: KeyView, _ record: KeyRecord?) -> [String: [Holder]] {
     let all = view.queue?.waiters(
       for: view.key, after: record?.waiters ?? [], holders: record?.holders ?? [])
-    let waiters = Dictionary(grouping: all ?? []) { $0.namespace ?? view.key.namespace }
-    queue = (view.queue?.revision, stored, waiters)
-    return waiters
+    return Dictionary(grouping: all ?? []) { $0.namespace ?? view.key.namespace }
   }
 
   /// Returns the last answer to a lookup, and repeats that ever less often.
