@@ -15,7 +15,7 @@ package struct SupervisorDirectory: Sendable {
     case running
     /// The application has not started, because there is no valid grant.
     case waiting
-    /// The application has outlasted its start, which takes at least a second. This is reported in addition to ``running``.
+    /// The application has outlasted its start. This is reported in addition to ``running``.
     case settled
   }
 

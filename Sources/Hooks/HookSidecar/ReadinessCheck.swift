@@ -3,7 +3,7 @@ import Core
 /// What the sidecar's readiness probe asks for in a rollout, where a Ready Pod makes Kubernetes end an old one.
 struct ReadinessCheck: Sendable {
   private static let interval = Duration.milliseconds(50)
-  /// A probe that waits for the start and the first second makes the next one unnecessary.
+  /// A probe that waits for the start makes the next one unnecessary.
   private static let timeout = Duration.milliseconds(1900)
 
   let status: SidecarStatus
@@ -12,7 +12,7 @@ struct ReadinessCheck: Sendable {
   let time: any TimeSource
   private let hasReachedStore = Observed(false)
 
-  /// Returns whether the applications of these containers run, and have done so for a second. The kubelet counts a
+  /// Returns whether the applications of these containers run, and have outlasted their start. The kubelet counts a
   /// container without a readiness probe as ready until it has noticed a crash. This can take two seconds.
   func areRunning(_ containers: [String]) async -> Bool {
     let start = time.now

@@ -2,10 +2,11 @@ import GrantFile
 
 /// Decides when an application has outlasted its start, after which its Pod may become Ready in a rollout.
 ///
-/// That takes a second. But a container that is short of CPU time can need longer than that to crash at once. So
-/// the application must also have come to rest, or have had its share of the CPU.
+/// One that has come to rest needs half a second, and one that is busy a whole one. A container that is short of
+/// CPU time can need longer than that to crash at once, so a busy application must also have had some.
 struct Settling {
-  private static let runTime = Duration.seconds(1)
+  private static let restTime = Duration.milliseconds(500)
+  private static let busyTime = Duration.seconds(1)
   private static let cpuTime = Duration.milliseconds(200)
   private static let interval = Duration.milliseconds(50)
 
@@ -13,14 +14,19 @@ struct Settling {
   private(set) var dueAt: Duration?
   /// One look can fall between the exit of a process and the wake of its parent.
   private var hasPassed = false
+  private let start: Duration
 
-  init(now: Duration) { dueAt = now + Self.runTime - Self.interval }
+  init(now: Duration) {
+    start = now
+    dueAt = now + Self.restTime - Self.interval
+  }
 
   /// Returns true once. Check afterwards that the application has not exited, which also leaves it idle.
   mutating func advance(now: Duration) -> Bool {
     guard let dueAt, now >= dueAt else { return false }
     let usage = ProcessTree.usage()
-    let passes = !usage.isBusy || usage.cpuTime >= Self.cpuTime
+    let hasWorked = now >= start + Self.busyTime - Self.interval && usage.cpuTime >= Self.cpuTime
+    let passes = !usage.isBusy || hasWorked
     let hasSettled = exchange(&hasPassed, with: passes) && passes
     self.dueAt = hasSettled ? nil : LocalGrant.now + Self.interval
     return hasSettled

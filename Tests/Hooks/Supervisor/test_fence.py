@@ -32,13 +32,13 @@ class AsPID1(SupervisorTest):
             self.addCleanup(os.close, process)
         return processes
 
-    def test_an_application_settles_after_a_second_of_rest_or_work(self):
-        for script in (STUBBORN, "echo started; while :; do :; done"):
+    def test_an_application_settles_after_half_a_second_of_rest_or_a_second_of_work(self):
+        for script, seconds in ((STUBBORN, 0.5), ("echo started; while :; do :; done", 1)):
             with self.subTest(script):
                 began = now()
                 container = self.start_holding(shell(script))
                 eventually(lambda: self.volume.reports("settled"), "the application has settled")
-                self.assertGreaterEqual(now() - began, 1)
+                self.assertGreaterEqual(now() - began, seconds)
                 self.volume.revoke()
                 self.assert_fenced(container, "revoked")
 

@@ -18,7 +18,7 @@ tables:
     columns: [Path, Served by, Response]
     rows:
       /lock: [sidecar, "JSON with `key`, `held`, `fencingToken` and `expiresAt`."]
-      /held/ID: [sidecar, "200 while the Pod is a holder, otherwise 503. With `?CONTAINER,…`, their applications must also have run for a second."]
+      /held/ID: [sidecar, "200 while the Pod is a holder, otherwise 503. With `?CONTAINER,…`, their applications must also have outlasted their start: half a second if they are at rest, or else a second and 200 ms of CPU time."]
       /connected/ID: [sidecar, "200 once the sidecar has reached the store. A standby that replaces an unguarded Pod is Ready only then."]
       /startupz/ID: [sidecar, "200 once the application may start, otherwise 503."]
       /metrics: ["sidecar, and webhook on port 8080", "Prometheus metrics."]
