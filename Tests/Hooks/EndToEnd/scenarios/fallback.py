@@ -36,7 +36,11 @@ def wait_for_fallback(case, old):
 
 
 def require_it_stays(case, seconds=WATCH_SECONDS):
-    before, runs = running(case), len(case.history().runs)
+    runs = len(case.history().runs)
+    # The last heartbeat of the failed Pod counts as running for a second.
+    case.sleep(1)
+    before = running(case)
+    require(before, "nothing runs")
     case.sleep(seconds)
     require(running(case) == before and len(case.history().runs) == runs, f"{before} did not stay: {case.history().runs}")
     done = case.kubectl("rollout", "status", "deployment/workload", "--timeout=1s", check=False)
