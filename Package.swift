@@ -113,7 +113,7 @@ let cortex: [Target] = [
     "Cortex/WebTools",
     ["Agent", "ChromeDevTools", "Gzip", "ServiceKit", .cryptoExtras, .subprocess]),
   library("Cortex/Providers", ["CloudCredentials", "LLMProtocols", "OTLP", "WebSocket"]),
-  library("Cortex/Accounting", ["Providers", "Redis"]),
+  library("Cortex/Accounting", ["Providers", "Redis", .jwtKit]),
   library("Cortex/Streaming", ["Accounting", "HTTPServer"]),
   library("Cortex/AgentService", ["Streaming", "WebTools"]),
   library("Cortex/Gateway", ["AgentService", "StatusPage"]),
@@ -242,6 +242,7 @@ let package = Package(
     github("grpc/grpc-swift-protobuf", "2.4.1"),
     github("swift-server/swift-service-lifecycle", "2.13.0"),
     github("swiftlang/swift-subprocess", "1.0.2", traits: []),
+    github("vapor/jwt-kit", "5.7.1"),
   ],
   targets: addingIndirectDependencies(
     to: [
@@ -261,6 +262,7 @@ extension Target.Dependency {
   static let grpcProtobuf = product("GRPCProtobuf", "grpc-swift-protobuf")
   static let grpcTransport = product("GRPCNIOTransportHTTP2Posix", "grpc-swift-nio-transport")
   static let heap = product("HeapModule", "swift-collections")
+  static let jwtKit = product("JWTKit", "jwt-kit")
   static let lifecycle = product("ServiceLifecycle", "swift-service-lifecycle")
   static let logging = product("Logging", "swift-log")
   static let metrics = product("Metrics", "swift-metrics")

@@ -66,6 +66,7 @@ nav:
       - docs/tutorials/chat-front-end.md
       - docs/how-to/llm-providers.md
       - docs/how-to/llm-budgets.md
+      - docs/how-to/llm-sign-in.md
       - docs/how-to/llm-agents.md
       - docs/how-to/vault.md
       - cluster/applications/http-kvs/README.md

@@ -1,5 +1,6 @@
 -- A wrk script that requests chat completions with a 1 KiB prompt. Environment variables:
 --   BODY_FILE, URL_PATH: send this body to this path instead.
+--   CREDENTIAL: send this key or token.
 --   EXPECT: count a response without this text as an error.
 --   PACE: the average pause between a connection's requests, in milliseconds.
 --   STREAM_EVERY: make every nth request a stream.
@@ -11,7 +12,7 @@ end
 wrk.method = "POST"
 wrk.path = os.getenv("URL_PATH") or "/v1/chat/completions"
 wrk.headers["Content-Type"] = "application/json"
-wrk.headers["Authorization"] = "Bearer sk-benchmark"
+wrk.headers["Authorization"] = "Bearer " .. (os.getenv("CREDENTIAL") or "sk-benchmark")
 local file = os.getenv("BODY_FILE")
 wrk.body = file and assert(io.open(file, "rb")):read("*a") or completion("")
 

@@ -48,6 +48,11 @@ class Cortex(unittest.TestCase):
             ".build/unoptimised/cortex-api --budget": "serve .build/unoptimised/cortex-api --budget",
             f"{CATALOG_URL} &": '"$SCRATCH/catalog.json"'})
 
+    def test_sign_in(self):
+        run_pages(self, "docs/how-to/llm-sign-in.md", PROVIDER + CATALOG, substitutions={
+            ".build/unoptimised/cortex-api --api-keys-file": "serve .build/unoptimised/cortex-api --api-keys-file",
+            CATALOG_URL: '"$SCRATCH/catalog.json"', "groups &": "groups"})
+
     def test_agents(self):
         run_pages(self, "docs/how-to/llm-agents.md", PROVIDER, substitutions={
             ".build/unoptimised/cortex-api --agent-models": "serve .build/unoptimised/cortex-api --agent-models",

@@ -23,6 +23,8 @@ EXPECTED_WARNINGS = {
     # Settings that the manifests choose deliberately.
     "The sandbox is off: a compromised page has all privileges of this server",
     "authentication is off: every client has full access",
+    # The overlay's issuer is a placeholder.
+    "The issuer's keys cannot be loaded",
     # A webhook's check times out on a busy machine. `check_hook` requires that a later one succeeds.
     "store could not be checked",
 }

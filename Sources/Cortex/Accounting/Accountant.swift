@@ -45,12 +45,14 @@ package final class Accountant: Sendable {
   /// - Parameters:
   ///   - options: The limits and the prices file.
   ///   - catalog: Has the prices that the file lacks.
+  ///   - verifier: Identifies the users of tokens.
   ///   - stores: Where budgets and spend are kept.
   ///   - providers: Knows which upstreams, and so which prices, a model can have.
   ///   - logger: Reports outages of the stores, and missing prices.
   /// - Throws: If the keys or the prices file is invalid.
   package init(
-    _ options: UserOptions, catalog: CatalogSource? = nil, stores: BudgetStores,
+    _ options: UserOptions, catalog: CatalogSource? = nil, verifier: TokenVerifier? = nil,
+    stores: BudgetStores,
     providers: ProviderSet, logger: Logger
   ) throws(FatalError) {
     let table = try options.pricesFile.map { path throws(FatalError) in
@@ -64,7 +66,7 @@ package final class Accountant: Sendable {
       try KeyRing(path: path, hasPrices: options.hasPrices, logger: logger)
     }
     let owners = OwnershipRecords(store: stores.owners)
-    users = UserDirectory(options, keys: keys, records: owners)
+    users = UserDirectory(options, keys: keys, tokens: verifier, records: owners)
     storedObjects = StoredObjects(records: owners)
     let settlements = DeferredSettlements(store: stores.tokens, logger: logger)
     tokens = TokenLimiter(
@@ -89,6 +91,7 @@ package final class Accountant: Sendable {
     if let table { services.append(.init(table)) }
     if let catalog { services.append(.init(catalog, name: "model catalog")) }
     if let keys { services.append(.init(keys.file)) }
+    if let verifier { services.append(.init(verifier.keys, name: "issuer's keys")) }
     self.services = services
   }
 

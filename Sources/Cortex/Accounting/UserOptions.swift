@@ -3,10 +3,42 @@ import ServiceKit
 
 /// The options for authentication, prices and budgets.
 package struct UserOptions: ParsableArguments, Sendable {
+  @Option(
+    "jwt-issuer", .string,
+    help: """
+      Accept the JSON Web Tokens of this issuer wherever an API key works. It must equal their claim iss, \
+      such as https://login.example.com/realms/staff.
+      """)
+  var issuer: String?
+
+  @Option("jwt-audience", .string, help: "What a token's claim aud must be or contain.")
+  var audience: String?
+
+  @Option(
+    "jwt-keys", .string,
+    help: """
+      The URL or file of the issuer's JSON Web Key Set. A file is reloaded when it changes, and a URL \
+      every hour (default: the URL in the issuer's discovery document).
+      """)
+  var issuerKeys: String?
+
+  @Option(
+    "jwt-user-claim", .string,
+    help: "The claim that names the user, such as email. Dots lead into nested objects.")
+  var userClaim = "sub"
+
+  @Option(
+    "jwt-team-claim", .string,
+    help: """
+      The claim that names the user's team, such as groups. Of a list, the alphabetically first team \
+      in --api-keys-file counts.
+      """)
+  var teamClaim: String?
+
   @Flag(
     "trust-user-header",
     help: """
-      Take the user from X-Auth-Request-User. A service mesh must set this header, and remove it \
+      Take the user from X-Auth-Request-User. A proxy must set this header, and remove it \
       from requests that it has not authenticated.
       """)
   package var trustsUserHeader = false
@@ -17,7 +49,7 @@ package struct UserOptions: ParsableArguments, Sendable {
       APIKeysReader.header($0)
     },
     help: """
-      The header with the team of a user whom the service mesh identifies. The mesh must overwrite \
+      The header with the team of a user whom the proxy identifies. The proxy must overwrite \
       it with a claim of the user's token, and remove it if there is none.
       """)
   package var teamHeader: String?
@@ -95,11 +127,30 @@ package struct UserOptions: ParsableArguments, Sendable {
   package var reliesOnLoopback: Bool { !hasSeveralUsers && !allowsAnonymous }
 
   /// Without authentication there is only one user.
-  package var hasSeveralUsers: Bool { trustsUserHeader || keysFile != nil }
+  package var hasSeveralUsers: Bool { trustsUserHeader || checksCredentials }
+
+  /// Whether the gateway itself checks API keys or tokens.
+  package var checksCredentials: Bool { keysFile != nil || issuer != nil }
 
   package var hasPrices: Bool { catalog != nil || pricesFile != nil }
 
   package func validate() {
+    if issuer == nil, audience != nil || issuerKeys != nil || teamClaim != nil {
+      OptionContext.reject(
+        "jwt-issuer", value: nil, allowed: "the issuer, because the other --jwt options require it")
+    }
+    if issuer != nil, audience == nil {
+      OptionContext.reject(
+        "jwt-audience", value: nil,
+        allowed:
+          "the name that this gateway has at the issuer, so that tokens for other services are refused"
+      )
+    }
+    if teamClaim != nil, keysFile == nil {
+      OptionContext.reject(
+        "jwt-team-claim", value: teamClaim,
+        allowed: "none, unless you set an --api-keys-file with the teams")
+    }
     if teamHeader != nil, !trustsUserHeader || keysFile == nil {
       OptionContext.reject(
         "team-header", value: teamHeader,

@@ -80,11 +80,12 @@ class OpenWebUI(test_browser.BrowserCase):
         expect(page.locator("#chat-input")).to_be_visible()
         return page
 
-    def ask(self, page):
+    def ask(self, page, model="agent/gpt-4.1", meanwhile=lambda: None):
         page.goto(self.url)
         page.locator("button[id^=model-selector]").first.click()
-        page.get_by_text("agent/gpt-4.1", exact=True).last.click()
+        page.get_by_text(model, exact=True).last.click()
         page.locator("#chat-input").fill(f"When does the bakery open? See {self.site.url}/hours")
+        meanwhile()
         page.locator("#send-message-button").click()
 
     def expect_answer(self, page):
@@ -115,6 +116,40 @@ class OpenWebUI(test_browser.BrowserCase):
         self.ask(ada)
         self.expect_answer(ada)
         self.assertEqual(len(self.gateway.monitor_page("/spend").json()["data"]), 2)
+
+    def test_people_of_two_teams_have_their_own_models_and_budget(self):
+        """Open WebUI keeps one list of models for everyone, so the other person opens the page before each message."""
+        for model in "sales-model", "eng-model":
+            self.provider.script_model(model, shapes.chat(f"An answer of {model}."))
+        listed = [shapes.named_model(name) for name in ("gpt-4.1", "sales-model", "eng-model")]
+        self.provider.script_model(None, shapes.buffered({"object": "list", "data": listed}))
+        self.keys("team", "staff", "--models=gpt-4.1,sales-model")
+        self.keys("team", "eng", "--models=gpt-4.1,eng-model", "--user-budget=50")
+        self.keys("user", "bob@example.com", "--team=eng")
+        # One answer costs more than the budget of the default team.
+        ada, bob = self.start_all(300_000)
+
+        def chat(page, other, model, text):
+            def open_the_page():
+                # Open WebUI reuses a person's list for a second.
+                other.wait_for_timeout(1100)
+                with other.expect_response("**/api/models*"):
+                    other.reload()
+            self.ask(page, model, open_the_page)
+            expect(page.get_by_text(text).first).to_be_visible()
+
+        chat(bob, ada, "eng-model", "An answer of eng-model.")
+        chat(ada, bob, "eng-model", "not allowed")
+        chat(bob, ada, "sales-model", "not allowed")
+        chat(ada, bob, "sales-model", "An answer of sales-model.")
+        chat(ada, bob, "sales-model", "Your budget of 5 USD per month is spent")
+        chat(bob, ada, "eng-model", "An answer of eng-model.")
+        teams = self.gateway.monitor_page("/spend").json()["teams"]
+        self.assertEqual({team["team"]: [user["user"] for user in team["users"]] for team in teams},
+                         {"staff": ["ada@example.com"], "eng": ["bob@example.com"]})
+        self.keys("block", "bob@example.com")
+        eventually(lambda: len(self.gateway.log("File reloaded")) == 1, "the file is reloaded")
+        chat(bob, ada, "eng-model", "The operator has blocked bob@example.com")
 
     def test_a_model_that_obeys_a_hostile_page_gets_no_private_text_out(self):
         github, listed = self.enterContext(Services()), self.enterContext(Site())

@@ -123,6 +123,7 @@ class Budgets(TeamCase):
     def test_concurrent_agents_and_requests_exceed_a_budget_by_at_most_one_round(self):
         # Each round uses 1,000 tokens, which cost 0.1, and asks for another.
         usage = {"prompt_tokens": 0, "completion_tokens": 1000, "total_tokens": 1000}
+        self.keys("team", "others", "--default")
         self.keys("team", "t", "--budget=1.05")
         groups = [[self.create("ada", "--budget=1.05")], [self.create("eve", "--token-limit=10500")],
                   [self.create(owner, "--team=t") for owner in ("bob", "cy")]]

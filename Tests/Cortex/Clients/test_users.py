@@ -33,6 +33,7 @@ class OneRecord(UserCase):
     def check_three_ways(self, secret, token, gateways):
         """Each request costs 0.249, of a budget of 0.7."""
         chat = self.front_end("--team=search", "--budget=9")
+        self.keys("user", "bob", "--team=search")
         ways = list(zip(gateways, ("unused", secret, chat), (token, {}, {HEADER: ADA}), strict=True))
 
         def statuses(body=PROMPT):
@@ -65,7 +66,7 @@ class OneRecord(UserCase):
     def test_the_team_header_counts_only_if_it_is_configured_and_the_mesh_names_the_user(self):
         self.keys("team", "open")
         secret = self.create(ADA)
-        self.assertEqual(self.status(self.serve("--trust-user-header"), "", LARGE, **signed_in("bob", "search")), 200)
+        self.assertIn("team is not known", self.error(self.serve("--trust-user-header"), "", 403, **signed_in("bob", "open")))
         gateway = self.serve(*MESH)
         self.assertEqual(self.status(gateway, "", LARGE, **signed_in(ADA, "search")), 403)
         self.assertEqual(self.status(gateway, secret, LARGE, **{"X-Team": "open"}), 403)
@@ -90,11 +91,28 @@ class OneRecord(UserCase):
     def test_a_person_who_has_left_their_team_is_refused_on_every_way_in(self):
         secret, gateway = self.create(ADA), self.serve(*MESH)
         front_ends = self.front_end("--team=search"), self.front_end(owner="bot")
-        eventually(lambda: self.speak(gateway, front_ends[0], "bob") == [200], "the file is reloaded")
         self.assertEqual(self.status(gateway, "", **signed_in(ADA, "search")), 200)
+        self.assertEqual([self.speak(gateway, one, ADA) for one in front_ends], [[200]] * 2)
         self.assertIn("team is not known", self.error(gateway, "", 403, **signed_in(ADA)))
         self.assertEqual(self.status(gateway, secret), 403)
-        eventually(lambda: [self.speak(gateway, one, ADA) for one in front_ends] == [[403]] * 2, "both keys are known")
+        self.assertEqual([self.speak(gateway, one, ADA) for one in front_ends], [[403]] * 2)
+
+    def test_a_block_counts_although_the_same_edit_is_invalid_and_such_an_edit_lifts_none(self):
+        secret, gateway = self.create(ADA, "--team=search"), self.serve()
+        file = self.directory / "keys.json"
+        contents = json.loads(file.read_text())
+        file.write_text(json.dumps(contents | {"users": {ADA: {"blocked": True, "colour": "red"}}}))
+        eventually(lambda: len(gateway.log("File is invalid, keeping its previous contents")) >= 1, "the file is refused")
+        self.assertIn("blocked", self.error(gateway, secret, 403))
+        file.write_text(json.dumps(contents | {"default_team": "missing"}))
+        gateway.wait_for_log("default_team")
+        self.assertIn("blocked", self.error(gateway, secret, 403))
+
+    def test_a_proxy_may_repeat_its_headers_with_the_same_values(self):
+        gateway = self.serve(*MESH)
+        for other, status in (ADA, 200), ("bob", 400), ("", 400):
+            headers = [f"X-Auth-Request-User: {name}" for name in (ADA, other)] + 2 * ["X-Team: search"]
+            self.assertEqual(self.wire(gateway).post(CHAT, PROMPT, *headers).response()[0], status)
 
     def test_a_budget_of_zero_stops_a_person_on_every_way_in(self):
         secret, chat = self.create(ADA, "--budget=9"), self.front_end("--team=search", "--budget=9")
@@ -125,7 +143,7 @@ class OneRecord(UserCase):
 
 class FrontEnds(UserCase):
     def test_each_user_has_a_budget_within_that_of_the_key_and_its_team(self):
-        self.keys("team", "search", "--budget=1.4", "--user-budget=0.4")
+        self.keys("team", "search", "--budget=1.4", "--user-budget=0.4", "--default")
         secret = self.front_end("--team=search", "--budget=0.9")
         other = self.front_end("--team=search", "--budget=9", owner="bot")
         for redis in None, self.redis():
@@ -160,18 +178,37 @@ class FrontEnds(UserCase):
         secret = self.front_end()
         self.assertEqual(self.speak(self.serve("--budget=0.7"), secret, *"abcde"), [200, 200, 200, 402, 402])
 
-    def test_it_names_only_users_of_its_team_and_changes_no_team(self):
-        for team in "search", "ads":
-            self.keys("team", team)
+    def test_its_list_has_the_models_of_everyone_whom_it_may_name_whoever_asks(self):
+        self.keys("team", "ads", "--models=gpt-4.1")
+        self.keys("team", "search", "--models=o3", "--tools=web")
+        self.keys("user", "bob", "--team=search", "--models=gpt-4.1")
+        self.keys("block", "eve")
+        keys = [self.keys("create", "--user-header", HEADER, *options)
+                for options in (["--owner=a"], ["--owner=b", "--team=ads"], ["--owner=c", "--models=o3"])]
+        gateway = self.serve()
+        for person in "bob", "eve", "new":
+            self.assertEqual(
+                [[model.id for model in self.openai(gateway, one).models.list(extra_headers={HEADER: person})] for one in keys],
+                [["gpt-4.1", "o3", "agent/gpt-4.1", "agent/o3"], ["gpt-4.1"], ["o3", "agent/o3"]])
+
+    def test_one_with_a_team_names_only_its_members_and_one_without_names_anyone(self):
+        self.keys("team", "ads", "--models=gpt-4.1")
+        self.keys("team", "search")
         self.keys("user", "recorded", "--team=search")
-        self.keys("user", "granted", "--tools=github")
-        self.keys("user", "raised", "--budget=9")
-        self.create("keyed")
         ads, search, plain = self.front_end("--team=ads"), self.front_end("--team=search", owner="b"), self.front_end(owner="c")
         gateway = self.serve(*MESH)
         self.status(gateway, "", **signed_in("claimed", "search"))
-        self.status(gateway, "", **signed_in("signed"))
-        names = "recorded", "claimed", "keyed", "granted", "signed", "raised", "new"
-        self.assertEqual([self.speak(gateway, secret, *names) for secret in (ads, search, plain)],
-                         [[403] * 5 + [200] * 2, [200] * 2 + [403] * 3 + [200] * 2, [403] * 7])
+        self.status(gateway, "", **signed_in("misspelt", "serach"))
+
+        def statuses(body=PROMPT):
+            return [self.speak(gateway, key, "recorded", "claimed", "misspelt", "new", body=body) for key in (ads, search, plain)]
+
+        self.assertEqual(statuses(), [[403] * 4, [200, 200, 403, 403], [200, 200, 403, 403]])
+        self.assertTrue(self.openai(gateway, plain).models.list().data)
+        self.keys("team", "ads", "--default")
+        eventually(lambda: self.speak(gateway, plain, "new") == [200], "the file is reloaded")
+        self.assertEqual(statuses(), [[403, 403, 403, 200], [200, 200, 403, 403], [200, 200, 403, 200]])
+        self.assertEqual(statuses(LARGE), [[403] * 4, [200, 200, 403, 403], [200, 200, 403, 403]])
         self.assertEqual(self.status(gateway, ads, **{HEADER: "recorded", "X-Team": "ads"}), 403)
+        self.keys("block", "c")
+        eventually(lambda: self.speak(gateway, plain, "recorded") == [403], "a block of its owner stops a front end")

@@ -11,6 +11,7 @@ package enum FuzzTarget: String, CaseIterable, Sendable {
   case gzip
   case html
   case json
+  case jwt
   case modelRequest = "model-request"
   case multipart
   case probe
@@ -35,6 +36,7 @@ package enum FuzzTarget: String, CaseIterable, Sendable {
     case .gzip: try GzipTarget.run(input)
     case .html: try HTMLTarget.run(input)
     case .json: try JSONTarget.run(input)
+    case .jwt: try await JWTTarget.run(input)
     case .modelRequest: try ModelRequestTarget.run(input)
     case .multipart: try MultipartTarget.run(input)
     case .probe: try ProbeTarget.run(input)

@@ -24,6 +24,7 @@ metrics:
   cortex_unpriced_requests_total{model,user}: "Requests served without a price."
   cortex_estimated_charges_total: "Charges whose usage was estimated, or for which the price of another model or tier stood in. Their log lines have `estimated`."
   cortex_budget_used_ratio{name,scope,team}: "The part of a budget that is spent in its period, once it has been used. `scope` is `user`, `key` or `team`."
+  cortex_issuer_keys_outdated: "1 while the keys of the token issuer cannot be loaded, and the last good ones apply."
   cortex_keys_outdated: "1 while the keys file is missing or invalid, and the last good keys apply."
   cortex_prices_outdated{source}: "1 while the latest version of the `catalog` or the prices `file` cannot be loaded, and the last good one applies."
   cortex_budget_refusals_total{reason}: "Requests rejected by a spending limit. `reason` is `spent`, `reserved` (by requests in flight) or `unpriced` (the model has no price)."
@@ -140,7 +141,7 @@ tables:
   API keys file:
     columns: ["Key", "Meaning"]
     note: >-
-      `cortex-api keys` edits this file, which has the form `{"teams": {"NAME": TEAM}, "users": {"NAME": USER}, "keys": [KEY, …]}`. A user's fields replace those of the team. A key's apply in addition to the user's. If a new version has an invalid entry, only its revocations apply.
+      `cortex-api keys` edits this file, which has the form `{"teams": {"NAME": TEAM}, "users": {"NAME": USER}, "keys": [KEY, …]}`. A user's fields replace those of the team. A key's apply in addition to the user's. If a new version has an invalid entry, only its revocations and blocks apply.
     rows:
       budget: "The spending limit of a user, of a key, or of a team's members together."
       budget_period: "`day` or `month`, in UTC."
@@ -148,6 +149,8 @@ tables:
       tools: "What [agents](../how-to/llm-agents.md#grant-tools) may use. The default is `--agent-tools`, and none with a key."
       user_budget: "Of a team: each member's spending limit. The default is `--budget`."
       team: "Of a user: one of `teams`. In a key, it sets the team of the owner."
+      blocked: "Of a user: `true` refuses them on every way in."
+      default_team: "Beside `teams`: the team of everyone whose record and token name none."
       sha256: "The key's SHA-256 hash in hexadecimal. This and the following are fields of a key."
       owner: "The user's name."
       name: "Identifies the key in logs and reports. The default is the start of its hash."

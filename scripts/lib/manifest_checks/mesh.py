@@ -1,10 +1,15 @@
-"""Finds mistakes that Istio accepts silently: selectors that match nothing, and dangling names."""
+"""Finds mistakes that Istio accepts silently: selectors that match nothing, dangling names, and open or shut doors."""
+
+import yaml
 
 from . import documents, network
 
 POLICY_KINDS = ("AuthorizationPolicy", "PeerAuthentication", "RequestAuthentication")
 # These variables make our programs delegate authentication to the mesh.
 TRUST_VARIABLES = ("ALLOW_ANONYMOUS", "TRUST_USER_HEADER", "TRUST_HEADER")
+# Clients send API keys in these. Envoy refuses anything but a JWT in a header that it reads.
+KEY_HEADERS = {"authorization", "x-api-key", "api-key"}
+POD_SECURITY = {"enforce": "privileged", "audit": "restricted", "warn": "restricted"}
 
 
 def problems(group: list) -> list:
@@ -22,7 +27,13 @@ def problems(group: list) -> list:
         if item["kind"] == "VirtualService":
             found += (f"{name}: no DestinationRule sets ISTIO_MUTUAL for {host}, so a Pod without a proxy gets its requests"
                       for host, _ in _routes(item) if not _requires_proxy(host, group))
-    for name, (item, _, spec) in pods.items():
+        if item["kind"] == "Namespace":
+            found += (f"{name}: {text}" for text in _pod_security(item))
+        if item["kind"] == "MutatingWebhookConfiguration":
+            found += (f"{name}: {text}" for text in _closed_to_api_server(item, group, pods))
+    for name, (item, metadata, spec) in pods.items():
+        if _has_proxy(item, metadata, group):
+            found += (f"{item['kind']}/{name}: {text}" for text in _drain(metadata, spec) + _closed_to_keys(name, group, pods))
         variables = {entry["name"] for container in spec["containers"] for entry in container.get("env") or []}
         found += (f"{item['kind']}/{name}: {variable} is set, and {reason}"
                   for variable in TRUST_VARIABLES if variable in variables
@@ -38,6 +49,68 @@ def _selected(policy: dict, pods: dict) -> list:
     return [name for name, (item, metadata, _) in pods.items()
             if item["metadata"].get("namespace") == policy["metadata"].get("namespace")
             and wanted.items() <= (metadata.get("labels") or {}).items()]
+
+
+def _policies(kind: str, pod: str, group: list, pods: dict) -> list:
+    return [item["spec"] for item in group if item["kind"] == kind and pod in _selected(item, pods)]
+
+
+def _injects(namespace: dict) -> bool:
+    return (namespace["metadata"].get("labels") or {}).get("istio-injection") == "enabled"
+
+
+def _has_proxy(item: dict, metadata: dict, group: list) -> bool:
+    return (metadata.get("labels") or {}).get("sidecar.istio.io/inject") != "false" and any(
+        other["kind"] == "Namespace" and other["metadata"]["name"] == item["metadata"].get("namespace") and _injects(other)
+        for other in group)
+
+
+def _pod_security(namespace: dict) -> list:
+    """Without its CNI plugin, Istio adds the container istio-init, which only `privileged` admits."""
+    labels = namespace["metadata"].get("labels") or {}
+    return [f"pod-security.kubernetes.io/{mode} must be {level}"
+            for mode, level in (POD_SECURITY if _injects(namespace) else {"enforce": "restricted"}).items()
+            if labels.get(f"pod-security.kubernetes.io/{mode}") != level]
+
+
+def _drain(metadata: dict, spec: dict) -> list:
+    settings = yaml.safe_load((metadata.get("annotations") or {}).get("proxy.istio.io/config", "{}"))
+    wanted = f"{spec.get('terminationGracePeriodSeconds', 30)}s"
+    if settings.get("terminationDrainDuration") == wanted:
+        return []
+    return [f"the proxy must outlive the application: set terminationDrainDuration: {wanted} in proxy.istio.io/config"]
+
+
+def _closed_to_keys(pod: str, group: list, pods: dict) -> list:
+    """A program with a keys file must get its clients' keys, and preflights, which have no credentials."""
+    if not any(entry["name"] == "API_KEYS_FILE" for each in pods[pod][2]["containers"] for entry in each.get("env") or []):
+        return []
+    rules = [rule for spec in _policies("RequestAuthentication", pod, group, pods) for rule in spec.get("jwtRules") or []]
+    read = {header["name"].lower() for rule in rules for header in rule.get("fromHeaders") or [{"name": "Authorization"}]}
+    found = [f"a RequestAuthentication reads {header}, so API keys are refused" for header in sorted(read & KEY_HEADERS)]
+    policies = _policies("AuthorizationPolicy", pod, group, pods)
+    if policies and not any(
+            not rule.get("from") and "/v1/*" in target["operation"].get("paths", []) and "methods" not in target["operation"]
+            for spec in policies for rule in spec.get("rules") or [] for target in rule.get("to") or []):
+        found.append("no AuthorizationPolicy admits /v1/* without a principal, so API keys and preflights are refused")
+    return found
+
+
+def _closed_to_api_server(configuration: dict, group: list, pods: dict) -> list:
+    """The API server is outside the mesh."""
+    found = set()
+    for target in filter(None, (webhook["clientConfig"].get("service") for webhook in configuration["webhooks"])):
+        targets = {port["targetPort"] for item in group if item["kind"] == "Service"
+                   and item["metadata"]["name"] == target["name"]
+                   for port in item["spec"]["ports"] if port["port"] == target.get("port", 443)}
+        for pod, (_, _, spec) in pods.items():
+            for number in (port["containerPort"] for container in spec["containers"] for port in container.get("ports") or []
+                           if targets & {port.get("name"), port["containerPort"]}):
+                modes = [(policy.get("portLevelMtls") or {}).get(str(number), policy.get("mtls") or {}).get("mode")
+                         for policy in _policies("PeerAuthentication", pod, group, pods)]
+                if "STRICT" in modes or _policies("AuthorizationPolicy", pod, group, pods):
+                    found.add(f"the mesh keeps the API server from port {number}")
+    return sorted(found)
 
 
 def _ports(policy: dict, pods: dict) -> list:
@@ -96,8 +169,6 @@ def _overwritten(header: str, pod: str, group: list, pods: dict) -> bool:
 
 
 def _guarded(pod: str, group: list, pods: dict) -> bool:
-    """Returns whether a policy admits only clients with a token. One without rules denies all."""
-    return any(item["kind"] == "AuthorizationPolicy" and item["spec"].get("action", "ALLOW") == "ALLOW"
-               and pod in _selected(item, pods)
-               and all(rule.get("from") for rule in item["spec"].get("rules") or [])
-               for item in group)
+    """Returns whether the policies admit only clients with a token or from named namespaces. One without rules denies all."""
+    policies = [spec for spec in _policies("AuthorizationPolicy", pod, group, pods) if spec.get("action", "ALLOW") == "ALLOW"]
+    return bool(policies) and all(rule.get("from") for spec in policies for rule in spec.get("rules") or [])

@@ -20,13 +20,30 @@ VIOLATIONS = [
     ("StatefulSet/http-kvs-minio", "spec.template.spec.containers.0.env.0.valueFrom.secretKeyRef.name", "other",
      "nothing creates the Secret other"),
 ]
+POD, LOCK = "spec.template", "exactly-one-pod-hook"
+TOKEN_RULE, CORTEX_POLICY = "RequestAuthentication/cortex-api", "AuthorizationPolicy/cortex-api"
+OTHER_VIOLATIONS = [
+    ("cortex-api", TOKEN_RULE, "spec.jwtRules.0.fromHeaders", REMOVED, "reads authorization"),
+    ("cortex-api", TOKEN_RULE, "spec.jwtRules.0.fromHeaders.0.name", "X-Api-Key", "reads x-api-key"),
+    ("cortex-api", CORTEX_POLICY, "spec.rules.0.from", [{"source": {"requestPrincipals": ["*"]}}], "without a principal"),
+    ("cortex-api", CORTEX_POLICY, "spec.rules.0.to.0.operation.methods", ["POST"], "preflights are refused"),
+    ("cortex-api", "Deployment/cortex-api", f"{POD}.spec.containers.0.env.0", {"name": "TRUST_USER_HEADER", "value": "true"},
+     "TRUST_USER_HEADER is set, and no AuthorizationPolicy requires"),
+    ("cortex-api", "DestinationRule/cortex-api", "spec.trafficPolicy.tls", REMOVED, "no DestinationRule sets ISTIO_MUTUAL"),
+    ("cortex-api", "Deployment/cortex-api", f"{POD}.spec.terminationGracePeriodSeconds", 120, "terminationDrainDuration: 120s"),
+    ("http-kvs", DEPLOYMENT, f"{POD}.metadata.annotations", REMOVED, "must outlive the application"),
+    ("http-kvs", "Namespace/http-kvs", "metadata.labels", {"istio-injection": "enabled"}, "warn must be restricted"),
+    ("http-kvs", "Namespace/http-kvs", "metadata.labels", {"pod-security.kubernetes.io/enforce": "privileged"},
+     "enforce must be restricted"),
+    (LOCK, f"PeerAuthentication/{LOCK}", "spec.portLevelMtls", REMOVED, "keeps the API server from port 9443"),
+]
 
 
 class MeshTests(unittest.TestCase):
     def test_each_violation_is_found(self):
-        for name, path, value, expected in VIOLATIONS:
+        for component, name, path, value, expected in [("http-kvs", *each) for each in VIOLATIONS] + OTHER_VIOLATIONS:
             with self.subTest(f"{name} {path}"):
-                found = problems(change(rendered("http-kvs/overlays/dev"), name, path, value))
+                found = problems(change(rendered(f"{component}/overlays/dev"), name, path, value))
                 self.assertTrue(any(expected in text for text in found), found)
 
     def test_without_a_mesh_ingress_must_be_restricted(self):

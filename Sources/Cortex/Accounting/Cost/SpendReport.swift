@@ -105,7 +105,7 @@ package struct SpendReport: Sendable {
     }
     for account in Set(try await ledger.accounts(in: month, after: "", limit: .max) + owners)
     where account.hasPrefix("user:") || account == Caller.anonymous.account {
-      readers.append { try await balance(ofAccount: account, in: month, file) }
+      readers.append { try await balance(ofAccount: account, file) }
     }
     return try await withThrowingTaskGroup(of: NamedBalance?.self) { group in
       var balances: [NamedBalance] = []
@@ -118,16 +118,13 @@ package struct SpendReport: Sendable {
     }
   }
 
-  private func balance(ofAccount account: String, in month: Period, _ file: APIKeys) async throws
+  private func balance(ofAccount account: String, _ file: APIKeys) async throws
     -> NamedBalance?
   {
     let name = Caller.name(ofAccount: account)
-    var team = try await users.claimedTeam(of: name) ?? file.users[name]?.team
-    if team == nil, !file.teams.isEmpty, !file.owners.contains(name) {
-      // Only the ledger knows through which team's front end such a user has come.
-      let rows = try await ledger.spend(of: account, in: month)
-      team = rows.max { $0.value.cost < $1.value.cost }.map { LedgerRow(name: $0.key).team }
-    }
+    let claimed = try await users.claimedTeams(of: name)
+    let team =
+      account == Caller.anonymous.account ? nil : try? file.team(of: name, claimed: claimed)
     let budget = limiter.budget(ofAccount: account, file.limits(ofUser: name, in: team))
     return try await balance(of: budget, named: name, team: team)
   }

@@ -1,3 +1,6 @@
+import Core
+import LLMProtocols
+
 /// The contents of the API keys file: who may use the gateway, and with which limits.
 ///
 /// `docs/reference/cortex-api.md` describes the format. The file has only the SHA-256 hash of each
@@ -27,8 +30,8 @@ struct APIKeys: Sendable {
   var teams: [String: Team] = [:]
   var users: [String: User] = [:]
   var keys: [SHA256Hash: APIKey] = [:]
-  /// The users who have a key.
-  var owners: Set<String> = []
+  /// The team of everyone whose record and token name none.
+  var defaultTeam: String?
 
   /// The keys in file order.
   var all: [APIKey] { keys.values.sorted { $0.entryNumber < $1.entryNumber } }
@@ -40,6 +43,27 @@ struct APIKeys: Sendable {
   func find(_ key: String) -> APIKey? {
     guard !key.isEmpty, key.utf8.count <= Self.maximumKeyLength else { return nil }
     return keys[SHA256Hash(of: key)]
+  }
+
+  /// Returns a person's team: that of their record, else that of their latest token, else the default team.
+  ///
+  /// - Parameter claimed: The teams of that token, in alphabetical order. Nil unless tokens name teams.
+  /// - Returns: Nil only if neither this file nor tokens name teams.
+  /// - Throws: Status 403 for anyone else, and if the token names only teams that this file lacks.
+  func team(of name: String, claimed: [String]?) throws(APIError) -> String? {
+    if let team = users[name]?.team { return team }
+    if let claimed, let first = claimed.first {
+      if let team = claimed.first(where: { teams[$0] != nil }) { return team }
+      throw .forbidden(
+        "Your token names no team that is known here, only \"\(first.oneLine())\""
+          + (claimed.count > 1 ? " and \(claimed.count - 1) more" : "")
+          + ". The operator can add a team with `cortex-api keys team`.")
+    }
+    guard defaultTeam == nil, claimed != nil || !teams.isEmpty else { return defaultTeam }
+    throw .forbidden(
+      "Your team is not known. "
+        + (claimed == nil ? "" : "Make one request with a token that names it. ")
+        + "The operator can set it with `cortex-api keys user NAME --team`.")
   }
 
   /// Returns the limits in a user's record, completed by the defaults of a team.

@@ -16,7 +16,7 @@ struct APIKeysReader {
     "sha256", "owner", "name", "team", "expires", "requests_per_minute", "token_limit",
     "user_header", "user_budget", "budget_since",
   ]
-  private static let allowedName =
+  static let allowedName =
     "a string of 1 to \(maximumNameLength) bytes without control characters"
 
   private let hasPrices: Bool
@@ -27,15 +27,16 @@ struct APIKeysReader {
   static func read(_ bytes: [UInt8], hasPrices: Bool = true) throws(ConfigurationError) -> APIKeys {
     var reader = APIKeysReader(hasPrices: hasPrices)
     try ConfigurationObject.read(
-      bytes, fields: ["keys", "teams", "users"], quotesUnknownFields: false
+      bytes, fields: ["keys", "teams", "users", "default_team"], quotesUnknownFields: false
     ) { root in
       if root.has("teams") {
         root.forEachMember("teams", label: "team", fields: limitFields + ["user_budget"]) {
           reader.addTeam($0, named: $1)
         }
       }
+      reader.file.defaultTeam = reader.team(of: root, field: "default_team")
       if root.has("users") {
-        root.forEachMember("users", label: "user", fields: limitFields + ["team"]) {
+        root.forEachMember("users", label: "user", fields: limitFields + ["team", "blocked"]) {
           reader.addUser($0, named: $1)
         }
       }
@@ -59,6 +60,8 @@ struct APIKeysReader {
 
   private mutating func addUser(_ entry: ConfigurationObject, named name: String) {
     if Self.name(name) == nil { entry.report("its name must be \(Self.allowedName)") }
+    // `KeyRing` reads this field, also from a file that is invalid otherwise.
+    _ = entry.optional("blocked", as: Bool.self, toBe: "true or false")
     file.users[name] = APIKeys.User(team: team(of: entry), limits: limits(of: entry))
   }
 
@@ -90,18 +93,17 @@ struct APIKeysReader {
       limits: limits.completed(by: userHeader == nil ? nil : file.users[owner]?.limits),
       requestsPerMinute: requestsPerMinute, tokenLimit: tokenLimit, expiry: expiry,
       userHeader: userHeader)
-    file.owners.insert(owner)
     if let other = file.keys.updateValue(key, forKey: keyHash) {
       entry.report("sha256", "duplicates entry \(other.entryNumber)")
     }
   }
 
-  private func team(of entry: ConfigurationObject) -> String? {
-    let team = entry.optional("team", toBe: Self.allowedName, Self.name)
+  private func team(of entry: ConfigurationObject, field: String = "team") -> String? {
+    let team = entry.optional(field, toBe: Self.allowedName, Self.name)
     if let team, file.teams[team] == nil {
       let known =
         file.teams.isEmpty ? "" : ", or use \(file.teams.keys.sorted().joined(separator: ", "))"
-      entry.report("team", "is not in \"teams\": add it with `cortex-api keys team`\(known)")
+      entry.report(field, "is not in \"teams\": add it with `cortex-api keys team`\(known)")
     }
     return team
   }
@@ -157,7 +159,7 @@ struct APIKeysReader {
     return Int64(date.timeIntervalSince1970) + (isDate ? 86_400 : 0)
   }
 
-  private static func name(_ text: String) -> String? {
+  static func name(_ text: String) -> String? {
     guard (1...maximumNameLength).contains(text.utf8.count),
       text.unicodeScalars.allSatisfy({ $0.properties.generalCategory != .control })
     else { return nil }

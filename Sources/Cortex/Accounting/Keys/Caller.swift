@@ -2,7 +2,7 @@ import LLMProtocols
 
 /// The user of a request, with the limits of that user and of the request's API key together.
 ///
-/// A user is the same whether an API key, the service mesh or a front end has identified them. It
+/// A user is the same whether an API key, a token, a proxy or a front end has identified them. It
 /// is a class, because every layer of a request reads it.
 package final class Caller: Sendable {
   package static let anonymous = Caller(anonymousWith: [])
@@ -20,8 +20,8 @@ package final class Caller: Sendable {
   /// The owner of the key, if the key speaks for someone else.
   let frontEnd: String?
   let key: APIKey?
-  /// The team in the user's latest token: empty if that had none, and nil if no token is known.
-  let claimedTeam: String?
+  /// The teams in the user's latest token. Nil unless tokens name teams.
+  let claimedTeams: [String]?
   let teamBudget: MoneyBudget?
   /// The user's own limits, completed by those of the team.
   let limits: Limits
@@ -35,45 +35,34 @@ package final class Caller: Sendable {
     team = nil
     frontEnd = nil
     key = nil
-    claimedTeam = nil
+    claimedTeams = nil
     teamBudget = nil
     limits = Limits()
   }
 
   /// - Parameters:
-  ///   - name: The user.
+  ///   - person: The user. Nil if a front end asks for itself, which needs no team.
   ///   - key: The request's API key, whose owner may be someone else.
-  ///   - claimedTeam: The user's team, unless `file` names one.
+  ///   - claimedTeams: See ``APIKeys/team(of:claimed:)``.
   ///   - file: The records of users and teams.
   ///   - defaultTools: The grants of a caller without a key, if neither the user nor the team has any.
-  /// - Throws: Status 403 if the team is unknown, or if the key may not speak for this user.
+  /// - Throws: Status 403 if the user has no team, or if the key may not speak for this user.
   init(
-    _ name: String, key: APIKey?, claimedTeam: String?, in file: APIKeys,
+    _ person: String?, key: APIKey?, claimedTeams: [String]?, in file: APIKeys,
     defaultTools: Set<ToolGrant>
   ) throws(APIError) {
-    let record = file.users[name]
-    var team = record?.team ?? claimedTeam.flatMap { $0.isEmpty ? nil : $0 }
+    let name = person ?? key?.owner ?? ""
     frontEnd = key.flatMap { $0.userHeader != nil || $0.owner != name ? $0.owner : nil }
-    if let frontEnd {
-      let keysTeam = file.users[frontEnd]?.team
-      // Anyone else without a team has a way in or grants of their own, which this team must not get.
-      let isGuest =
-        team == nil && claimedTeam == nil && !file.owners.contains(name)
-        && record?.limits.models == nil && record?.limits.tools == nil
-      guard team == keysTeam || isGuest else {
-        throw .forbidden(
-          "This API key can name only users of its own team, and \(name) is not one of them. "
-            + "The operator can set a user's team with `cortex-api keys user`.")
-      }
-      team = keysTeam
-    }
-    if let team, file.teams[team] == nil {
+    let keysTeam = frontEnd.flatMap { file.users[$0]?.team }
+    let team = person == nil ? keysTeam : try file.team(of: name, claimed: claimedTeams)
+    if let keysTeam, team != keysTeam {
       throw .forbidden(
-        "Your team \"\(team)\" is unknown. The operator can add it with `cortex-api keys team`.")
+        "This API key can name only users of its own team, and \(name) is not one of them. "
+          + "The operator can set a user's team with `cortex-api keys user`.")
     }
     self.name = name
     self.key = key
-    self.claimedTeam = claimedTeam
+    self.claimedTeams = claimedTeams
     self.team = team
     account = Self.account(of: name)
     budgetKey = key.flatMap { $0.tokenLimit == nil ? nil : "key:\($0.keyHash.text)" } ?? account

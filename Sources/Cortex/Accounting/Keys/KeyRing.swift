@@ -7,24 +7,32 @@ import ServiceKit
 /// The API keys that are valid now, from a file that is reloaded when it changes.
 ///
 /// An invalid version of the file adds and changes nothing. But if it is still a list of keys, those
-/// that it lacks are revoked, so that a mistake in one entry does not keep another key alive.
+/// that it lacks are revoked and its blocks apply, so that a mistake in one entry keeps nobody in.
 package final class KeyRing: Sendable {
   let file: ReloadingFile<APIKeys>
   /// The hashes in the latest version that had a list of keys, valid or not.
   private let listed = Observed<Set<SHA256Hash>>([])
+  /// The names of the blocked users, in lower case.
+  private let blocked = Observed<Set<String>>([])
 
   init(path: String, hasPrices: Bool, logger: Logger) throws(FatalError) {
     file = try ReloadingFile(
       "keys file", path: path, limit: APIKeys.maximumBytes, logger: logger,
-      parse: { [listed] bytes in
-        if let entries = try? JSONDocument(parsing: bytes).root.member("keys"), entries.isArray {
+      parse: { [listed, blocked] bytes in
+        let root = try? JSONDocument(parsing: bytes).root
+        if let entries = root?.member("keys"), entries.isArray {
           let hashes = Set(
             entries.elements.compactMap {
               $0.member("sha256")?.string.flatMap(SHA256Hash.init(parsing:))
             })
           listed.update { $0 = hashes }
         }
-        return try APIKeysReader.read(bytes, hasPrices: hasPrices)
+        let names = (root?.member("users")?.members ?? [])
+          .filter { $0.value.member("blocked")?.bool == true }.map { $0.key.lowercased() }
+        blocked.update { $0.formUnion(names) }
+        let keys = try APIKeysReader.read(bytes, hasPrices: hasPrices)
+        blocked.update { $0 = Set(names) }
+        return keys
       })
   }
 
@@ -36,6 +44,12 @@ package final class KeyRing: Sendable {
   /// Returns the ID that `cortex-api keys list` shows, or showed, for a key that it has created.
   package static func id(of secret: String) -> String? {
     secret.hasPrefix(APIKeys.prefix) ? SHA256Hash(of: secret).abbreviation : nil
+  }
+
+  /// Whether a user is blocked. Case is ignored, because issuers and front ends differ in that of an address.
+  func blocks(_ name: String) -> Bool {
+    let names = blocked.current
+    return !names.isEmpty && names.contains(name.lowercased())
   }
 
   /// Whether a secret is or was meant as an API key of this gateway.

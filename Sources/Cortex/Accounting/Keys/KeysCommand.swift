@@ -9,11 +9,23 @@ package struct KeysCommand: ParsableCommand {
   package static let configuration = CommandConfiguration(
     commandName: "keys",
     abstract: "Edit API keys, users and teams. A running gateway follows the file.",
-    subcommands: [Create.self, List.self, Update.self, Revoke.self, Team.self, User.self])
+    subcommands: [
+      Create.self, List.self, Update.self, Revoke.self, Team.self, User.self, Block.self,
+      Unblock.self,
+    ])
 
   package init() {}
 
   private static func warn(_ text: String) { _ = StandardStream.write("warning: \(text)\n", to: 2) }
+
+  private static func warnOfMissingTeams(of owners: [String], in contents: KeysFile.Contents) {
+    guard !contents.teams.members.isEmpty, contents.defaultTeam == nil else { return }
+    for owner in Set(owners).sorted() where contents.users[owner]?["team"] == nil {
+      warn(
+        "\(owner) has no team, and is refused unless a token names one; "
+          + "use `keys user --team` or `keys team --default`")
+    }
+  }
 
   /// Returns the key that `text` names, or all keys of the owner that it names.
   ///
@@ -39,7 +51,10 @@ package struct KeysCommand: ParsableCommand {
     @OptionGroup var file: KeysFile
     @Option(help: "The user's name.")
     var owner: String
-    @Option(help: "The user's team, if they have none yet.")
+    @Option(
+      help:
+        "The user's team, if they have none yet. A front end with a team can name only its members."
+    )
     var team: String?
     @OptionGroup var options: KeyOptions
 
@@ -53,15 +68,12 @@ package struct KeysCommand: ParsableCommand {
           if let current = contents.users[owner]?["team"]?.string, current != team {
             throw UsageError(
               "team", value: team,
-              allowed:
-                "the user's team, \(current); `cortex-api keys user` moves the user, and a front end needs one owner for each team"
-            )
+              allowed: "the user's team, \(current); `cortex-api keys user` moves the user")
           }
-          contents.setTeam(.string(team), of: owner)
+          contents.set("team", to: .string(team), for: owner)
         }
-        if !contents.teams.members.isEmpty, contents.users[owner]?["team"] == nil {
-          warn("\(owner) has no team in this file, so only a team in a token limits this key")
-        }
+        if entry["user_header"] == nil { warnOfMissingTeams(of: [owner], in: contents) }
+        if contents.users[owner]?["blocked"] == true { warn("\(owner) is blocked") }
         if entry["user_header"] != nil, entry["budget"] == nil {
           warn("a front end can invent users, so give its key, its team or the gateway a --budget")
         }
@@ -119,12 +131,18 @@ package struct KeysCommand: ParsableCommand {
         if key.isExpired(at: now) { entry["expires"] = "expired" }
         return (key: key.id, value: entry)
       }
+      let teams = contents.teams.members.map { member in
+        var entry = member.value
+        if contents.defaultTeam?.string == member.key { entry["default"] = true }
+        return (key: member.key, value: entry)
+      }
       let tables = [
         table(
           "id", ["owner", "name", "expires", "requests_per_minute", "user_header"] + limits, entries
         ),
-        table("user", ["team"] + limits, contents.users.members.map { ($0.key, $0.value) }),
-        table("team", ["user_budget"] + limits, contents.teams.members.map { ($0.key, $0.value) }),
+        table(
+          "user", ["team", "blocked"] + limits, contents.users.members.map { ($0.key, $0.value) }),
+        table("team", ["default", "user_budget"] + limits, teams),
       ]
       print(tables.compactMap { $0 }.joined(separator: "\n"), terminator: "")
     }
@@ -175,16 +193,26 @@ package struct KeysCommand: ParsableCommand {
     var name: String
     @Option(help: "The amount that each member may spend per period, in place of the gateway's.")
     var userBudget: String?
+    @Flag(
+      name: .customLong("default"), inversion: .prefixedNo,
+      help: "Make it the team of everyone whose record and token name none.")
+    var isDefault: Bool?
     @OptionGroup var options: SharedKeyOptions
 
     func run() throws {
-      try file.edit { contents, _ in
+      try file.edit { contents, keys in
         var entry = contents.teams[name]?.object ?? JSONObject()
         try options.write(to: &entry)
         if let userBudget {
           entry["user_budget"] = try JSONValue(amount: userBudget, option: "user-budget")
         }
+        let isFirst = contents.teams.members.isEmpty
         contents.teams[name] = .object(entry)
+        if isDefault == true { contents.defaultTeam = .string(name) }
+        if isDefault == false, contents.defaultTeam?.string == name { contents.defaultTeam = nil }
+        if isFirst || isDefault == false {
+          warnOfMissingTeams(of: keys.filter { $0.userHeader == nil }.map(\.owner), in: contents)
+        }
       }
     }
   }
@@ -194,7 +222,7 @@ package struct KeysCommand: ParsableCommand {
       abstract: "Add or change a user. The limits replace those that the team gives its members.")
 
     @OptionGroup var file: KeysFile
-    @Argument(help: "The name that the user has as a key's owner, in the mesh and in front ends.")
+    @Argument(help: "The name that the user has as a key's owner, in tokens and in front ends.")
     var name: String
     @Option(help: "The user's team. It overrides a team in the user's token.")
     var team: String?
@@ -210,6 +238,43 @@ package struct KeysCommand: ParsableCommand {
         contents.users[name] = entry.members.isEmpty ? nil : .object(entry)
       }
       print(isNew ? "added \(name)" : "updated \(name)")
+    }
+  }
+
+  struct Block: ParsableCommand {
+    static let configuration = CommandConfiguration(
+      abstract:
+        "Refuse a user's keys, tokens and requests through front ends, and end their open streams.")
+
+    @OptionGroup var file: KeysFile
+    @Argument(help: "The user's name, as the log and the operator's page show it. Case is ignored.")
+    var name: String
+
+    func run() throws {
+      // A block in a new file, because of a wrong path, would stop nobody.
+      _ = try file.read()
+      try file.edit { contents, _ in contents.set("blocked", to: true, for: name) }
+      print("blocked \(name)")
+    }
+  }
+
+  struct Unblock: ParsableCommand {
+    static let configuration = CommandConfiguration(
+      abstract: "Let a blocked user in again, with the keys and the limits that they had.")
+
+    @OptionGroup var file: KeysFile
+    @Argument(help: "The user's name.")
+    var name: String
+
+    func run() throws {
+      try file.edit { contents, _ in
+        let matches = contents.users.members.filter {
+          $0.key.lowercased() == name.lowercased() && $0.value["blocked"] == true
+        }
+        guard !matches.isEmpty else { throw FatalError("\(name) is not blocked") }
+        for match in matches { contents.set("blocked", to: nil, for: match.key) }
+      }
+      print("unblocked \(name)")
     }
   }
 }

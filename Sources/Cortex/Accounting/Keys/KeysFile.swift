@@ -12,11 +12,13 @@ struct KeysFile: ParsableArguments {
     var keys: [JSONValue] = []
     var teams = JSONObject()
     var users = JSONObject()
+    var defaultTeam: JSONValue?
 
-    mutating func setTeam(_ team: JSONValue, of user: String) {
+    /// Changes a field of a user's record. A record without fields is removed.
+    mutating func set(_ field: String, to value: JSONValue?, for user: String) {
       var record = users[user]?.object ?? JSONObject()
-      record["team"] = team
-      users[user] = .object(record)
+      record[field] = value
+      users[user] = record.members.isEmpty ? nil : .object(record)
     }
 
     /// One line for each team, user and key, so that the file is easy to read and to compare.
@@ -28,7 +30,8 @@ struct KeysFile: ParsableArguments {
       }
       let users = users.members.isEmpty ? "" : "\"users\": {\(lines(users))\n}, "
       let keys = keys.map { "\n  \(text($0))" }.joined(separator: ",")
-      return Array("{\"teams\": {\(lines(teams))\n}, \(users)\"keys\": [\(keys)\n]}\n".utf8)
+      let start = defaultTeam.map { "\"default_team\": \(text($0)), " } ?? ""
+      return Array("{\(start)\"teams\": {\(lines(teams))\n}, \(users)\"keys\": [\(keys)\n]}\n".utf8)
     }
   }
 
@@ -43,11 +46,11 @@ struct KeysFile: ParsableArguments {
       let root = try JSONValue(JSONDocument(parsing: bytes).root)
       var contents = Contents(
         keys: root["keys"]?.array ?? [], teams: root["teams"]?.object ?? JSONObject(),
-        users: root["users"]?.object ?? JSONObject())
+        users: root["users"]?.object ?? JSONObject(), defaultTeam: root["default_team"])
       // A user keeps the team that a key has named when that key is revoked.
       for key in keys.all {
         guard let team = contents.keys[key.entryNumber - 1]["team"] else { continue }
-        contents.setTeam(team, of: key.owner)
+        contents.set("team", to: team, for: key.owner)
         contents.keys[key.entryNumber - 1]["team"] = nil
       }
       return (contents, keys)

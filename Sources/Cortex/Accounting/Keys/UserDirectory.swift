@@ -4,7 +4,7 @@ import Synchronization
 
 /// Finds the ``Caller`` of a request, from the keys file and from the teams that tokens have named.
 ///
-/// A user's team is remembered from their latest token, so that it also applies when they come with
+/// A user's teams are remembered from the token that they have used last, so that they also apply when they come with
 /// an API key or through a front end.
 package final class UserDirectory: Sendable {
   /// How long a replica goes on with the team that it has last seen.
@@ -15,100 +15,142 @@ package final class UserDirectory: Sendable {
   package let anonymous: Caller
   /// Nil without a keys file.
   package let keys: KeyRing?
+  /// Nil without an issuer.
+  package let tokens: TokenVerifier?
   /// Nil unless tokens name teams.
   private let records: OwnershipRecords?
-  private let teams = Mutex<[String: (name: String?, expiry: Duration)]>([:])
+  private let teams = Mutex<[String: (names: [String], expiry: Duration)]>([:])
 
-  init(_ options: UserOptions, keys: KeyRing?, records: OwnershipRecords) {
+  init(_ options: UserOptions, keys: KeyRing?, tokens: TokenVerifier?, records: OwnershipRecords) {
     anonymous = Caller(anonymousWith: Set(options.defaultTools))
     self.keys = keys
-    self.records = options.teamHeader == nil ? nil : records
+    self.tokens = tokens
+    self.records = options.teamHeader == nil && options.teamClaim == nil ? nil : records
   }
 
   var file: APIKeys { keys?.current ?? .empty }
 
-  /// Returns the user of a request that has a key, an identity from the service mesh, or both.
+  /// Returns the user of a request that has a key, a token or a proxy's word, or several of them.
   ///
   /// - Parameters:
-  ///   - secret: The API key as the client sent it.
-  ///   - signedIn: The user whom the service mesh has identified, and the team in their token.
-  ///   - named: Returns the user whom a front end has named in a header, or nil for the key's owner.
-  /// - Returns: Nil if there is neither.
-  /// - Throws: Status 401 for an invalid key, 403 if a team or the key refuses the user, or 503 if
-  ///   the team cannot be read.
+  ///   - credentials: The API keys and tokens as the client sent them. The first key counts, and every token.
+  ///   - proxied: The user whom a trusted proxy has identified. A token takes precedence.
+  ///   - named: Returns the user whom a front end has named in a header, or nil if it asks for itself.
+  /// - Returns: Nil if nothing identifies a user.
+  /// - Throws: Status 401 for an invalid key or token, 403 if the user is blocked or has no team or if the key
+  ///   refuses them, or 503 if the team or the issuer's keys cannot be read.
   package func caller(
-    secret: String?, signedIn: (name: String, team: String?)?,
+    credentials: [String], proxied: SignedInUser?,
     named: (_ header: String) throws(APIError) -> String?
   ) async throws(APIError) -> Caller? {
+    var secret: String?
+    var holder: SignedInUser?
+    for credential in credentials {
+      guard let tokens, SignedToken.resembles(credential) else {
+        secret = secret ?? credential
+        continue
+      }
+      let user = try await tokens.verify(credential)
+      guard holder ?? user == user else {
+        throw .unauthenticated("The request has tokens of different users or teams.")
+      }
+      holder = user
+    }
+    let signedIn = holder ?? proxied
     var key: APIKey?
     // Beside a token, SDKs send a placeholder or the token itself as their key.
     if let secret, let keys, signedIn == nil || keys.recognizes(secret) {
       key = try keys.key(with: secret)
     }
-    var name = signedIn?.name ?? key?.owner
-    if let key, let header = key.userHeader { name = try named(header) ?? key.owner }
-    guard let name else { return nil }
-    let token = records == nil ? nil : signedIn.map { $0.team ?? "" }
-    if let signedIn, let token { await remember(token, of: signedIn.name) }
-    let team = name == signedIn?.name ? token : try await claimedTeam(of: name)
-    return try caller(name, key: key, claimedTeam: team)
+    guard var person = signedIn?.name ?? key?.owner else { return nil }
+    try refuseBlocked(person, key)
+    if let signedIn, let teams = signedIn.teams { await remember(teams, of: signedIn.name) }
+    if let header = key?.userHeader {
+      guard let name = try named(header) else {
+        return try caller(nil, key: key, claimedTeams: nil)
+      }
+      person = name
+      try refuseBlocked(person, nil)
+    }
+    var teams = person == signedIn?.name ? signedIn?.teams : nil
+    if teams == nil { teams = try await claimedTeams(of: person) }
+    return try caller(person, key: key, claimedTeams: teams)
   }
 
-  /// Returns a caller with the limits that the keys file has now, for a response that goes on.
+  /// Returns a caller with the limits that the keys file has now, for a response that goes on. It outlasts its
+  /// token, which may have only seconds left.
   ///
-  /// - Throws: Status 401 if the key is revoked or expired, or 403 if the caller has lost their team
-  ///   or the model.
+  /// - Throws: Status 401 if the key is revoked or expired, or 403 if the caller is blocked, or has lost their
+  ///   team or the model.
   package func refreshed(_ caller: Caller, using model: String?) throws(APIError) -> Caller {
     guard let keys, !caller.isAnonymous else { return caller }
     let key = try caller.key.map { key throws(APIError) in try keys.key(withHash: key.keyHash) }
-    let refreshed = try self.caller(caller.name, key: key, claimedTeam: caller.claimedTeam)
+    try refuseBlocked(caller.name, key)
+    let refreshed = try self.caller(caller.name, key: key, claimedTeams: caller.claimedTeams)
     guard model == nil || refreshed.mayUse(model) else {
       throw .forbidden("You are no longer allowed to use this model.")
     }
     return refreshed
   }
 
-  /// Returns a user's `Caller.claimedTeam`, unless the keys file makes that irrelevant.
-  func claimedTeam(of user: String) async throws(APIError) -> String? {
-    guard let records, file.users[user]?.team == nil else { return nil }
+  /// Returns the callers whose models are listed: the caller itself, or else each kind of user that a front end
+  /// may name. Open WebUI keeps one list for all its users, and refuses a model that the latest list lacks.
+  package func audience(of caller: Caller) -> [Caller] {
+    guard let key = caller.key, key.userHeader != nil else { return [caller] }
+    let file = file
+    // No user has the empty name, which so stands for a member without a record.
+    let members = (file.teams.isEmpty ? [nil] : file.teams.keys.map { [$0] }).map { ("", $0) }
+    let others = file.users.filter { $0.value.limits.models != nil || $0.value.limits.tools != nil }
+      .flatMap { name, user in user.team == nil ? members.map { (name, $0.1) } : [(name, nil)] }
+    return (members + others).compactMap { try? self.caller($0, key: key, claimedTeams: $1) }
+  }
+
+  /// Returns a user's `Caller.claimedTeams`. They are not read if the user's record has a team.
+  ///
+  /// - Throws: Status 503 if they cannot be read.
+  func claimedTeams(of user: String) async throws(APIError) -> [String]? {
+    guard let records else { return nil }
+    guard file.users[user]?.team == nil else { return [] }
     let cached = teams.withLock { $0[user] }
-    if let cached, cached.expiry > SystemTime().now { return cached.name }
-    var team = cached?.name
-    if let found = try? await records.find(["team:\(user)"], for: user) {
-      team = found[0].value
-    } else if cached == nil {
+    if let cached, cached.expiry > SystemTime().now { return cached.names }
+    let found = try? await records.find(["team:\(user)"], for: user)[0]
+    let stored = found.map { ($0.value ?? "").split(separator: "\n").map(String.init) }
+    guard let names = stored ?? cached?.names else {
       throw .unavailable("Your team cannot be read, because Redis is unavailable.")
     }
-    cache(team, of: user)
-    return team
+    cache(names, of: user)
+    return names
   }
 
-  /// Where tokens name teams, everyone needs one. Otherwise leaving a team would lift all limits.
-  private func caller(_ name: String, key: APIKey?, claimedTeam: String?) throws(APIError) -> Caller
-  {
-    let caller = try Caller(
-      name, key: key, claimedTeam: claimedTeam, in: file, defaultTools: anonymous.tools)
-    guard records == nil || caller.team != nil else {
-      throw .forbidden(
-        "Your team is not known. Make one request with a token that names it, or ask the operator "
-          + "to set it with `cortex-api keys user`.")
+  private func refuseBlocked(_ name: String, _ key: APIKey?) throws(APIError) {
+    guard let keys else { return }
+    if keys.blocks(name) { throw .forbidden("The operator has blocked \(name).") }
+    if let key, key.owner != name, keys.blocks(key.owner) {
+      throw .forbidden("The operator has blocked the owner of this API key.")
     }
-    return caller
   }
 
-  private func remember(_ team: String, of user: String) async {
+  private func caller(_ person: String?, key: APIKey?, claimedTeams: [String]?) throws(APIError)
+    -> Caller
+  {
+    try Caller(
+      person, key: key, claimedTeams: claimedTeams, in: file, defaultTools: anonymous.tools)
+  }
+
+  private func remember(_ names: [String], of user: String) async {
     guard let records else { return }
     let cached = teams.withLock { $0[user] }
-    if let cached, cached.name == team, cached.expiry > SystemTime().now { return }
-    cache(team, of: user)
+    if let cached, cached.names == names, cached.expiry > SystemTime().now { return }
+    cache(names, of: user)
     await records.add(
-      ["team:\(user)"], as: .init(owner: user, kind: "team", value: team, replaces: true))
+      ["team:\(user)"],
+      as: .init(owner: user, kind: "team", value: names.joined(separator: "\n"), replaces: true))
   }
 
-  private func cache(_ team: String?, of user: String) {
+  private func cache(_ names: [String], of user: String) {
     teams.withLock { teams in
       if teams.count >= Self.maximumCachedTeams { teams = [:] }
-      teams[user] = (team, SystemTime().now + Self.cacheTime)
+      teams[user] = (names, SystemTime().now + Self.cacheTime)
     }
   }
 }

@@ -3,10 +3,10 @@ import LLMProtocols
 import NIOHTTP1
 import Providers
 
-/// Identifies the caller by the service mesh's user header, by an API key, or by the header in which
+/// Identifies the caller by an API key, a token, a trusted proxy's user header, or the header in which
 /// a front end names its user.
 struct AuthenticationMiddleware: Sendable {
-  /// The mesh in front of the gateway must set this header and strip it from client requests.
+  /// The proxy in front of the gateway must set this header and strip it from client requests.
   private static let userHeader = "X-Auth-Request-User"
   private static let maximumNameBytes = 256
 
@@ -30,37 +30,40 @@ struct AuthenticationMiddleware: Sendable {
     let headers =
       context.endpoint == .realtime
       ? RealtimeSubprotocols.credentials(context.headers) : context.headers
-    let secret = Self.apiKey(headers)
+    let credentials = Self.credentials(headers)
     do throws(APIError) {
-      let caller = try await users.caller(secret: secret, signedIn: signedIn(headers, context)) {
+      let caller = try await users.caller(
+        credentials: credentials, proxied: proxied(headers, context)
+      ) {
         header throws(APIError) in try frontEndUser(in: header, context)
       }
       context.caller = if let caller { caller } else { try anonymous(headers) }
     } catch {
-      context.log.refusedKey = secret.flatMap(KeyRing.id)
+      context.log.refusedKey = credentials.lazy.compactMap(KeyRing.id).first
       throw error
     }
     context.call.account = context.caller.account
   }
 
-  private func signedIn(_ headers: HTTPHeaders, _ context: RequestContext) throws(APIError) -> (
-    name: String, team: String?
-  )? {
+  private func proxied(_ headers: HTTPHeaders, _ context: RequestContext) throws(APIError)
+    -> SignedInUser?
+  {
     guard trustsUserHeader, let user = try name(in: Self.userHeader, of: headers) else {
       return nil
     }
-    guard let teamHeader else { return (user, nil) }
+    guard let teamHeader else { return SignedInUser(name: user, teams: nil) }
     context.providerHeaders.remove(name: teamHeader)
-    return (user, try name(in: teamHeader, of: headers))
+    return SignedInUser(name: user, teams: try name(in: teamHeader, of: headers).map { [$0] } ?? [])
   }
 
-  /// A front end may read its models and its spend for nobody, so that it can show why a chat fails.
+  /// A front end reads its models for nobody, whomever it names. It may read its spend so too.
   private func frontEndUser(in header: String, _ context: RequestContext) throws(APIError)
     -> String?
   {
     context.providerHeaders.remove(name: header)
+    if context.endpoint == .models { return nil }
     if let user = try name(in: header, of: context.headers) { return user }
-    if context.endpoint == .models || context.call.path == "spend" { return nil }
+    if context.call.path == "spend" { return nil }
     throw .forbidden(
       "This API key belongs to a front end, so the header \(header) must name the user.")
   }
@@ -68,10 +71,12 @@ struct AuthenticationMiddleware: Sendable {
   private func anonymous(_ headers: HTTPHeaders) throws(APIError) -> Caller {
     if rejectsBrowserOrigins, headers.contains(name: "origin") { throw .crossOrigin }
     guard allowsAnonymous else {
-      throw .unauthenticated(
-        users.keys == nil
-          ? "The service mesh did not identify the user."
-          : "An API key is required: Authorization: Bearer KEY.")
+      switch (users.keys, users.tokens) {
+      case (nil, nil): throw .unauthenticated("The proxy did not identify the user.")
+      case (_, nil): throw .unauthenticated("An API key is required: Authorization: Bearer KEY.")
+      case (nil, _): throw .unauthenticated("A JWT is required: Authorization: Bearer TOKEN.")
+      default: throw .unauthenticated("An API key or a JWT is required: Authorization: Bearer KEY.")
+      }
     }
     return users.anonymous
   }
@@ -79,24 +84,30 @@ struct AuthenticationMiddleware: Sendable {
   /// Returns the name of a user or a team, or nil if the header is missing or empty.
   private func name(in header: String, of headers: HTTPHeaders) throws(APIError) -> String? {
     let names = headers[header]
-    guard let name = names.first, !name.isEmpty || names.count > 1 else { return nil }
-    guard names.count == 1 else {
-      throw .invalidRequest("\(header) appears more than once.")
+    // A proxy adds the header once for each copy of a token.
+    guard let name = names.first, names.allSatisfy({ $0 == name }) else {
+      if names.isEmpty { return nil }
+      throw .invalidRequest("\(header) appears more than once, with different values.")
     }
     guard name.utf8.count <= Self.maximumNameBytes else {
       throw .invalidRequest("\(header) is longer than \(Self.maximumNameBytes) bytes.")
     }
-    return name
+    return name.isEmpty ? nil : name
   }
 
-  /// Reads the key from the headers that OpenAI, Anthropic and Azure clients use.
-  private static func apiKey(_ headers: HTTPHeaders) -> String? {
+  /// Reads the different keys and tokens from the headers that OpenAI, Anthropic and Azure clients use.
+  private static func credentials(_ headers: HTTPHeaders) -> [String] {
+    var found: [String] = []
     if let header = headers.first(name: "authorization") {
       let scheme = header.utf8.prefix { $0 != UInt8(ascii: " ") }
-      let key = header.utf8[scheme.endIndex...].drop { $0 == UInt8(ascii: " ") }
-      guard !key.isEmpty, Substring(scheme).lowercased() == "bearer" else { return nil }
-      return String(Substring(key))
+      let value = header.utf8[scheme.endIndex...].drop { $0 == UInt8(ascii: " ") }
+      if !value.isEmpty, Substring(scheme).lowercased() == "bearer" {
+        found.append(String(Substring(value)))
+      }
     }
-    return headers.first(name: "x-api-key") ?? headers.first(name: "api-key")
+    for name in ["x-api-key", "api-key"] {
+      if let value = headers.first(name: name), !found.contains(value) { found.append(value) }
+    }
+    return found
   }
 }

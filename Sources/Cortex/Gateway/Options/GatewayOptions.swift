@@ -45,8 +45,8 @@ package struct GatewayOptions: ParsableArguments, Sendable {
     if users.reliesOnLoopback, !address.isLoopback {
       OptionContext.reject(
         "address", value: "\(address)",
-        allowed: "a loopback address, unless you set --trust-user-header, --api-keys-file or "
-          + "--allow-anonymous")
+        allowed: "a loopback address, unless you set --api-keys-file, --jwt-issuer, "
+          + "--trust-user-header or --allow-anonymous")
     }
   }
 }

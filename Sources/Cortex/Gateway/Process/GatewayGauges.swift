@@ -19,6 +19,9 @@ struct GatewayGauges: Sendable {
     if let keys = accountant.users.keys {
       Gauge(label: "cortex_keys_outdated").record(keys.failure == nil ? 0 : 1)
     }
+    if let tokens = accountant.users.tokens {
+      Gauge(label: "cortex_issuer_keys_outdated").record(tokens.failure == nil ? 0 : 1)
+    }
     let all = providers.all
     Gauge(label: "cortex_failing_providers").record(all.count { !$0.health.failingModels.isEmpty })
     Gauge(label: "cortex_queued_requests").record(

@@ -44,8 +44,12 @@ package struct GatewayProcess: Sendable {
       try CatalogSource(
         $0, proxies: options.provider.proxies, eventLoopGroup: eventLoopGroup, logger: logger)
     }
+    let verifier = try TokenVerifier(
+      options.users, proxies: options.provider.proxies, eventLoopGroup: eventLoopGroup,
+      logger: logger)
     let accountant = try Accountant(
-      options.users, catalog: catalog, stores: stores.budgets, providers: providers,
+      options.users, catalog: catalog, verifier: verifier, stores: stores.budgets,
+      providers: providers,
       logger: logger)
     let readiness = Readiness(
       checks: [redisMonitor?.readinessCheck, catalog?.readinessCheck].compactMap { $0 })
@@ -91,7 +95,7 @@ package struct GatewayProcess: Sendable {
       tracing: tracing, accessLog: AccessLogMiddleware(log: accessLog),
       publicRoutes: PublicRoutesMiddleware(
         readiness: readiness,
-        allowsBrowsers: options.users.keysFile != nil && !options.users.allowsAnonymous),
+        allowsBrowsers: options.users.checksCredentials && !options.users.allowsAnonymous),
       authentication: AuthenticationMiddleware(options.users, users: accountant.users),
       router: Router(
         options, admission: admission, accountant: accountant, providers: providers, agents: agents),

@@ -54,6 +54,7 @@ extension MetricCatalog {
     "cortex_prices_outdated": "1 while the latest version of a source of prices cannot be loaded.",
     "cortex_keys_outdated":
       "1 while the keys file is missing or invalid, so that old keys are in use.",
+    "cortex_issuer_keys_outdated": "1 while the keys of the token issuer cannot be loaded.",
     "cortex_budget_refusals_total":
       "Requests rejected by a budget in money, by reason: spent, reserved or unpriced.",
     "processed_tokens_total": "Tokens, by kind, model and user.",

@@ -38,6 +38,10 @@ struct OperatorPage: Sendable {
           let text = "The keys file cannot be used, so earlier keys still work: \(reason.oneLine())"
           html.element("p", ["class": "banner", "role": "status"], text)
         }
+        if let reason = accountant.users.tokens?.failure {
+          let text = "The keys of the token issuer cannot be loaded: \(reason)"
+          html.element("p", ["class": "banner", "role": "status"], text)
+        }
         html.element("div", ["class": "panels"]) { html in
           table(
             "Upstreams", ["Upstream", "Slots in use", "Queued", "Status"], providers.all.map(row),

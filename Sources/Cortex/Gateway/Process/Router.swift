@@ -29,7 +29,8 @@ final class Router: Sendable {
     realtime = RealtimeHandler(admission: admission, users: accountant.users)
     passthrough = PassthroughHandler(
       admission: admission, providers: providers, responder: responder)
-    models = ModelsHandler(admission: admission, providers: providers, agents: agents)
+    models = ModelsHandler(
+      admission: admission, providers: providers, agents: agents, users: accountant.users)
   }
 
   func respond(to context: RequestContext) async throws -> EventualResponse {

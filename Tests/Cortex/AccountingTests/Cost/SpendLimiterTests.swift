@@ -95,7 +95,8 @@ import Testing
     let budget = Int.random(in: 1...60, using: &random)
     let limits = [#""team": "t""#, #""budget": \#(budget)"#, #""team": "t", "budget": 100"#]
     let caller = try Caller.withKey(
-      having: limits[Int(seed % 3)], teams: #"{"t": {"budget": \#(budget)}}"#)
+      having: limits[Int(seed % 3)], teams: seed % 3 == 1 ? "{}" : #"{"t": {"budget": \#(budget)}}"#
+    )
     var open: [(hold: SpendLimiter.Hold, tokens: Int)] = []
     var spent = 0
     for _ in 0..<400 {
@@ -165,6 +166,6 @@ extension Caller {
     let text =
       #"{"teams": \#(teams), "keys": [{"sha256": "\#(hash)", "owner": "ada", \#(fields)}]}"#
     let file = try APIKeysReader.read(Array(text.utf8))
-    return try Caller("ada", key: file.all.first, claimedTeam: nil, in: file, defaultTools: [])
+    return try Caller("ada", key: file.all.first, claimedTeams: nil, in: file, defaultTools: [])
   }
 }

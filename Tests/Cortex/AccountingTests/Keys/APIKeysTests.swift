@@ -49,7 +49,7 @@ import Testing
 
   @Test func keysShareTheUsersTokensUnlessTheyHaveALimit() throws {
     let budgetKeys = try [#""models": ["*"]"#, #""token_limit": 1"#].map {
-      try Caller("ann", key: key($0), claimedTeam: nil, in: .empty, defaultTools: []).budgetKey
+      try Caller("ann", key: key($0), claimedTeams: nil, in: .empty, defaultTools: []).budgetKey
     }
     #expect(budgetKeys == ["user:ann", "key:\(Self.reader)"])
   }

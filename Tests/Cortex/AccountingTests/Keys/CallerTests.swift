@@ -30,7 +30,7 @@ import Testing
       """
     let file = try APIKeysReader.read(Array(text.utf8))
     let caller = try Caller(
-      "ada", key: file.all.first, claimedTeam: "other", in: file, defaultTools: [.slack])
+      "ada", key: file.all.first, claimedTeams: ["other"], in: file, defaultTools: [.slack])
     let lists = [user ?? team, key].compactMap { $0 }
     let allowed = lists.reduce(Set(Self.names)) { $0.intersection($1) }
     #expect(Set(Self.names.filter(caller.mayUse)) == allowed)

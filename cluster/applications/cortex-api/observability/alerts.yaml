@@ -97,6 +97,18 @@ groups:
             page has the reason.
           runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#cortexkeysoutdated
 
+      - alert: CortexIssuerKeysOutdated
+        expr: max by (namespace) (cortex_issuer_keys_outdated) == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: cortex-api in {{ $labels.namespace }} cannot load the keys of its token issuer
+          description: >-
+            Running replicas use the last good keys, but a new one refuses all tokens. The operator's
+            page has the reason.
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#cortexissuerkeysoutdated
+
       - alert: CortexBudgetNearlySpent
         expr: max by (namespace, scope, team, name) (max_over_time(cortex_budget_used_ratio[5m])) >= 0.8
         for: 1m

@@ -145,6 +145,18 @@ tests:
           - labels: ALERTS{alertname="CortexKeysOutdated",alertstate="firing",namespace="shop",severity="warning"}
             value: 1
 
+  - name: The token issuer is down
+    interval: 1m
+    input_series:
+      - series: cortex_issuer_keys_outdated{namespace="shop",pod="cortex-1"}
+        values: 0x10 1x10
+    promql_expr_test:
+      - expr: ALERTS
+        eval_time: 20m
+        exp_samples:
+          - labels: ALERTS{alertname="CortexIssuerKeysOutdated",alertstate="firing",namespace="shop",severity="warning"}
+            value: 1
+
   - name: Two replicas report a budget that is running out
     interval: 1m
     input_series:

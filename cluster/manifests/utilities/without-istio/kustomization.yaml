@@ -15,3 +15,6 @@ patches:
     patch: |-
       - op: remove
         path: /metadata/labels/istio-injection
+      - op: add
+        path: /metadata/labels/pod-security.kubernetes.io~1enforce
+        value: restricted

@@ -13,18 +13,23 @@ struct ModelsHandler: Sendable {
   let admission: AdmissionControl
   let providers: ProviderSet
   let agents: AgentFactory
+  let users: UserDirectory
 
   func respond(to context: RequestContext) async throws -> Response {
     let client = admission.admitListing(context)
     let path = context.call.path
     // The gateway paginates, so Anthropic's parameters are not forwarded.
     let forwardedQuery = context.usesAnthropicFormat ? nil : context.call.query
+    let audience = users.audience(of: context.caller)
+    func isListed(_ model: String, asAgent: Bool) -> Bool {
+      audience.contains {
+        $0.mayUse(model) && (!asAgent || agents.refusal(of: model, for: $0) == nil)
+      }
+    }
     guard path == "models" else {
       let name = PercentEncoding.decodeText(path.dropFirst("models/".count).utf8) ?? ""
       let base = AgentRequest.model(named: name)
-      guard context.caller.mayUse(base ?? name),
-        base == nil || agents.refusal(of: base, for: context.caller) == nil
-      else { throw APIError.modelNotFound(name) }
+      guard isListed(base ?? name, asAgent: base != nil) else { throw APIError.modelNotFound(name) }
       var model = try await find(base ?? name, query: forwardedQuery, client)
       if base != nil { model = Self.agent(of: model) }
       return .json(context.usesAnthropicFormat ? ModelsPage.encoded(model) : model.openAIEntry)
@@ -32,9 +37,8 @@ struct ModelsHandler: Sendable {
     let query = try ModelsQuery(context.call.query)
     let candidates = providers.all
     var models = try await mergedList(of: candidates, query: forwardedQuery, client)
-      .filter { context.caller.mayUse($0.id) }
-    models += models.filter { agents.refusal(of: $0.id, for: context.caller) == nil }.map(
-      Self.agent)
+      .filter { isListed($0.id, asAgent: false) }
+    models += models.filter { isListed($0.id, asAgent: true) }.map(Self.agent)
     guard context.usesAnthropicFormat else { return .json(MergedModelList.encoded(models)) }
     return .json(try ModelsPage(models, query).encoded)
   }

@@ -7,7 +7,10 @@ metadata:
     app.kubernetes.io/name: at-least-semaphore-pod-hook
     app.kubernetes.io/part-of: hippocampus
     istio-injection: enabled
-    pod-security.kubernetes.io/enforce: restricted
+    # The container istio-init needs NET_ADMIN. With Istio's CNI plugin, enforce `restricted`.
+    pod-security.kubernetes.io/enforce: privileged
+    pod-security.kubernetes.io/audit: restricted
+    pod-security.kubernetes.io/warn: restricted
   annotations:
     # It has the store, which running Pods still need after a prune.
     argocd.argoproj.io/sync-options: Prune=false,Delete=false

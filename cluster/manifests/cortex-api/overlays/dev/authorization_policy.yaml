@@ -12,12 +12,8 @@ spec:
       app.kubernetes.io/component: server
   action: ALLOW
   rules:
-    # Allows any client with a token that request_authentication.yaml accepts.
-    - from:
-        - source:
-            requestPrincipals:
-              - "*"
-      to:
+    # cortex-api checks keys and tokens itself, and answers CORS preflights, which have neither.
+    - to:
         - operation:
             ports:
               - "8080"

@@ -8,7 +8,7 @@ metadata:
 spec:
   host: cortex-api.cortex-api.svc.cluster.local
   trafficPolicy:
-    # Only the proxy checks tokens. Without this, Istio would send plain text to a Pod that has none.
+    # Without this, Istio would send plain text to a Pod that has none.
     tls:
       mode: ISTIO_MUTUAL
     # Streams are long-lived, so round robin would distribute them unevenly.

@@ -25,11 +25,13 @@ configMapGenerator:
       labels:
         app.kubernetes.io/name: cortex-api
         app.kubernetes.io/part-of: hippocampus
-  # Teams and users. Edit the file with `cortex-api keys team` and `cortex-api keys user`.
+  # Teams, users and the hashes of API keys. Edit the file with `cortex-api keys`.
   - name: cortex-api-users
     files:
       - keys.json
     options:
+      # Running Pods must see a block or a revocation, to end the open streams.
+      disableNameSuffixHash: true
       labels:
         app.kubernetes.io/name: cortex-api
         app.kubernetes.io/part-of: hippocampus

@@ -1,4 +1,5 @@
-# Set your token issuer. This placeholder rejects every request.
+# cortex-api checks tokens itself; see patches/cortex_api.yaml. This rule is for your own
+# AuthorizationPolicies, which can require the principal of a token in X-Mesh-Token.
 apiVersion: security.istio.io/v1
 kind: RequestAuthentication
 metadata:
@@ -16,16 +17,13 @@ spec:
       jwksUri: https://issuer.example.com/.well-known/jwks.json
       audiences:
         - cortex-api
-      # OpenAI and Anthropic clients send their API key in these headers. Send the token instead.
+      # Not Authorization: Envoy refuses anything but a JWT in a header that it reads, such as an API key.
       fromHeaders:
-        - name: Authorization
-          prefix: "Bearer "
-        - name: x-api-key
-      # Istio strips these headers from incoming requests.
+        - name: X-Mesh-Token
+      # Istio strips these headers from incoming requests. Pods of earlier versions trust them, and
+      # still run while this overlay rolls out.
       outputClaimToHeaders:
-        # The user to charge. Choose the claim with the name that keys and front ends use, such as email.
         - header: X-Auth-Request-User
           claim: sub
-        # One of the teams in keys.json, as a string. A token without this claim gives no team.
         - header: X-Auth-Request-Team
           claim: team

@@ -6,4 +6,7 @@ metadata:
     app.kubernetes.io/name: http-kvs
     app.kubernetes.io/part-of: hippocampus
     istio-injection: enabled
-    pod-security.kubernetes.io/enforce: restricted
+    # The container istio-init needs NET_ADMIN. With Istio's CNI plugin, enforce `restricted`.
+    pod-security.kubernetes.io/enforce: privileged
+    pod-security.kubernetes.io/audit: restricted
+    pod-security.kubernetes.io/warn: restricted

@@ -6,6 +6,10 @@ metadata:
   namespace: at-least-semaphore-pod-hook
 spec:
   template:
+    metadata:
+      annotations:
+        # The Pod's grace period. A proxy that is no native sidecar would otherwise exit after 5 seconds.
+        proxy.istio.io/config: "terminationDrainDuration: 30s"
     spec:
       containers:
         - name: webhook

@@ -8,10 +8,13 @@ spec:
       containers:
         - name: cortex-api
           env:
-            # Without a mesh, any client could forge this header.
-            - name: TRUST_USER_HEADER
+            - name: JWT_ISSUER
               $patch: delete
-            - name: TEAM_HEADER
+            - name: JWT_AUDIENCE
+              $patch: delete
+            - name: JWT_USER_CLAIM
+              $patch: delete
+            - name: JWT_TEAM_CLAIM
               $patch: delete
             - name: API_KEYS_FILE
               value: /var/run/secrets/cortex-api/api-keys.json

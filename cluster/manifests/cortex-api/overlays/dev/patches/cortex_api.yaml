@@ -4,6 +4,10 @@ metadata:
   name: cortex-api
 spec:
   template:
+    metadata:
+      annotations:
+        # The Pod's grace period. A proxy that is no native sidecar would otherwise exit after 5 seconds.
+        proxy.istio.io/config: "terminationDrainDuration: 90s"
     spec:
       initContainers:
         - name: redis-proxy
@@ -24,11 +28,17 @@ spec:
             # The redis-proxy sidecar.
             - name: REDIS_ADDRESS
               value: 127.0.0.1:6379
-            # The mesh identifies the user; see request_authentication.yaml.
-            - name: TRUST_USER_HEADER
-              value: "true"
-            - name: TEAM_HEADER
-              value: X-Auth-Request-Team
+            # Set your token issuer. With this placeholder, only API keys work.
+            - name: JWT_ISSUER
+              value: https://issuer.example.com
+            - name: JWT_AUDIENCE
+              value: cortex-api
+            # Choose the claim with the name that keys and front ends use, such as email.
+            - name: JWT_USER_CLAIM
+              value: sub
+            # It names one of the teams in keys.json.
+            - name: JWT_TEAM_CLAIM
+              value: team
             - name: API_KEYS_FILE
               value: /etc/cortex-api-users/keys.json
           volumeMounts:

@@ -4,6 +4,10 @@ metadata:
   name: http-kvs
 spec:
   template:
+    metadata:
+      annotations:
+        # The Pod's grace period. A proxy that is no native sidecar would otherwise exit after 5 seconds.
+        proxy.istio.io/config: "terminationDrainDuration: 30s"
     spec:
       containers:
         - name: http-kvs

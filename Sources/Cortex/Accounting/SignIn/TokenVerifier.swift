@@ -1,0 +1,68 @@
+import Core
+package import HTTPClient
+import LLMProtocols
+package import Logging
+package import NIOCore
+package import ServiceKit
+
+/// Verifies the JSON Web Tokens of one issuer, as RFC 8725 recommends.
+package struct TokenVerifier: Sendable {
+  let keys: IssuerKeys
+  private let rules: ClaimRules
+  private let time: any TimeSource
+
+  init(rules: ClaimRules, source: KeySetSource, time: any TimeSource, logger: Logger) {
+    keys = IssuerKeys(source: source, time: time, logger: logger)
+    self.rules = rules
+    self.time = time
+  }
+
+  /// Returns nil if the options name no issuer.
+  ///
+  /// - Throws: If the keys are in a file that is invalid, or have no location.
+  package init?(
+    _ options: UserOptions, proxies: ProxyRules?, eventLoopGroup: any EventLoopGroup, logger: Logger
+  ) throws(FatalError) {
+    guard let issuer = options.issuer, let audience = options.audience else { return nil }
+    self.init(
+      rules: ClaimRules(
+        issuer: issuer, audience: audience, userClaim: options.userClaim,
+        teamClaim: options.teamClaim),
+      source: try KeySetSource(
+        issuer: issuer, location: options.issuerKeys,
+        download: KeySetSource.downloader(proxies: proxies, eventLoopGroup: eventLoopGroup)),
+      time: SystemTime(), logger: logger)
+  }
+
+  /// Why the latest version of the issuer's keys is not in use; nil if it is.
+  package var failure: String? { keys.failure }
+
+  /// Returns whom a token identifies. A token that was seen before costs one hash.
+  ///
+  /// - Throws: Status 401 if the token is invalid, or 503 if the issuer's keys were never loaded.
+  func verify(_ text: String) async throws(APIError) -> SignedInUser {
+    let hash = SHA256Hash(of: text)
+    let now = Double(time.unixMilliseconds) / 1000
+    let known = keys.current
+    if let token = known?.recall(hash), now < token.expiry { return token.user }
+    let token = try SignedToken(parsing: text)
+    guard KeySet.supports(token.algorithm) else {
+      throw .unauthenticated("The token must be signed with RSA, ECDSA or Ed25519 (alg).")
+    }
+    // First, so that a token that is meant for another service causes no download.
+    let verified = try rules.check(token.claims, now: now)
+    var set = known
+    if known?.hasSigned(token) != true {
+      set = await keys.reloaded()
+      guard let set else {
+        throw .unavailable(
+          "The token cannot be verified, because the issuer's keys are unavailable.")
+      }
+      guard set !== known, set.hasSigned(token) else {
+        throw .unauthenticated("None of the issuer's keys has signed the token.")
+      }
+    }
+    set?.remember(verified, as: hash)
+    return verified.user
+  }
+}

@@ -1,0 +1,167 @@
+"""The gateway verifies JSON Web Tokens itself. AccountingTests has the cases that need a clock."""
+
+import json
+import subprocess
+import time
+
+import jwt
+from cryptography.hazmat.primitives.asymmetric import rsa
+from websockets.exceptions import ConnectionClosed
+from websockets.sync.client import connect
+
+from issuer import AUDIENCE, Issuer
+from raw import ConnectionLost
+from servers import SERVER, Gateway
+from test_errors import CHAT, OPEN, PROMPT, STREAM
+from test_users import ADA, HEADER, LARGE, UserCase
+from testbed import TIMEOUT, eventually
+
+
+class TokenCase(UserCase):
+    def setUp(self):
+        super().setUp()
+        self.issuer = self.enterContext(Issuer())
+
+    def plain(self, *options):
+        """Starts a gateway without a keys file."""
+        gateway = Gateway(self.provider, *self.issuer.options, *options)
+        self.addCleanup(gateway.stop)
+        return gateway
+
+
+class Verification(TokenCase):
+    def test_each_algorithm_works_and_a_weak_or_foreign_key_does_not(self):
+        algorithms = "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA"
+        for algorithm in algorithms:
+            self.issuer.add_key(algorithm, algorithm, alg=algorithm)
+        self.issuer.add_key("weak", secret=rsa.generate_private_key(65537, 1024))
+        self.issuer.add_key("for-encryption", use="enc")
+        self.issuer.keys[:0] = [{"kty": "oct", "kid": "shared", "k": 43 * "A"}, {"kty": "future"}]
+        gateway = self.plain()
+        for name in algorithms:
+            self.assertEqual(self.status(gateway, self.issuer.token(key=name)), 200, name)
+        # The first key names no algorithm.
+        self.assertEqual([self.status(gateway, self.issuer.token(algorithm=name)) for name in ("PS512", "RS256")], [200, 200])
+        claims = jwt.decode(self.issuer.token(), options={"verify_signature": False})
+        for token in (self.issuer.token(key="weak"), self.issuer.token(key="for-encryption"),
+                      self.issuer.token(key="RS384", algorithm="RS256"), jwt.encode(claims, None, "none"),
+                      jwt.encode(claims, bytes(32), "HS256", headers={"kid": "shared"}), "sk-unknown", ""):
+            self.assertEqual(self.status(gateway, token), 401)
+
+    def test_wrong_claims_are_refused_with_the_reason_and_no_token_is_logged_or_forwarded(self):
+        gateway, now = self.plain("--jwt-user-claim=email"), int(time.time())
+        for claims, reason in (({"exp": now - 1}, "expired"), ({"nbf": now + 600}, "not valid yet"), ({"iss": "x"}, "issuer"),
+                               ({"aud": "x"}, "audience"), ({"exp": None}, "no expiry"), ({"email": None}, "claim email"),
+                               ({"email_verified": False}, "not verified")):
+            self.assertIn(reason, self.error(gateway, self.issuer.token(**{"email": ADA, **claims}), 401))
+        self.assertEqual(self.status(gateway, self.issuer.token(email=ADA, email_verified=True)), 200)
+        gateway.wait_for_log(f'"user":"{ADA}"')
+        self.assertNotIn("eyJ", gateway.output + str(self.provider.request().headers))
+
+    def test_a_token_works_wherever_a_key_does(self):
+        gateway, token = self.plain(), self.issuer.token()
+        bearer = {"Authorization": f"Bearer {token}"}
+        for headers, status in ((bearer, 200), ({"X_Api_Key": token}, 200), ({"Api_Key": token}, 200),
+                                (bearer | {"X_Api_Key": token}, 200), (bearer | {"X_Api_Key": "unused"}, 200),
+                                (bearer | {"X_Api_Key": self.issuer.token(jti="other")}, 200),
+                                (bearer | {"X_Api_Key": self.issuer.token("bob")}, 401),
+                                (bearer | {"X_Api_Key": self.issuer.token(aud="x")}, 401),
+                                ({"X_Auth_Request_User": "ada"}, 401)):
+            self.assertEqual(self.wire(gateway).post(CHAT, PROMPT, **headers).response()[0], status, headers)
+        self.assertTrue(self.chat(gateway, token).choices)
+        with connect(f"ws://{gateway.address}/v1/realtime?model=gpt-realtime", proxy=None,
+                     subprotocols=["realtime", f"openai-insecure-api-key.{token}"]) as session:
+            session.recv(TIMEOUT)
+        self.assertEqual(self.wire(gateway).request("OPTIONS", CHAT, Origin="https://app.example").head(), 204)
+
+    def test_a_rotation_needs_no_restart_and_known_keys_outlast_the_issuer(self):
+        gateway = self.plain()
+        old = self.issuer.token()
+        self.assertEqual(self.status(gateway, old), 200)
+        self.issuer.keys.clear()
+        self.issuer.add_key("second")
+        self.assertEqual([self.status(gateway, token) for token in (self.issuer.token(key="second"), old)], [200, 401])
+        self.assertEqual({self.status(gateway, self.issuer.token(jti=str(number))) for number in range(20)}, {401})
+        self.assertEqual(self.issuer.requests.count("/realm/keys?p=1"), 2)
+        self.issuer.__exit__()
+        self.assertEqual(self.status(gateway, self.issuer.token("bob", key="second")), 200)
+
+    def test_keys_come_from_a_url_or_a_file_that_is_followed(self):
+        file = self.write("keys", self.issuer.keys).rename(self.directory / "set.json")
+        token = self.issuer.token()
+        gateways = [self.plain("--jwt-keys", location) for location in (f"{self.issuer.url}/keys?p=1", file)]
+        self.assertEqual([self.status(gateway, token) for gateway in gateways], [200, 200])
+        self.assertEqual(self.issuer.requests, ["/realm/keys?p=1"])
+        file.write_text("{")
+        eventually(lambda: gateways[1].metrics()["cortex_issuer_keys_outdated"] == 1, "the file is refused")
+        self.assertEqual(self.status(gateways[1], token), 200)
+        self.write("keys", []).rename(file)
+        eventually(lambda: self.status(gateways[1], token) == 401, "the token ends with its key")
+
+    def test_api_keys_work_while_the_issuer_has_never_responded_properly(self):
+        secret, options = self.create("ada"), self.issuer.options
+        token, self.issuer.name = self.issuer.token(), "https://other.example"
+        gateway = self.serve(*options)
+        self.assertEqual([self.status(gateway, one) for one in (token, secret)], [503, 200])
+        self.assertIn("--jwt-issuer must be exactly the same", gateway.monitor_page("/").text)
+        self.issuer.name = self.issuer.url
+        eventually(lambda: self.status(gateway, token) == 200, "the keys are loaded")
+
+    def test_incomplete_options_are_refused(self):
+        issuer, audience = "--jwt-issuer=https://issuer.example", f"--jwt-audience={AUDIENCE}"
+        for options, text in (([issuer], "jwt-audience"), ([audience], "jwt-issuer"),
+                              (["--jwt-issuer=name", audience], "jwt-keys"),
+                              ([issuer, audience, "--jwt-team-claim=groups"], "api-keys-file"),
+                              ([issuer, audience, "--jwt-keys=/missing"], "/missing")):
+            done = subprocess.run([SERVER, *options], env={"OPENAI_API_KEY": "x"}, capture_output=True, text=True,
+                                  timeout=TIMEOUT)
+            self.assertNotEqual(done.returncode, 0)
+            self.assertIn(text, done.stdout + done.stderr)
+
+
+class Teams(TokenCase):
+    def setUp(self):
+        super().setUp()
+        self.keys("team", "sales", "--models=gpt-4.1")
+        self.secret, self.chat_key = self.create(ADA), self.front_end("--budget=9")
+
+    def start_with_teams(self, **more):
+        return self.serve(*self.issuer.options, "--jwt-team-claim=groups", **more)
+
+    def test_the_latest_token_names_the_team_on_every_replica_and_follows_the_file(self):
+        redis = self.redis()
+        first, second = (self.start_with_teams(redis=redis) for _ in range(2))
+        token = self.issuer.token(ADA, groups=["sales", "everyone", "eng"])
+
+        def statuses(body):
+            return [self.status(first, token, body), self.status(second, self.secret, body),
+                    *self.speak(second, self.chat_key, ADA, body=body)]
+
+        self.assertEqual([statuses(PROMPT), statuses(LARGE)], [[200] * 3, [403] * 3])
+        self.keys("team", "eng")
+        eventually(lambda: statuses(LARGE) == [200] * 3, "the alphabetically first team counts")
+        self.keys("team", "sales", "--default")
+        eventually(lambda: self.status(first, self.issuer.token("bob")) == 200, "the default team counts")
+        for groups in ["everyone"], 7:
+            self.assertIn("keys team", self.error(first, self.issuer.token("bob", groups=groups), 403))
+
+    def test_a_block_closes_every_way_in_and_ends_streams_and_sessions(self):
+        gateway, token = self.start_with_teams(), self.issuer.token(ADA, groups="sales")
+        ways = (token, {}), (self.secret, {}), (self.chat_key, {HEADER: ADA})
+        self.keys("team", "sales", "--remove=models")
+        eventually(lambda: self.status(gateway, token, LARGE) == 200, "the file is reloaded")
+        session = self.enterContext(connect(f"ws://{gateway.address}/v1/realtime?model=gpt-realtime", proxy=None,
+                                            additional_headers={"X-Api-Key": token}))
+        session.recv(TIMEOUT)
+        self.provider.script_model("gpt-4.1", [OPEN, self.gate()])
+        streams = [self.wire(gateway).post(CHAT, STREAM, X_Api_Key=one, **headers) for one, headers in ways]
+        self.assertEqual([stream.head() for stream in streams], [200] * 3)
+        self.keys("block", ADA.title())
+        for stream in streams:
+            self.assertRaises(ConnectionLost, stream.body)
+        self.assertIn("blocked", json.loads(session.recv(TIMEOUT))["error"]["message"])
+        self.assertRaises(ConnectionClosed, session.recv, TIMEOUT)
+        for one, headers in ways:
+            self.assertIn("blocked", self.error(gateway, one, 403, **headers))
+        self.keys("unblock", ADA)
+        eventually(lambda: [self.status(gateway, one, LARGE, **headers) for one, headers in ways] == [200] * 3, "she is back")
