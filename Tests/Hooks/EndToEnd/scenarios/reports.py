@@ -55,7 +55,8 @@ def named(name, workload):
 def quota_refuses_the_pod(case):
     view = viewer(case)
     set_quota(case, 0)
-    case.apply(release(case))
+    # On the webhooks' node, the holder would have no witness.
+    case.apply(release(case, node=case.holder_node))
     seconds = expect(case, view, "State: Down", "Deployment/workload", "exceeded quota")
     require(seconds <= DELAY, f"it took {seconds:.1f} s")
     require_no_write(case, 40)
