@@ -79,11 +79,13 @@ enum ProcessTree {
   }
 
   /// Returns whether a thread of a descendant runs or waits for the CPU or a disk, and the CPU time of all
-  /// descendants, past and present. What /proc does not show counts as nothing. See proc_pid_stat(5).
-  static func usage() -> (isBusy: Bool, cpuTime: Duration) {
+  /// descendants, past and present. Nil if /proc shows none. See proc_pid_stat(5).
+  static func usage() -> (isBusy: Bool, cpuTime: Duration)? {
+    let processes = descendants()
+    guard !processes.isEmpty else { return nil }
     var isBusy = false
     var ticks = 0
-    for pid in descendants() {
+    for pid in processes {
       // `utime`, `stime`, `cutime` and `cstime`.
       ticks += statFields("/proc/\(pid)").dropFirst(11).prefix(4).compactMap { Int($0) }.reduce(
         0, +)

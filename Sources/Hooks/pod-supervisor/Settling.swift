@@ -24,11 +24,12 @@ struct Settling {
   /// Returns true once. Check afterwards that the application has not exited, which also leaves it idle.
   mutating func advance(now: Duration) -> Bool {
     guard let dueAt, now >= dueAt else { return false }
-    let usage = ProcessTree.usage()
+    let usage = ProcessTree.usage() ?? (isBusy: true, cpuTime: Self.cpuTime)
     let hasWorked = now >= start + Self.busyTime - Self.interval && usage.cpuTime >= Self.cpuTime
     let passes = !usage.isBusy || hasWorked
     let hasSettled = exchange(&hasPassed, with: passes) && passes
-    self.dueAt = hasSettled ? nil : LocalGrant.now + Self.interval
+    // Each look takes from the CPU time that the application lacks.
+    self.dueAt = hasSettled ? nil : LocalGrant.now + max(Self.interval, (now - start) / 20)
     return hasSettled
   }
 }

@@ -23,7 +23,7 @@ package struct PodPlan {
   package internal(set) var rolloutObstacle: String?
   /// Whether the Pod waits beside one of another revision, and requests its key once it is prepared.
   package internal(set) var isSuccessor = false
-  /// The containers whose applications must have run for a second before the sidecar is ready.
+  /// The containers whose applications must have outlasted their start before the sidecar is ready.
   var awaitedContainers: [String] = []
   /// Whether the sidecar of a standby is ready only once it has reached the store.
   var awaitsStore = false

@@ -301,4 +301,4 @@ def ten_good_releases(case):
     gap = statistics.median(history.gaps())
     case.measure(gap)
     return (f"overlap 0, median gap {gap:.2f} s; a client got no response for a median of {statistics.median(waits):.2f} s, "
-            f"and at most {max(waits):.2f} s")
+            f"a mean of {statistics.mean(waits):.2f} s, and at most {max(waits):.2f} s")
