@@ -111,4 +111,5 @@ class KeyValueStore(MeshCase):
         url = f"http://{self.proxy(address)}/key"
         valid, other = ({"Authorization": f"Bearer {self.issuer.token(aud=name)}"} for name in ("http-kvs", "cortex-api"))
         basic = {"Authorization": "Basic YTpi"}
-        self.assertEqual([http_client.get(url, headers).status for headers in (valid, other, FORGED, basic)], [404, 403, 403, 403])
+        self.assertEqual([http_client.get(url, headers).status for headers in (valid, other, FORGED, basic)],
+                         [404, 403, 403, 403])

@@ -65,6 +65,13 @@ package final class Accountant: Sendable {
     let keys = try options.keysFile.map { path throws(FatalError) in
       try KeyRing(path: path, hasPrices: options.hasPrices, logger: logger)
     }
+    if let file = keys?.current, !options.tokensNameTeams,
+      let key = file.all.first(where: { $0.userHeader == nil && file.lacksTeam($0.owner) })
+    {
+      logger.warning(
+        "An API key is refused, because its owner has no team and there is no default team",
+        metadata: ["owner": "\(key.owner)"])
+    }
     let owners = OwnershipRecords(store: stores.owners)
     users = UserDirectory(options, keys: keys, tokens: verifier, records: owners)
     storedObjects = StoredObjects(records: owners)

@@ -3,15 +3,19 @@ import ServiceKit
 
 /// The options for authentication, prices and budgets.
 package struct UserOptions: ParsableArguments, Sendable {
+  private static var text: OptionFormat<String> {
+    OptionFormat(allowed: APIKeysReader.allowedName) { APIKeysReader.name($0) }
+  }
+
   @Option(
-    "jwt-issuer", .string,
+    "jwt-issuer", UserOptions.text,
     help: """
       Accept the JSON Web Tokens of this issuer wherever an API key works. It must equal their claim iss, \
       such as https://login.example.com/realms/staff.
       """)
   var issuer: String?
 
-  @Option("jwt-audience", .string, help: "What a token's claim aud must be or contain.")
+  @Option("jwt-audience", UserOptions.text, help: "What a token's claim aud must be or contain.")
   var audience: String?
 
   @Option(
@@ -23,12 +27,12 @@ package struct UserOptions: ParsableArguments, Sendable {
   var issuerKeys: String?
 
   @Option(
-    "jwt-user-claim", .string,
+    "jwt-user-claim", UserOptions.text,
     help: "The claim that names the user, such as email. Dots lead into nested objects.")
   var userClaim = "sub"
 
   @Option(
-    "jwt-team-claim", .string,
+    "jwt-team-claim", UserOptions.text,
     help: """
       The claim that names the user's team, such as groups. Of a list, the alphabetically first team \
       in --api-keys-file counts.
@@ -131,6 +135,8 @@ package struct UserOptions: ParsableArguments, Sendable {
 
   /// Whether the gateway itself checks API keys or tokens.
   package var checksCredentials: Bool { keysFile != nil || issuer != nil }
+
+  package var tokensNameTeams: Bool { teamClaim != nil || teamHeader != nil }
 
   package var hasPrices: Bool { catalog != nil || pricesFile != nil }
 

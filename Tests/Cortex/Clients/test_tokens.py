@@ -6,6 +6,7 @@ import time
 
 import jwt
 from cryptography.hazmat.primitives.asymmetric import rsa
+from redis import StrictRedis
 from websockets.exceptions import ConnectionClosed
 from websockets.sync.client import connect
 
@@ -109,7 +110,8 @@ class Verification(TokenCase):
 
     def test_incomplete_options_are_refused(self):
         issuer, audience = "--jwt-issuer=https://issuer.example", f"--jwt-audience={AUDIENCE}"
-        for options, text in (([issuer], "jwt-audience"), ([audience], "jwt-issuer"),
+        for options, text in (([issuer], "jwt-audience"), ([issuer, "--jwt-audience", ""], "jwt-audience"),
+                              ([audience], "jwt-issuer"),
                               (["--jwt-issuer=name", audience], "jwt-keys"),
                               ([issuer, audience, "--jwt-team-claim=groups"], "api-keys-file"),
                               ([issuer, audience, "--jwt-keys=/missing"], "/missing")):
@@ -145,6 +147,34 @@ class Teams(TokenCase):
         for groups in ["everyone"], 7:
             self.assertIn("keys team", self.error(first, self.issuer.token("bob", groups=groups), 403))
 
+    def test_an_older_token_does_not_restore_a_team_and_a_replica_restores_what_redis_has_lost(self):
+        self.keys("team", "open", "--default")
+        redis, now = self.redis(), int(time.time())
+        gateway = self.start_with_teams(redis=redis)
+        for age, team in (10, "sales"), (60, "open"):
+            self.assertEqual(self.status(gateway, self.issuer.token(ADA, groups=team, iat=now - age)), 200)
+        self.assertEqual(self.status(gateway, self.secret, LARGE), 403)
+        client = self.enterContext(StrictRedis.from_url(f"redis://{redis.address}"))
+        client.flushall()
+
+        def is_restored():
+            self.assertEqual(self.status(gateway, self.secret, LARGE), 403)
+            return client.keys("cortex:{owners}:*")
+        eventually(is_restored, "the team is written again")
+        self.assertEqual(self.status(self.start_with_teams(redis=redis), self.secret, LARGE), 403)
+
+    def test_an_address_names_one_person_in_any_case(self):
+        self.keys("team", "open", "--default")
+        self.keys("user", "Cy@Example.com", "--team=sales")
+        secret, gateway = self.create("CY@example.com"), self.start_with_teams()
+        self.assertEqual([self.status(gateway, one, LARGE) for one in (secret, self.issuer.token("cy@Example.COM"))]
+                         + self.speak(gateway, self.chat_key, "cy@example.com", "cY@example.com", body=LARGE), [403] * 4)
+
+    def test_a_key_works_only_beside_a_token_of_its_owner(self):
+        gateway = self.start_with_teams()
+        self.assertEqual([self.status(gateway, self.secret, Authorization=f"Bearer {self.issuer.token(name, groups='sales')}")
+                          for name in (ADA, "bob")], [200, 403])
+
     def test_a_block_closes_every_way_in_and_ends_streams_and_sessions(self):
         gateway, token = self.start_with_teams(), self.issuer.token(ADA, groups="sales")
         ways = (token, {}), (self.secret, {}), (self.chat_key, {HEADER: ADA})
@@ -156,12 +186,19 @@ class Teams(TokenCase):
         self.provider.script_model("gpt-4.1", [OPEN, self.gate()])
         streams = [self.wire(gateway).post(CHAT, STREAM, X_Api_Key=one, **headers) for one, headers in ways]
         self.assertEqual([stream.head() for stream in streams], [200] * 3)
+        self.provider.reset()
+        self.provider.script_model("o3", [self.gate()])
+        waiting = self.wire(gateway).post(CHAT, {**PROMPT, "model": "o3"}, X_Api_Key=token)
+        request = self.provider.request()
         self.keys("block", ADA.title())
+        self.assertRaises(ConnectionLost, waiting.head)
+        self.assertTrue(request.disconnected.wait(TIMEOUT))
         for stream in streams:
             self.assertRaises(ConnectionLost, stream.body)
         self.assertIn("blocked", json.loads(session.recv(TIMEOUT))["error"]["message"])
         self.assertRaises(ConnectionClosed, session.recv, TIMEOUT)
         for one, headers in ways:
             self.assertIn("blocked", self.error(gateway, one, 403, **headers))
+        gateway.wait_for_log(f'"reason":"The operator has blocked {ADA}."')
         self.keys("unblock", ADA)
         eventually(lambda: [self.status(gateway, one, LARGE, **headers) for one, headers in ways] == [200] * 3, "she is back")

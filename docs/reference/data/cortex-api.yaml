@@ -24,7 +24,7 @@ metrics:
   cortex_unpriced_requests_total{model,user}: "Requests served without a price."
   cortex_estimated_charges_total: "Charges whose usage was estimated, or for which the price of another model or tier stood in. Their log lines have `estimated`."
   cortex_budget_used_ratio{name,scope,team}: "The part of a budget that is spent in its period, once it has been used. `scope` is `user`, `key` or `team`."
-  cortex_issuer_keys_outdated: "1 while the keys of the token issuer cannot be loaded, and the last good ones apply."
+  cortex_issuer_keys_outdated: "1 while the keys of the token issuer cannot be loaded, or none of them is usable."
   cortex_keys_outdated: "1 while the keys file is missing or invalid, and the last good keys apply."
   cortex_prices_outdated{source}: "1 while the latest version of the `catalog` or the prices `file` cannot be loaded, and the last good one applies."
   cortex_budget_refusals_total{reason}: "Requests rejected by a spending limit. `reason` is `spent`, `reserved` (by requests in flight) or `unpriced` (the model has no price)."
@@ -35,14 +35,14 @@ tables:
   Endpoints:
     columns: ["Request", "Purpose"]
     note: >-
-      Request bodies are limited to 32 MiB, and file uploads to 512 MiB. Other paths get status 404. If API keys are required, web pages may call it too (CORS).
+      Request bodies are limited to 32 MiB, and file uploads to 512 MiB. Other paths get status 404. If API keys or tokens are required, web pages may call it too (CORS).
     rows:
       POST /v1/chat/completions: "OpenAI's Chat Completions API."
       POST /v1/responses: "OpenAI's Responses API."
       POST /v1/messages: "Anthropic's Messages API."
       POST /v1/messages/count_tokens: "The provider's token count if it has the Messages API, otherwise an estimate with the header `Cortex-Estimated: true`."
       GET /v1/realtime: "A WebSocket to the provider. Browsers send their key as the subprotocol `openai-insecure-api-key.KEY`."
-      GET /v1/models: "The models of all upstreams that the user may use."
+      GET /v1/models: "The models of all upstreams that the user may use. A front end gets those of everyone whom it can name."
       GET /v1/spend: "The user's spend by model, key and the requests' `user`. `period` is `month`, `day` or a UTC date such as `2027-01`. Days are kept for 62 days, and months for a year."
       POST /v1/…: "`completions`, `embeddings`, `rerank`, `alpha/search` (for Codex), `moderations`, `responses/input_tokens`, and OpenAI's paths for images, speech and transcription are forwarded."
       /v1/files, …: "Also `uploads`, `vector_stores`, `conversations`, `containers`, and stored responses and chat completions. With authentication, a user can only upload files, and use their own files, responses and containers by ID."

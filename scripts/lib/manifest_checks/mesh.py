@@ -169,6 +169,10 @@ def _overwritten(header: str, pod: str, group: list, pods: dict) -> bool:
 
 
 def _guarded(pod: str, group: list, pods: dict) -> bool:
-    """Returns whether the policies admit only clients with a token or from named namespaces. One without rules denies all."""
+    """Returns whether the policies admit only clients with a token, except to /metrics. One without rules denies all."""
+    def is_safe(rule):
+        has_token = rule.get("from") and all(each["source"].get("requestPrincipals") for each in rule["from"])
+        return has_token or (rule.get("to") and all(each["operation"].get("paths") == ["/metrics"] for each in rule["to"]))
+
     policies = [spec for spec in _policies("AuthorizationPolicy", pod, group, pods) if spec.get("action", "ALLOW") == "ALLOW"]
-    return bool(policies) and all(rule.get("from") for spec in policies for rule in spec.get("rules") or [])
+    return bool(policies) and all(is_safe(rule) for spec in policies for rule in spec.get("rules") or [])

@@ -8,6 +8,7 @@ VIOLATIONS = [
     (POLICY, "spec.selector.matchLabels", OTHER, "AuthorizationPolicy/http-kvs: selects no Pod"),
     (POLICY, "spec.selector.matchLabels", OTHER, "ALLOW_ANONYMOUS is set, and no AuthorizationPolicy requires"),
     (POLICY, "spec.rules.0", {}, "ALLOW_ANONYMOUS is set, and no AuthorizationPolicy requires"),
+    (POLICY, "spec.rules.0.from.0.source", {"namespaces": ["istio-system"]}, "no AuthorizationPolicy requires a token"),
     (POLICY, "spec.rules.0.to.0.operation.ports", ["80"], "no container has the port 80"),
     ("RequestAuthentication/http-kvs", "spec.selector.matchLabels", OTHER, "selects no Pod"),
     ("NetworkPolicy/http-kvs", "spec.podSelector.matchLabels", OTHER, "selects no Pod"),

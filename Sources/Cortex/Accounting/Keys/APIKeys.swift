@@ -30,6 +30,8 @@ struct APIKeys: Sendable {
   var teams: [String: Team] = [:]
   var users: [String: User] = [:]
   var keys: [SHA256Hash: APIKey] = [:]
+  /// The names of the blocked users, in lower case.
+  var blocked: Set<String> = []
   /// The team of everyone whose record and token name none.
   var defaultTeam: String?
 
@@ -52,18 +54,28 @@ struct APIKeys: Sendable {
   /// - Throws: Status 403 for anyone else, and if the token names only teams that this file lacks.
   func team(of name: String, claimed: [String]?) throws(APIError) -> String? {
     if let team = users[name]?.team { return team }
-    if let claimed, let first = claimed.first {
+    if let claimed, let last = claimed.last {
       if let team = claimed.first(where: { teams[$0] != nil }) { return team }
-      throw .forbidden(
-        "Your token names no team that is known here, only \"\(first.oneLine())\""
+      let found =
+        last == SignedInUser.invalidTeam
+        ? "Its claim for teams is no name or list of names, or the issuer has left it out for its size"
+        : "It names \"\(last.oneLine())\""
           + (claimed.count > 1 ? " and \(claimed.count - 1) more" : "")
-          + ". The operator can add a team with `cortex-api keys team`.")
+      throw .forbidden(
+        "Your token names no team that is known here. \(found). The operator can add a team with "
+          + "`cortex-api keys team`, or set that of \(name) with `cortex-api keys user`.")
     }
     guard defaultTeam == nil, claimed != nil || !teams.isEmpty else { return defaultTeam }
     throw .forbidden(
       "Your team is not known. "
         + (claimed == nil ? "" : "Make one request with a token that names it. ")
-        + "The operator can set it with `cortex-api keys user NAME --team`.")
+        + "The operator can set that of \(name) with `cortex-api keys user`, or name a default team."
+    )
+  }
+
+  /// Whether a user is refused unless a token names their team.
+  func lacksTeam(_ name: String) -> Bool {
+    !teams.isEmpty && users[name]?.team ?? defaultTeam == nil
   }
 
   /// Returns the limits in a user's record, completed by the defaults of a team.

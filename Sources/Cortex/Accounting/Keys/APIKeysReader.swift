@@ -60,9 +60,13 @@ struct APIKeysReader {
 
   private mutating func addUser(_ entry: ConfigurationObject, named name: String) {
     if Self.name(name) == nil { entry.report("its name must be \(Self.allowedName)") }
-    // `KeyRing` reads this field, also from a file that is invalid otherwise.
-    _ = entry.optional("blocked", as: Bool.self, toBe: "true or false")
-    file.users[name] = APIKeys.User(team: team(of: entry), limits: limits(of: entry))
+    if entry.optional("blocked", as: Bool.self, toBe: "true or false") == true {
+      file.blocked.insert(name.lowercased())
+    }
+    let user = APIKeys.User(team: team(of: entry), limits: limits(of: entry))
+    if file.users.updateValue(user, forKey: UserName.normalized(name)) != nil {
+      entry.report("another entry has the same address, apart from case")
+    }
   }
 
   private mutating func addKey(_ entry: ConfigurationObject, number: Int) {
@@ -72,7 +76,7 @@ struct APIKeysReader {
     if entry.has("user_budget") {
       entry.report("user_budget", #"belongs to the key's team: move it to its entry in "teams""#)
     }
-    let owner = entry.required("owner", toBe: Self.allowedName, Self.name)
+    let owner = entry.required("owner", toBe: Self.allowedName, Self.name).map(UserName.normalized)
     let label = entry.optional("name", toBe: Self.allowedName, Self.name)
     let team = team(of: entry)
     let limits = limits(of: entry)

@@ -17,7 +17,7 @@ package final class Caller: Sendable {
   package let team: String?
   /// What an agent may use for this caller.
   package let tools: Set<ToolGrant>
-  /// The owner of the key, if the key speaks for someone else.
+  /// The owner of the key, if that is a front end's.
   let frontEnd: String?
   let key: APIKey?
   /// The teams in the user's latest token. Nil unless tokens name teams.
@@ -52,7 +52,7 @@ package final class Caller: Sendable {
     defaultTools: Set<ToolGrant>
   ) throws(APIError) {
     let name = person ?? key?.owner ?? ""
-    frontEnd = key.flatMap { $0.userHeader != nil || $0.owner != name ? $0.owner : nil }
+    frontEnd = key.flatMap { $0.userHeader == nil ? nil : $0.owner }
     let keysTeam = frontEnd.flatMap { file.users[$0]?.team }
     let team = person == nil ? keysTeam : try file.team(of: name, claimed: claimedTeams)
     if let keysTeam, team != keysTeam {

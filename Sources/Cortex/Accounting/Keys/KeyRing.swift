@@ -12,7 +12,7 @@ package final class KeyRing: Sendable {
   let file: ReloadingFile<APIKeys>
   /// The hashes in the latest version that had a list of keys, valid or not.
   private let listed = Observed<Set<SHA256Hash>>([])
-  /// The names of the blocked users, in lower case.
+  /// The users whom invalid versions have blocked since the last valid one, in lower case.
   private let blocked = Observed<Set<String>>([])
 
   init(path: String, hasPrices: Bool, logger: Logger) throws(FatalError) {
@@ -27,12 +27,17 @@ package final class KeyRing: Sendable {
             })
           listed.update { $0 = hashes }
         }
-        let names = (root?.member("users")?.members ?? [])
-          .filter { $0.value.member("blocked")?.bool == true }.map { $0.key.lowercased() }
-        blocked.update { $0.formUnion(names) }
-        let keys = try APIKeysReader.read(bytes, hasPrices: hasPrices)
-        blocked.update { $0 = Set(names) }
-        return keys
+        do {
+          let keys = try APIKeysReader.read(bytes, hasPrices: hasPrices)
+          // Those of `keys` stay, because it is not in use yet.
+          blocked.update { $0.formIntersection(keys.blocked) }
+          return keys
+        } catch {
+          let names = (root?.member("users")?.members ?? [])
+            .filter { $0.value.member("blocked")?.bool == true }.map { $0.key.lowercased() }
+          blocked.update { $0.formUnion(names) }
+          throw error
+        }
       })
   }
 
@@ -48,8 +53,7 @@ package final class KeyRing: Sendable {
 
   /// Whether a user is blocked. Case is ignored, because issuers and front ends differ in that of an address.
   func blocks(_ name: String) -> Bool {
-    let names = blocked.current
-    return !names.isEmpty && names.contains(name.lowercased())
+    [current.blocked, blocked.current].contains { !$0.isEmpty && $0.contains(name.lowercased()) }
   }
 
   /// Whether a secret is or was meant as an API key of this gateway.

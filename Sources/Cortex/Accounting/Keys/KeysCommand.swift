@@ -35,7 +35,7 @@ package struct KeysCommand: ParsableCommand {
     let named = keys.filter {
       $0.keyHash == hash || [$0.id, $0.label, "\($0.owner)/\($0.label)"].contains(text)
     }
-    let owned = keys.filter { $0.owner == text }
+    let owned = keys.filter { $0.owner == UserName.normalized(text) }
     if named.count + min(owned.count, 1) == 1 { return named + owned }
     let count = Set((named + owned).map(\.keyHash)).count
     guard count == 1 else {
@@ -49,7 +49,7 @@ package struct KeysCommand: ParsableCommand {
       abstract: "Create a key and print it. The file keeps only its hash.")
 
     @OptionGroup var file: KeysFile
-    @Option(help: "The user's name.")
+    @Option(help: "The user's name.", transform: UserName.normalized)
     var owner: String
     @Option(
       help:
@@ -222,7 +222,9 @@ package struct KeysCommand: ParsableCommand {
       abstract: "Add or change a user. The limits replace those that the team gives its members.")
 
     @OptionGroup var file: KeysFile
-    @Argument(help: "The name that the user has as a key's owner, in tokens and in front ends.")
+    @Argument(
+      help: "The name that the user has as a key's owner, in tokens and in front ends.",
+      transform: UserName.normalized)
     var name: String
     @Option(help: "The user's team. It overrides a team in the user's token.")
     var team: String?
@@ -247,12 +249,17 @@ package struct KeysCommand: ParsableCommand {
         "Refuse a user's keys, tokens and requests through front ends, and end their open streams.")
 
     @OptionGroup var file: KeysFile
-    @Argument(help: "The user's name, as the log and the operator's page show it. Case is ignored.")
+    @Argument(
+      help: "The user's name, as the log and the operator's page show it. Case is ignored.",
+      transform: UserName.normalized)
     var name: String
 
     func run() throws {
       // A block in a new file, because of a wrong path, would stop nobody.
-      _ = try file.read()
+      let (_, before) = try file.read()
+      if before.users[name] == nil, !before.all.contains(where: { $0.owner == name }) {
+        warn("\(name) has no record and no key; compare the name with the one in the log")
+      }
       try file.edit { contents, _ in contents.set("blocked", to: true, for: name) }
       print("blocked \(name)")
     }

@@ -46,7 +46,10 @@ struct KeysFile: ParsableArguments {
       let root = try JSONValue(JSONDocument(parsing: bytes).root)
       var contents = Contents(
         keys: root["keys"]?.array ?? [], teams: root["teams"]?.object ?? JSONObject(),
-        users: root["users"]?.object ?? JSONObject(), defaultTeam: root["default_team"])
+        defaultTeam: root["default_team"])
+      for member in root["users"]?.object?.members ?? [] {
+        contents.users[UserName.normalized(member.key)] = member.value
+      }
       // A user keeps the team that a key has named when that key is revoked.
       for key in keys.all {
         guard let team = contents.keys[key.entryNumber - 1]["team"] else { continue }

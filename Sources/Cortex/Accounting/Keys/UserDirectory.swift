@@ -1,16 +1,7 @@
-import Core
 package import LLMProtocols
-import Synchronization
 
 /// Finds the ``Caller`` of a request, from the keys file and from the teams that tokens have named.
-///
-/// A user's teams are remembered from the token that they have used last, so that they also apply when they come with
-/// an API key or through a front end.
 package final class UserDirectory: Sendable {
-  /// How long a replica goes on with the team that it has last seen.
-  private static let cacheTime = Duration.seconds(5)
-  private static let maximumCachedTeams = 10_000
-
   /// Someone who has sent no credential.
   package let anonymous: Caller
   /// Nil without a keys file.
@@ -18,14 +9,13 @@ package final class UserDirectory: Sendable {
   /// Nil without an issuer.
   package let tokens: TokenVerifier?
   /// Nil unless tokens name teams.
-  private let records: OwnershipRecords?
-  private let teams = Mutex<[String: (names: [String], expiry: Duration)]>([:])
+  private let remembered: RememberedTeams?
 
   init(_ options: UserOptions, keys: KeyRing?, tokens: TokenVerifier?, records: OwnershipRecords) {
     anonymous = Caller(anonymousWith: Set(options.defaultTools))
     self.keys = keys
     self.tokens = tokens
-    self.records = options.teamHeader == nil && options.teamClaim == nil ? nil : records
+    remembered = options.tokensNameTeams ? RememberedTeams(records: records) : nil
   }
 
   var file: APIKeys { keys?.current ?? .empty }
@@ -51,7 +41,7 @@ package final class UserDirectory: Sendable {
         continue
       }
       let user = try await tokens.verify(credential)
-      guard holder ?? user == user else {
+      if let holder, (holder.name, holder.teams ?? []) != (user.name, user.teams ?? []) {
         throw .unauthenticated("The request has tokens of different users or teams.")
       }
       holder = user
@@ -64,13 +54,15 @@ package final class UserDirectory: Sendable {
     }
     guard var person = signedIn?.name ?? key?.owner else { return nil }
     try refuseBlocked(person, key)
-    if let signedIn, let teams = signedIn.teams { await remember(teams, of: signedIn.name) }
+    if let signedIn { await remembered?.remember(signedIn) }
     if let header = key?.userHeader {
       guard let name = try named(header) else {
         return try caller(nil, key: key, claimedTeams: nil)
       }
-      person = name
+      person = UserName.normalized(name)
       try refuseBlocked(person, nil)
+    } else if let key, key.owner != person {
+      throw .forbidden("This API key belongs to someone else than \(person), who has signed in.")
     }
     var teams = person == signedIn?.name ? signedIn?.teams : nil
     if teams == nil { teams = try await claimedTeams(of: person) }
@@ -100,8 +92,10 @@ package final class UserDirectory: Sendable {
     let file = file
     // No user has the empty name, which so stands for a member without a record.
     let members = (file.teams.isEmpty ? [nil] : file.teams.keys.map { [$0] }).map { ("", $0) }
-    let others = file.users.filter { $0.value.limits.models != nil || $0.value.limits.tools != nil }
-      .flatMap { name, user in user.team == nil ? members.map { (name, $0.1) } : [(name, nil)] }
+    let others = file.users.filter { keys?.blocks($0.key) != true }.filter {
+      $0.value.limits.models != nil || $0.value.limits.tools != nil
+    }
+    .flatMap { name, user in user.team == nil ? members.map { (name, $0.1) } : [(name, nil)] }
     return (members + others).compactMap { try? self.caller($0, key: key, claimedTeams: $1) }
   }
 
@@ -109,17 +103,8 @@ package final class UserDirectory: Sendable {
   ///
   /// - Throws: Status 503 if they cannot be read.
   func claimedTeams(of user: String) async throws(APIError) -> [String]? {
-    guard let records else { return nil }
-    guard file.users[user]?.team == nil else { return [] }
-    let cached = teams.withLock { $0[user] }
-    if let cached, cached.expiry > SystemTime().now { return cached.names }
-    let found = try? await records.find(["team:\(user)"], for: user)[0]
-    let stored = found.map { ($0.value ?? "").split(separator: "\n").map(String.init) }
-    guard let names = stored ?? cached?.names else {
-      throw .unavailable("Your team cannot be read, because Redis is unavailable.")
-    }
-    cache(names, of: user)
-    return names
+    guard let remembered else { return nil }
+    return file.users[user]?.team == nil ? try await remembered.teams(of: user) : []
   }
 
   private func refuseBlocked(_ name: String, _ key: APIKey?) throws(APIError) {
@@ -135,22 +120,5 @@ package final class UserDirectory: Sendable {
   {
     try Caller(
       person, key: key, claimedTeams: claimedTeams, in: file, defaultTools: anonymous.tools)
-  }
-
-  private func remember(_ names: [String], of user: String) async {
-    guard let records else { return }
-    let cached = teams.withLock { $0[user] }
-    if let cached, cached.names == names, cached.expiry > SystemTime().now { return }
-    cache(names, of: user)
-    await records.add(
-      ["team:\(user)"],
-      as: .init(owner: user, kind: "team", value: names.joined(separator: "\n"), replaces: true))
-  }
-
-  private func cache(_ names: [String], of user: String) {
-    teams.withLock { teams in
-      if teams.count >= Self.maximumCachedTeams { teams = [:] }
-      teams[user] = (names, SystemTime().now + Self.cacheTime)
-    }
   }
 }

@@ -6,8 +6,6 @@ import LLMProtocols
 struct ClaimRules: Sendable {
   /// An issuer's clock may be this many seconds ahead, so that a token works as soon as it is issued.
   private static let clockSkew = 5.0
-  /// Stands for a value that cannot be a team's name. It is refused as an unknown team.
-  private static let invalidTeam = "\u{1}"
 
   let issuer: String
   let audience: String
@@ -45,11 +43,19 @@ struct ClaimRules: Sendable {
         throw .unauthenticated("The token's email address is not verified.")
       }
     }
-    let teams = teamClaim.map { name in
-      Self.values(Self.claim(name, in: claims)).filter { !$0.isString("") }
-        .map { $0.string.flatMap(APIKeysReader.name) ?? Self.invalidTeam }
+    // A wrong clock must not make a token the latest for good.
+    let issuedAt = Self.seconds(claims.member("iat")).map {
+      Int(min(max($0, 0), now + Self.clockSkew))
     }
-    return (SignedInUser(name: name, teams: teams), expiry)
+    let teams = teamClaim.map { Self.teams(in: $0, of: claims) }
+    return (SignedInUser(name: name, teams: teams, issuedAt: issuedAt), expiry)
+  }
+
+  private static func teams(in name: String, of claims: JSONNode) -> [String] {
+    // The claim is elsewhere (OpenID Connect Core, section 5.6.2), as Entra ID's is above 200 groups.
+    if claims.member("_claim_names")?.member(name) != nil { return [SignedInUser.invalidTeam] }
+    return values(claim(name, in: claims)).filter { !$0.isString("") }
+      .map { $0.string.flatMap(APIKeysReader.name) ?? SignedInUser.invalidTeam }
   }
 
   /// Returns the claim with this name, or else the one at this path of nested objects, such as `realm_access.roles`.

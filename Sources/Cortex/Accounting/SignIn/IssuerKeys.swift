@@ -3,7 +3,9 @@ import Logging
 import ServiceKit
 import ServiceLifecycle
 
-/// Keeps an issuer's key set current. The last good set outlasts any failure.
+/// Keeps an issuer's key set current. The last set outlasts any failure to load another.
+///
+/// A set without a usable key is reported as a failure too, but replaces the last: the issuer has withdrawn its keys.
 final class IssuerKeys: Service {
   private struct State {
     var set: KeySet?
@@ -12,6 +14,8 @@ final class IssuerKeys: Service {
     var isWanted = true
     /// When a token may next cause a load.
     var allowedAt = Duration.zero
+
+    func allowsRequest(at now: Duration) -> Bool { !isWanted && now >= allowedAt }
   }
 
   private static let interval = Duration.seconds(3600)
@@ -42,10 +46,13 @@ final class IssuerKeys: Service {
   /// Concurrent calls share one load, and wait for at most ten seconds.
   func reloaded() async -> KeySet? {
     let now = time.now
-    state.update { state in
-      guard !state.isWanted, now >= state.allowedAt else { return }
-      state.isWanted = true
-      state.allowedAt = now + Self.pause
+    // An update visits every waiter, so a flood of tokens must not cause one each.
+    if state.current.allowsRequest(at: now) {
+      state.update { state in
+        guard state.allowsRequest(at: now) else { return }
+        state.isWanted = true
+        state.allowedAt = now + Self.pause
+      }
     }
     try? await wait(until: now + Self.timeout) { !$0.isWanted }
     return current
@@ -68,14 +75,19 @@ final class IssuerKeys: Service {
 
   /// Returns the source with what it has learned.
   private func load(from source: KeySetSource) async -> KeySetSource {
-    let rediscovers = !state.current.isWanted || failure != nil
+    let wasWanted = state.current.isWanted
     let result = try? await time.withDeadline(time.now + Self.timeout) {
       var source = source
+      if self.failure != nil { source.noteFailure() }
       do {
-        guard let bytes = try await source.read(rediscovers: rediscovers) else {
+        guard let bytes = try await source.read(time: self.time) else {
           return (source, nil as KeySet?, self.failure)
         }
-        let set = try await KeySet(parsing: bytes)
+        // The same set keeps its remembered tokens.
+        let set =
+          if let same = self.current, same.bytes == bytes { same } else {
+            try await KeySet(parsing: bytes)
+          }
         let reason =
           "it has no public key for signatures: RSA of 2048 bits or more, ECDSA or Ed25519"
         return (source, set, set.isEmpty ? reason : nil)
@@ -93,7 +105,8 @@ final class IssuerKeys: Service {
     state.update { [now = time.now] state in
       state.set = set ?? state.set
       state.failure = reason
-      state.isWanted = false
+      // A load that began earlier can have missed a new key.
+      if wasWanted || reason != nil { state.isWanted = false }
       // The retry is that minute's load.
       if reason != nil { state.allowedAt = now + Self.pause }
     }

@@ -27,10 +27,13 @@ final class KeySet: Sendable {
   private static let maximumKeys = 256
   /// How many keys are tried for one token. There is more than one only if IDs are missing.
   private static let maximumAttempts = 8
-  private static let maximumRemembered = 10_000
+  /// The total length of the remembered tokens, of which less is kept. That is some 16,000 ordinary ones.
+  private static let maximumRememberedBytes = 16 << 20
 
+  /// What it was parsed from.
+  let bytes: [UInt8]
   private let keys: [Key]
-  private let remembered = Mutex<[SHA256Hash: Verified]>([:])
+  private let remembered = Mutex<(tokens: [SHA256Hash: Verified], bytes: Int)>(([:], 0))
 
   /// Skips the keys that are unusable, so that they do not take the others with them.
   ///
@@ -44,6 +47,7 @@ final class KeySet: Sendable {
         keys.append(Key(id: entry.member("kid")?.string, algorithm: algorithm))
       }
     }
+    self.bytes = bytes
     self.keys = keys
   }
 
@@ -66,6 +70,8 @@ final class KeySet: Sendable {
     return list.elements
   }
 
+  func hasKey(withID id: String?) -> Bool { keys.contains { $0.id == id } }
+
   func hasSigned(_ token: SignedToken) -> Bool {
     let candidates = keys.filter { key in
       let hasOtherID = key.id != nil && token.keyID != nil && key.id != token.keyID
@@ -77,12 +83,13 @@ final class KeySet: Sendable {
   }
 
   /// Returns what is remembered of the token with this hash, even if it has expired.
-  func recall(_ hash: SHA256Hash) -> Verified? { remembered.withLock { $0[hash] } }
+  func recall(_ hash: SHA256Hash) -> Verified? { remembered.withLock { $0.tokens[hash] } }
 
-  func remember(_ token: Verified, as hash: SHA256Hash) {
+  func remember(_ token: Verified, as hash: SHA256Hash, length: Int) {
     remembered.withLock { remembered in
-      if remembered.count >= Self.maximumRemembered { remembered = [:] }
-      remembered[hash] = token
+      if remembered.bytes >= Self.maximumRememberedBytes { remembered = ([:], 0) }
+      remembered.tokens[hash] = token
+      remembered.bytes += length
     }
   }
 

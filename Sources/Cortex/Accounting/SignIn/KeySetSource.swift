@@ -11,10 +11,15 @@ struct KeySetSource: Sendable {
   /// Returns the body of a response with status 200.
   typealias Download = @Sendable (ServerURL) async throws -> [UInt8]
 
+  private static let discoveryInterval = Duration.seconds(3600)
+  private static let rediscoveryTimeout = Duration.seconds(4)
+
   private let issuer: String
   private let download: Download
   private let discovery: ServerURL?
   private var url: ServerURL?
+  /// When to read the discovery document again.
+  private var discoverAt = Duration.zero
   private var file: (path: String, watch: WatchedFiles?)?
 
   /// - Parameter location: A URL or a path. Nil for discovery (OpenID Connect Discovery, section 4).
@@ -65,27 +70,38 @@ struct KeySetSource: Sendable {
     }
   }
 
-  /// Returns the key set's bytes, or nil if a file has not changed.
-  ///
-  /// - Parameter rediscovers: Whether to read the discovery document although it was read before.
-  mutating func read(rediscovers: Bool) async throws -> [UInt8]? {
+  /// Returns the key set's bytes, or nil if a file has not changed. The discovery document is read every hour,
+  /// and after a failure.
+  mutating func read(time: any TimeSource) async throws -> [UInt8]? {
     if let (path, watch) = file {
       guard watch?.hasChanged ?? true else { return nil }
       file = (path, WatchedFiles([path]))
       return try SmallFile.read(path, limit: KeySet.maximumBytes)
     }
+    let isDue = time.now >= discoverAt
     if let discovery, url == nil {
       url = try await discover(at: discovery)
-    } else if let discovery, rediscovers {
+    } else if let discovery, isDue {
       // A withdrawn key must go even while that document is broken.
-      url = (try? await discover(at: discovery)) ?? url
+      let found = try? await time.withDeadline(time.now + Self.rediscoveryTimeout) { [self] in
+        try await discover(at: discovery)
+      }
+      url = found ?? url
     }
     guard let url else { return nil }
-    return try await download(url)
+    let bytes = try await download(url)
+    if isDue { discoverAt = time.now + Self.discoveryInterval }
+    return bytes
   }
 
+  /// Makes the next read begin with the discovery document.
+  mutating func noteFailure() { discoverAt = .zero }
+
   private func discover(at discovery: ServerURL) async throws -> ServerURL {
-    let document = try JSONDocument(parsing: await download(discovery)).root
+    let bytes = try await download(discovery)
+    guard let document = try? JSONDocument(parsing: bytes).root else {
+      throw FatalError("the discovery document at \(discovery.host)\(discovery.path) is not JSON")
+    }
     guard let named = document.member("issuer")?.string, named == issuer else {
       throw FatalError(
         "the discovery document is that of \(document.member("issuer")?.string ?? "no issuer"), "

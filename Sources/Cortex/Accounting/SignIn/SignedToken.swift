@@ -26,6 +26,10 @@ struct SignedToken {
     guard parts.count == 3, decoded.count == 3, let header = Self.object(decoded[0]),
       let claims = Self.object(decoded[1]), let algorithm = header.member("alg")?.string
     else { throw .unauthenticated("The token is not a signed JWT.") }
+    // Otherwise one token would have thousands of spellings, each of which is remembered.
+    guard Base64URL.encode(decoded[2]).utf8.elementsEqual(parts[2]) else {
+      throw .unauthenticated("The token's signature is not in base64url without padding.")
+    }
     guard header.member("crit") == nil else {
       throw .unauthenticated("The token requires an extension (crit), and none is supported.")
     }

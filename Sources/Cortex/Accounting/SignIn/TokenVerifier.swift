@@ -5,7 +5,7 @@ package import Logging
 package import NIOCore
 package import ServiceKit
 
-/// Verifies the JSON Web Tokens of one issuer, as RFC 8725 recommends.
+/// Verifies the JSON Web Tokens of one issuer (RFC 7519). The key decides on the algorithm (RFC 8725, section 3.1).
 package struct TokenVerifier: Sendable {
   let keys: IssuerKeys
   private let rules: ClaimRules
@@ -24,6 +24,12 @@ package struct TokenVerifier: Sendable {
     _ options: UserOptions, proxies: ProxyRules?, eventLoopGroup: any EventLoopGroup, logger: Logger
   ) throws(FatalError) {
     guard let issuer = options.issuer, let audience = options.audience else { return nil }
+    if let url = try? ServerURL(options.issuerKeys ?? issuer), url.scheme == "http",
+      !ListenAddress.tcp(host: url.host, port: 0).isLoopback
+    {
+      logger.warning(
+        "The issuer's keys come without TLS, so anyone on the way can sign in as any user")
+    }
     self.init(
       rules: ClaimRules(
         issuer: issuer, audience: audience, userClaim: options.userClaim,
@@ -39,7 +45,7 @@ package struct TokenVerifier: Sendable {
 
   /// Returns whom a token identifies. A token that was seen before costs one hash.
   ///
-  /// - Throws: Status 401 if the token is invalid, or 503 if the issuer's keys were never loaded.
+  /// - Throws: Status 401 if the token is invalid, or 503 if its key is unknown and the issuer cannot be asked.
   func verify(_ text: String) async throws(APIError) -> SignedInUser {
     let hash = SHA256Hash(of: text)
     let now = Double(time.unixMilliseconds) / 1000
@@ -51,18 +57,21 @@ package struct TokenVerifier: Sendable {
     }
     // First, so that a token that is meant for another service causes no download.
     let verified = try rules.check(token.claims, now: now)
-    var set = known
-    if known?.hasSigned(token) != true {
-      set = await keys.reloaded()
-      guard let set else {
-        throw .unavailable(
-          "The token cannot be verified, because the issuer's keys are unavailable.")
-      }
-      guard set !== known, set.hasSigned(token) else {
-        throw .unauthenticated("None of the issuer's keys has signed the token.")
-      }
+    var signer = known?.hasSigned(token) == true ? known : nil
+    if signer == nil, let set = await keys.reloaded(), set !== known, set.hasSigned(token) {
+      signer = set
     }
-    set?.remember(verified, as: hash)
+    guard let signer else { throw refusal(of: token) }
+    signer.remember(verified, as: hash, length: text.utf8.count)
     return verified.user
+  }
+
+  /// An issuer that has not replied may have a new key.
+  private func refusal(of token: SignedToken) -> APIError {
+    let isKeyUnknown = keys.current.map { !$0.isEmpty && !$0.hasKey(withID: token.keyID) } ?? true
+    guard isKeyUnknown, keys.failure != nil || keys.current == nil else {
+      return .unauthenticated("None of the issuer's keys has signed the token.")
+    }
+    return .unavailable("The token cannot be verified, because the issuer's keys are unavailable.")
   }
 }

@@ -4,7 +4,7 @@ import LLMProtocols
 import NIOCore
 import Providers
 
-/// Ends a stream or a session within a second after its key or its user has lost the right to it.
+/// Ends a request, a stream or a session within a second after its key or its user has lost the right to it.
 /// Confined to the request's event loop.
 final class RevocationWatch {
   private var timer: Scheduled<Void>?

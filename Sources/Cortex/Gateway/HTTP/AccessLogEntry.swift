@@ -4,6 +4,8 @@ struct AccessLogEntry {
   var status: Int?
   /// The ID of an API key that was not accepted.
   var refusedKey: String?
+  /// Why the caller was not accepted.
+  var refusal: String?
   var provider: String?
   /// The provider's `x-request-id`, which its support asks for.
   var providerRequestID: String?

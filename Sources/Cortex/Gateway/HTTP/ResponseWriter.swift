@@ -36,6 +36,11 @@ struct ResponseWriter: Sendable {
     client(context).startKeepAlive(every: keepAliveInterval)
   }
 
+  /// Closes the connection if the caller loses the right to the response, until the watch is cancelled.
+  func watchForRevocation(_ context: RequestContext) -> RevocationWatch? {
+    RevocationWatch(users, context) { _ in context.exchange.channel.close(promise: nil) }
+  }
+
   /// Sends as much of a response as it takes to know its usage, which goes to `context.outcome`.
   ///
   /// - Throws: `APIError` if a stream fails before its first event, or `CancellationError`.
@@ -89,6 +94,8 @@ struct ResponseWriter: Sendable {
         throw error
       }
     case .relayed(let reply):
+      let watch = watchForRevocation(context)
+      defer { watch?.cancel() }
       while let bytes = try await reply.response.next() { try await context.exchange.write(bytes) }
     case .nothing: return
     }
@@ -114,8 +121,7 @@ struct ResponseWriter: Sendable {
   {
     let client = client(context)
     client.startKeepAlive(every: keepAliveInterval)
-    let watch = RevocationWatch(users, context) { _ in context.exchange.channel.close(promise: nil)
-    }
+    let watch = watchForRevocation(context)
     metrics.streamOpened()
     defer {
       metrics.streamClosed()

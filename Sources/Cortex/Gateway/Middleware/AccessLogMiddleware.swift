@@ -67,6 +67,7 @@ struct AccessLogMiddleware: Sendable {
       line.add("provider_request", entry.providerRequestID?.truncated(toBytes: 128))
       line.add("ignored_fields", entry.ignoredFields)
       line.add("failure", entry.failure)
+      line.add("reason", entry.refusal)
       if entry.clientDisconnected { line.add("left", "true") }
     }
   }

@@ -40,6 +40,7 @@ struct AuthenticationMiddleware: Sendable {
       context.caller = if let caller { caller } else { try anonymous(headers) }
     } catch {
       context.log.refusedKey = credentials.lazy.compactMap(KeyRing.id).first
+      context.log.refusal = error.error.message
       throw error
     }
     context.call.account = context.caller.account

@@ -36,6 +36,11 @@ package struct GatewayProcess: Sendable {
       upstreams, proxies: options.provider.proxies, eventLoopGroup: eventLoopGroup, logger: logger)
     let redis = options.redis.configuration
     let stores = GatewayStores(redis, eventLoopGroup: eventLoopGroup, logger: logger)
+    if redis == nil, options.users.tokensNameTeams {
+      logger.warning(
+        "Without Redis, a restart forgets the teams that tokens have named, and keys get the default team"
+      )
+    }
     let agents = try AgentFactory(
       options.agents, network: options.provider, blobs: stores.agentCache,
       eventLoopGroup: eventLoopGroup, logger: logger)

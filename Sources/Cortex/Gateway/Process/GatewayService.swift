@@ -62,6 +62,8 @@ struct GatewayService: Sendable {
     do {
       if let response = try await publicRoutes.response(to: context) { return response }
       try await authentication.authenticate(context)
+      let watch = writer.watchForRevocation(context)
+      defer { watch?.cancel() }
       switch try await router.respond(to: context) {
       case .ready(let response): return response
       case .pendingStream(let response):

@@ -16,6 +16,9 @@ final class ScriptedIssuer: Sendable {
     var published = ["first"]
     var others: [JSONValue] = []
     var isDown = false
+    var discoveryHangs = false
+    /// Where the key set is. An earlier path keeps the first key.
+    var path = "/keys"
     /// How often anything was requested, and how often the key set was.
     var requests = 0
     var fetches = 0
@@ -34,12 +37,14 @@ final class ScriptedIssuer: Sendable {
     let verifier = TokenVerifier(
       rules: ClaimRules(
         issuer: Self.name, audience: "cortex", userClaim: "sub", teamClaim: teamClaim),
-      source: try KeySetSource(issuer: Self.name, location: nil) { try self.respond(to: $0) },
+      source: try KeySetSource(issuer: Self.name, location: nil) { try await self.respond(to: $0) },
       time: time, logger: .silent)
     try await withThrowingTaskGroup(of: Void.self) { group in
       group.addTask { try await verifier.keys.run() }
       defer { group.cancelAll() }
-      _ = await verifier.keys.reloaded()
+      while verifier.keys.current == nil, verifier.failure == nil {
+        try await Task.sleep(for: .milliseconds(1))
+      }
       try await body(verifier)
     }
   }
@@ -72,17 +77,21 @@ final class ScriptedIssuer: Sendable {
     ]
   }
 
-  private func respond(to url: ServerURL) throws -> [UInt8] {
+  private func respond(to url: ServerURL) async throws -> [UInt8] {
+    let isDiscovery = url.path == "/.well-known/openid-configuration"
     let current = state.update { state in
       state.requests += 1
-      if url.path == "/keys" { state.fetches += 1 }
+      if !isDiscovery { state.fetches += 1 }
       return state
     }
     if current.isDown { throw FatalError("the issuer is down") }
-    let document: JSONValue =
-      url.path == "/keys"
-      ? ["keys": .array(current.others + current.published.map(publicKey))]
-      : ["issuer": .string(Self.name), "jwks_uri": .string("\(Self.name)/keys")]
-    return document.encoded
+    guard isDiscovery else {
+      let ids = url.path == current.path ? current.published : ["first"]
+      return (["keys": .array(current.others + ids.map(publicKey))] as JSONValue).encoded
+    }
+    if current.discoveryHangs { try await Task.sleep(for: .seconds(3600)) }
+    return
+      (["issuer": .string(Self.name), "jwks_uri": .string(Self.name + current.path)] as JSONValue)
+      .encoded
   }
 }

@@ -6,7 +6,7 @@ import Testing
 
 @testable import Accounting
 
-@Suite struct TokenVerifierTests {
+@Suite(.timeLimit(.minutes(5))) struct TokenVerifierTests {
   private let issuer = ScriptedIssuer()
 
   /// Returns the user's name, or the status and the message of the refusal.
@@ -16,14 +16,19 @@ import Testing
     }
   }
 
-  /// Advances the clock to the service's next load, and waits for the end of that.
-  private func waitForLoad(after duration: Duration, _ verifier: TokenVerifier) async throws {
-    let count = issuer.state.current.requests
+  /// Waits until the next sleep ends after `duration`, and ends it.
+  private func endSleep(of duration: Duration) async throws {
     let due = issuer.time.now + duration
-    while issuer.time.nextAlarm != due { await Task.yield() }
+    while issuer.time.nextAlarm != due { try await Task.sleep(for: .milliseconds(1)) }
     issuer.time.advance(to: due)
-    _ = try await issuer.state.first { $0.requests > count ? true : nil }
-    while issuer.time.nextAlarm ?? .zero < due + .seconds(60) { await Task.yield() }
+  }
+
+  /// Advances the clock to the service's next load, and waits for the end of that.
+  private func waitForLoad(after duration: Duration) async throws {
+    try await endSleep(of: duration)
+    while issuer.time.nextAlarm ?? .zero < issuer.time.now + .seconds(60) {
+      try await Task.sleep(for: .milliseconds(1))
+    }
   }
 
   @Test func refusesEachWrongClaimWithoutADownload() async throws {
@@ -60,6 +65,7 @@ import Testing
         try headers.map { try issuer.token(header: $0) } + [
           issuer.token(key: "second", header: ["alg": "ES256", "kid": "first"]),
           issuer.token(key: "none", header: ["alg": "ES256", "kid": "first"]), valid + ".",
+          valid + "==",
           issuer.token(["groups": .string(String(repeating: "x", count: 16 << 10))]),
         ]
       for token in forged { #expect(await outcome(token, verifier).hasPrefix("401")) }
@@ -114,16 +120,40 @@ import Testing
       let token = try issuer.token()
       #expect(await outcome(token, verifier) == "ada")
       issuer.state.update { $0 = .init(published: ["second"], isDown: true) }
-      try await waitForLoad(after: .seconds(3600), verifier)
+      try await waitForLoad(after: .seconds(3600))
       #expect(verifier.failure?.contains("down") == true)
       #expect(await outcome(token, verifier) == "ada")
       #expect(try await outcome(issuer.token(["sub": "bob"]), verifier) == "bob")
       let requests = issuer.state.current.requests
-      #expect(try await outcome(issuer.token(key: "second"), verifier).hasPrefix("401"))
+      #expect(try await outcome(issuer.token(key: "second"), verifier).hasPrefix("503"))
       #expect(issuer.state.current.requests == requests)
       issuer.state.update { $0.isDown = false }
-      try await waitForLoad(after: .seconds(60), verifier)
+      try await waitForLoad(after: .seconds(60))
       #expect(verifier.failure == nil)
+      #expect(await outcome(token, verifier).hasPrefix("401"))
+    }
+  }
+
+  @Test func aMovedKeySetIsFoundAlthoughTokensKeepCausingFetches() async throws {
+    try await issuer.withVerifier { verifier throws in
+      issuer.state.update { $0 = .init(path: "/moved") }
+      issuer.state.update { $0.published = ["second"] }
+      let token = try issuer.token(key: "second")
+      for _ in 0..<6 {
+        #expect(await outcome(token, verifier).hasPrefix("401"))
+        issuer.time.advance(by: .seconds(600))
+      }
+      #expect(await outcome(token, verifier) == "ada")
+    }
+  }
+
+  @Test func aWithdrawnKeyGoesWhileTheDiscoveryDocumentHangs() async throws {
+    try await issuer.withVerifier { verifier throws in
+      let token = try issuer.token()
+      #expect(await outcome(token, verifier) == "ada")
+      issuer.state.update { $0 = .init(published: ["second"], discoveryHangs: true) }
+      try await endSleep(of: .seconds(3600))
+      try await waitForLoad(after: .seconds(4))
       #expect(await outcome(token, verifier).hasPrefix("401"))
     }
   }
@@ -139,6 +169,7 @@ import Testing
     arguments: [
       ("groups", ["groups": ["b", "a"]], ["a", "b"]), ("groups", ["groups": "a"], ["a"]),
       ("groups", ["groups": []], []), ("groups", [:], []), ("groups", ["groups": ""], []),
+      ("groups", ["_claim_names": ["groups": "src1"]], [SignedInUser.invalidTeam]),
       ("realm.roles", ["realm": ["roles": ["a"]]], ["a"]),
       ("https://example.com/team", ["https://example.com/team": "a"], ["a"]),
     ] as [(String, JSONValue, [String])])

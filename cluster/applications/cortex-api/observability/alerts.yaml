@@ -105,7 +105,7 @@ groups:
         annotations:
           summary: cortex-api in {{ $labels.namespace }} cannot load the keys of its token issuer
           description: >-
-            Running replicas use the last good keys, but a new one refuses all tokens. The operator's
+            Running replicas use the last set, but a new one refuses all tokens. The operator's
             page has the reason.
           runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#cortexissuerkeysoutdated
 

@@ -1,0 +1,89 @@
+import Core
+import LLMProtocols
+import Synchronization
+
+/// The teams in each user's latest token, which also apply when they come with an API key or through a front end.
+final class RememberedTeams: Sendable {
+  private struct Entry: Equatable {
+    var names: [String] = []
+    /// The token's `iat`, if it has one.
+    var issuedAt: Int?
+
+    /// One line for each name. A line that starts with a tab, which no name has, is the time.
+    var text: String {
+      (names + [issuedAt.map { "\t\($0)" }].compactMap(\.self)).joined(separator: "\n")
+    }
+
+    init(_ names: [String], issuedAt: Int?) {
+      self.names = names
+      self.issuedAt = issuedAt
+    }
+
+    init(parsing text: String) {
+      for line in text.utf8.split(separator: UInt8(ascii: "\n")).map({ String(Substring($0)) }) {
+        if line.hasPrefix("\t") { issuedAt = Int(line.dropFirst()) } else { names.append(line) }
+      }
+    }
+
+    /// Without two different times, the token that was used last counts.
+    func replaces(_ other: Entry?) -> Bool {
+      guard let issuedAt, let otherTime = other?.issuedAt else { return self != other }
+      return self != other && issuedAt >= otherTime
+    }
+  }
+
+  /// How long a replica goes on with the entry that it has last seen.
+  private static let cacheTime = Duration.seconds(5)
+  private static let maximumCached = 10_000
+
+  private let records: OwnershipRecords
+  private let time: any TimeSource
+  private let cache = Mutex<[String: (entry: Entry?, expiry: Duration)]>([:])
+
+  init(records: OwnershipRecords, time: any TimeSource = SystemTime()) {
+    self.records = records
+    self.time = time
+  }
+
+  /// Returns the teams in alphabetical order, or none if no token is known.
+  ///
+  /// - Throws: Status 503 if they can be neither read nor recalled.
+  func teams(of user: String) async throws(APIError) -> [String] {
+    try await entry(of: user)?.names ?? []
+  }
+
+  /// Notes a token's teams, unless a newer token is known.
+  func remember(_ user: SignedInUser) async {
+    guard let names = user.teams else { return }
+    let new = Entry(names, issuedAt: user.issuedAt)
+    guard new.replaces(try? await entry(of: user.name)) else { return }
+    keep(new, of: user.name)
+    await write(new, of: user.name)
+  }
+
+  private func entry(of user: String) async throws(APIError) -> Entry? {
+    let cached = cache.withLock { $0[user] }
+    if let cached, cached.expiry > time.now { return cached.entry }
+    let found = try? await records.find(["team:\(user)"], for: user)[0]
+    guard found != nil || cached != nil else {
+      throw .unavailable("Your team cannot be read, because Redis is unavailable.")
+    }
+    let entry = found?.value.map(Entry.init(parsing:)) ?? cached?.entry
+    keep(entry, of: user)
+    // Redis has lost it, and other replicas would give the user the default team.
+    if let entry, found == .unknown { await write(entry, of: user) }
+    return entry
+  }
+
+  private func keep(_ entry: Entry?, of user: String) {
+    cache.withLock { cache in
+      if cache.count >= Self.maximumCached { cache = [:] }
+      cache[user] = (entry, time.now + Self.cacheTime)
+    }
+  }
+
+  private func write(_ entry: Entry, of user: String) async {
+    await records.add(
+      ["team:\(user)"], as: .init(owner: user, kind: "team", value: entry.text, replaces: true))
+  }
+}
