@@ -16,6 +16,15 @@ enum ProcessTree {
     }
   }
 
+  struct Usage {
+    /// Whether a thread runs, or waits for the CPU or a disk.
+    var isBusy = false
+    /// Of all processes, past and present.
+    var cpuTime = Duration.zero
+    /// One text for each process, which changes when it has waited for a child.
+    var processes: [String] = []
+  }
+
   /// Keeps descendants in the tree when their parents exit, as if this process were PID 1.
   static func adoptOrphans() throws(Failure) {
     guard supervisor_prctl(PR_SET_CHILD_SUBREAPER, 1) == 0 else { throw .cannot("adopt orphans") }
@@ -78,22 +87,21 @@ enum ProcessTree {
     return isSent
   }
 
-  /// Returns whether a thread of a descendant runs or waits for the CPU or a disk, and the CPU time of all
-  /// descendants, past and present. Nil if /proc shows none. See proc_pid_stat(5).
-  static func usage() -> (isBusy: Bool, cpuTime: Duration)? {
-    let processes = descendants()
-    guard !processes.isEmpty else { return nil }
-    var isBusy = false
+  /// Returns what the descendants do, or nil if /proc shows none. See proc_pid_stat(5).
+  static func usage() -> Usage? {
+    var usage = Usage()
     var ticks = 0
-    for pid in processes {
-      // `utime`, `stime`, `cutime` and `cstime`.
-      ticks += statFields("/proc/\(pid)").dropFirst(11).prefix(4).compactMap { Int($0) }.reduce(
-        0, +)
-      for thread in numbers(in: "/proc/\(pid)/task") where !isBusy {
-        isBusy = ["R", "D"].contains(statFields("/proc/\(pid)/task/\(thread)").first)
+    for pid in descendants() {
+      let fields = statFields("/proc/\(pid)")
+      // `cminflt`, and then `utime`, `stime`, `cutime` and `cstime`.
+      usage.processes.append("\(pid) \(fields.dropFirst(8).first ?? "")")
+      ticks += fields.dropFirst(11).prefix(4).compactMap { Int($0) }.reduce(0, +)
+      for thread in numbers(in: "/proc/\(pid)/task") where !usage.isBusy {
+        usage.isBusy = ["R", "D"].contains(statFields("/proc/\(pid)/task/\(thread)").first)
       }
     }
-    return (isBusy, .seconds(ticks) / sysconf(Int32(_SC_CLK_TCK)))
+    usage.cpuTime = .seconds(ticks) / sysconf(Int32(_SC_CLK_TCK))
+    return usage.processes.isEmpty ? nil : usage
   }
 
   private static func hasLiveChildren() -> Bool {

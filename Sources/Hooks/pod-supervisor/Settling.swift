@@ -12,8 +12,8 @@ struct Settling {
 
   /// When to look at the application next. Nil once it has settled.
   private(set) var dueAt: Duration?
-  /// One look can fall between the exit of a process and the wake of its parent.
-  private var hasPassed = false
+  /// The processes of the last look, if none was busy. One look can miss a child that is short-lived.
+  private var restingProcesses: [String]?
   private let start: Duration
 
   init(now: Duration) {
@@ -24,10 +24,11 @@ struct Settling {
   /// Returns true once. Check afterwards that the application has not exited, which also leaves it idle.
   mutating func advance(now: Duration) -> Bool {
     guard let dueAt, now >= dueAt else { return false }
-    let usage = ProcessTree.usage() ?? (isBusy: true, cpuTime: Self.cpuTime)
-    let hasWorked = now >= start + Self.busyTime - Self.interval && usage.cpuTime >= Self.cpuTime
-    let passes = !usage.isBusy || hasWorked
-    let hasSettled = exchange(&hasPassed, with: passes) && passes
+    let usage = ProcessTree.usage() ?? .init(isBusy: true, cpuTime: Self.cpuTime)
+    // The first process is the watchdog.
+    let resting = !usage.isBusy && usage.processes.count > 1 ? usage.processes : nil
+    let hasRested = exchange(&restingProcesses, with: resting) == usage.processes && resting != nil
+    let hasSettled = hasRested || (now >= start + Self.busyTime && usage.cpuTime >= Self.cpuTime)
     // Each look takes from the CPU time that the application lacks.
     self.dueAt = hasSettled ? nil : LocalGrant.now + max(Self.interval, (now - start) / 20)
     return hasSettled

@@ -33,7 +33,8 @@ class AsPID1(SupervisorTest):
         return processes
 
     def test_an_application_settles_after_half_a_second_of_rest_or_a_second_of_work(self):
-        for script, seconds in ((STUBBORN, 0.5), ("echo started; while :; do :; done", 1)):
+        for script, seconds in ((STUBBORN, 0.5), ("echo started; while :; do :; done", 1),
+                                ("echo started; while :; do sleep 0.01; done", 1)):
             with self.subTest(script):
                 began = now()
                 container = self.start_holding(shell(script))

@@ -87,7 +87,16 @@ def command_exits(case):
 @scenario(limit=420)
 def command_exits_in_a_starved_container(case):
     """A hundredth of a core stretches the moment until it exits to more than a second, as an overloaded node does."""
-    script = "i=0; while [ $i -lt 6000 ]; do i=$((i + 1)); done; exit 1"
+    return fall_back_from_starved(case, "i=0; while [ $i -lt 6000 ]; do i=$((i + 1)); done; exit 1")
+
+
+@scenario(limit=420)
+def script_exits_in_a_starved_container(case):
+    """Its shell rests while each short command runs."""
+    return fall_back_from_starved(case, "for i in $(seq 30); do /bin/true; done; exit 1")
+
+
+def fall_back_from_starved(case, script):
     slow = container(command=shell(script), resources={"limits": {"cpu": "10m"}})
     return fall_back(case, release(case), release(case, slow))[0]
 
