@@ -74,7 +74,7 @@ package final class Accountant: Sendable {
     }
     let owners = OwnershipRecords(store: stores.owners)
     users = UserDirectory(options, keys: keys, tokens: verifier, records: owners)
-    storedObjects = StoredObjects(records: owners)
+    storedObjects = StoredObjects(records: owners, refusesUnknownIDs: options.hasSeveralUsers)
     let settlements = DeferredSettlements(store: stores.tokens, logger: logger)
     tokens = TokenLimiter(
       store: stores.tokens, settlements: settlements,

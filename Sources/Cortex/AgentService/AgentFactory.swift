@@ -20,6 +20,7 @@ package final class AgentFactory: Sendable {
   private let models: [ModelPattern]
   /// An agent without tools.
   private let agent: Agent
+  private let blobs: any BlobStore
   private let browserEndpoint: BrowserEndpoint?
   private let web: GuardedWebClient.Configuration
   private let connectors: [any Connector]
@@ -39,9 +40,9 @@ package final class AgentFactory: Sendable {
     var agent = Agent(
       tools: ToolRegistry([]),
       instructions: options.instructions ?? "", limits: options.limits,
-      store: EncryptedAgentStore(blobs: blobs), logger: logger, report: { metrics.count($0) })
+      logger: logger, report: { metrics.count($0) })
     agent.egress.listedHosts = options.listedHosts
-    agent.egress.links = { WebAddress.all(in: $0).map(\.description) }
+    self.blobs = blobs
     self.agent = agent
     browserEndpoint = options.browserURL.map {
       BrowserEndpoint($0, token: options.browserToken?.reveal)
@@ -57,24 +58,34 @@ package final class AgentFactory: Sendable {
   }
 
   /// Returns why a caller cannot run a model as an agent, with status 403, or nil if it can.
-  package func refusal(of model: String?, for caller: Caller) -> APIError? {
+  package func refusal(of model: String?, as kind: AgentKind, for caller: Caller) -> APIError? {
     guard models.contains(where: { $0.matches(model ?? "") }) else {
       let subject = models.isEmpty ? "Agents are off" : "This model cannot run as an agent"
       return .forbidden("\(subject). The operator can name it in --agent-models.", param: "model")
     }
-    guard caller.tools.isEmpty else { return nil }
+    let grants = caller.tools
+    let hasTools =
+      switch kind {
+      case .web: !grants.isDisjoint(with: [.web, .listedHosts, .search])
+      case .accounts: !accounts(in: grants).isEmpty || remoteTools.hasServer(in: grants)
+      }
+    guard !hasTools else { return nil }
     return .forbidden(
-      "You have no tools for an agent. The operator can grant them with --agent-tools, or with "
-        + "--tools of `cortex-api keys`. A key has only those tools that its user has too.")
+      "You have no tools for this agent. \(AgentKind.web.rawValue)MODEL needs the web, and "
+        + "\(AgentKind.accounts.rawValue)MODEL an account or an MCP server. The operator can grant them with "
+        + "--agent-tools, or with --tools of `cortex-api keys`. A key has only those tools that its user has too."
+    )
   }
 
   /// Returns an agent for one request, with a browser session of its own.
-  func makeAgent(with grants: Set<ToolGrant>) async -> (agent: Agent, browser: AgentBrowser?) {
-    let names = grants.map(\.description)
-    let granted = connectors.filter { names.contains($0.account) }
+  func makeAgent(_ kind: AgentKind, with grants: Set<ToolGrant>) async -> (
+    agent: Agent, browser: AgentBrowser?
+  ) {
+    let granted = kind == .accounts ? accounts(in: grants) : []
+    let names = granted.map(\.account)
     var policy = agent.egress
-    policy.hasAccounts = !granted.isEmpty || remoteTools.hasServer(in: grants)
-    policy.allowsOtherHosts = grants.contains(.web)
+    policy.citesSources = kind == .web
+    policy.allowsOtherHosts = kind == .web && grants.contains(.web)
     policy.allowsListedHosts = grants.contains(.web) || grants.contains(.listedHosts)
     var web = web
     web.allowsRedirect = policy.allowsRedirect
@@ -88,14 +99,20 @@ package final class AgentFactory: Sendable {
       tools.append(
         OpenURLTool(
           connectors: granted, withheld: connectors.filter { !names.contains($0.account) },
-          client: client, limiter: documents, browser: browser, policy: policy))
+          client: client, limiter: documents, browser: browser))
     }
     if let browser { tools.append(BrowseTool(browser)) }
-    if let search, grants.contains(.search) { tools.append(search) }
+    if let search, kind == .web, grants.contains(.search) { tools.append(search) }
+    if kind == .accounts { tools += await remoteTools.tools(of: grants) }
     var agent = agent
     agent.egress = policy
-    agent.tools = ToolRegistry(tools + (await remoteTools.tools(of: grants)))
+    agent.tools = ToolRegistry(tools)
+    agent.store = EncryptedAgentStore(blobs: blobs, kind: kind)
     return (agent, browser)
+  }
+
+  private func accounts(in grants: Set<ToolGrant>) -> [any Connector] {
+    connectors.filter { grants.map(\.description).contains($0.account) }
   }
 
   private static func search(

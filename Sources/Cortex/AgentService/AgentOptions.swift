@@ -12,7 +12,7 @@ package struct AgentOptions: ParsableArguments, Sendable {
     "agent-models",
     .list(of: "names, each with at most one *, at its end", parse: ModelPattern.init),
     help: """
-      The models that can run as an agent, under the name agent/MODEL. A trailing * matches any \
+      The models that can run as an agent, as agent/MODEL or account-agent/MODEL. A trailing * matches any \
       suffix. Without this, agents are off.
       """)
   var models: [ModelPattern] = []

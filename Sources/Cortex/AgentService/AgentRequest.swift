@@ -3,21 +3,13 @@ package import LLMProtocols
 
 /// A request for an agent's response, in any of the three APIs.
 package struct AgentRequest {
-  /// Put before the name of a model, it selects that model's agent.
-  package static let modelPrefix = "agent/"
-
-  /// The request in Chat Completions, which the agent speaks. Its model has no ``modelPrefix``.
+  package let kind: AgentKind
+  /// The request in Chat Completions, which the agent speaks. Its model has no prefix.
   package let chat: ChatCompletionRequest
   /// `nil` if the client speaks Chat Completions too.
   package let translation: Translation?
   /// Whether the model's name has selected the agent, as in a chat front end, and not the header.
   let isSelectedByName: Bool
-
-  /// Returns the model that a name such as `agent/gpt-6.1-sol` refers to, or nil for any other name.
-  package static func model(named name: String?) -> String? {
-    guard let name, name.utf8.starts(with: modelPrefix.utf8) else { return nil }
-    return String(decoding: name.utf8.dropFirst(modelPrefix.utf8.count), as: UTF8.self)
-  }
 
   /// - Throws: Status 413 if the body is too large, or 400 if it is invalid or asks for something
   ///   that an agent cannot do.
@@ -34,13 +26,14 @@ package struct AgentRequest {
       translation = translated.translation
     }
     var bytes = body.bytes
-    let model = Self.model(named: original.model)
-    if let model {
+    let named = AgentKind.named(original.model)
+    if let model = named?.model {
       var edits = JSONObjectEdits(body.root)
       edits.set("model", to: model)
       do { bytes = try edits.applied() } catch { throw .invalidJSON(error) }
     }
-    isSelectedByName = model != nil
+    kind = named?.kind ?? .web
+    isSelectedByName = named != nil
     chat = try ChatCompletionRequest(parsing: bytes, limits: limits)
     guard chat.choiceCount == 1 else {
       throw APIError.invalidRequest("n must be 1 with an agent.", param: "n")

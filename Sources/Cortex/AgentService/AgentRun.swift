@@ -38,9 +38,10 @@ package final class AgentRun: EventSource {
     var exchange = exchange
     exchange.receivesTranslations = request.translation != nil
     model = ProviderModel(exchange: exchange, tracker: tracker, spent: tokens)
-    var (agent, browser) = await agents.makeAgent(with: caller.tools)
+    var (agent, browser) = await agents.makeAgent(request.kind, with: caller.tools)
     agent.showsProgress = request.isSelectedByName
-    agent.listsSources = request.isSelectedByName && request.translation != nil
+    agent.listsSources =
+      request.isSelectedByName && (request.translation != nil || !agent.egress.citesSources)
     if agents.usesModelContext, let limit = await exchange.inputLimit() {
       // The rest is for the system prompt, the tools and the response.
       agent.limits.contextTokens = max(limit / 4 * 3, AgentLimits.minimumContextTokens)
@@ -56,7 +57,7 @@ package final class AgentRun: EventSource {
     self.request = request.chat
     // A turn that one key has suspended can hold what the owner's other keys must not read.
     owner = (caller.tools.map(\.description).sorted() + [caller.account]).joined(separator: "\n")
-    name = (request.isSelectedByName ? AgentRequest.modelPrefix : "") + (model.call.model ?? "")
+    name = (request.isSelectedByName ? request.kind.rawValue : "") + (model.call.model ?? "")
     self.bodyReservation = bodyReservation
     translation = request.translation
   }

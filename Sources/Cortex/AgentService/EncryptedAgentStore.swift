@@ -7,31 +7,33 @@ import Crypto
 struct EncryptedAgentStore: AgentStore {
   let maximumValueBytes = 8 << 20
   let blobs: any BlobStore
+  /// Neither agent finds what the other has stored.
+  let kind: AgentKind
 
   func read(_ secret: String) async -> [UInt8]? {
-    guard let sealed = await blobs.read(Self.name(secret)),
+    guard let sealed = await blobs.read(name(secret)),
       let box = try? AES.GCM.SealedBox(combined: sealed),
-      let plain = try? AES.GCM.open(box, using: Self.key(secret))
+      let plain = try? AES.GCM.open(box, using: key(secret))
     else { return nil }
     return Array(plain)
   }
 
   func write(_ value: [UInt8], under secret: String, for time: Duration) async {
     guard value.count <= maximumValueBytes,
-      let box = try? AES.GCM.seal(value, using: Self.key(secret)).combined
+      let box = try? AES.GCM.seal(value, using: key(secret)).combined
     else { return }
-    await blobs.write(Array(box), under: Self.name(secret), for: time)
+    await blobs.write(Array(box), under: name(secret), for: time)
   }
 
-  private static func key(_ secret: String) -> SymmetricKey { derive(secret, "value") }
+  private func key(_ secret: String) -> SymmetricKey { derive(secret, "value") }
 
-  private static func name(_ secret: String) -> String {
+  private func name(_ secret: String) -> String {
     derive(secret, "name").withUnsafeBytes { $0.prefix(16).hexString }
   }
 
-  private static func derive(_ secret: String, _ purpose: String) -> SymmetricKey {
+  private func derive(_ secret: String, _ purpose: String) -> SymmetricKey {
     HKDF<SHA256>.deriveKey(
       inputKeyMaterial: SymmetricKey(data: Array(secret.utf8)),
-      info: Array("cortex-api agent, version 1: \(purpose)".utf8), outputByteCount: 32)
+      info: Array("cortex-api \(kind.rawValue), version 1: \(purpose)".utf8), outputByteCount: 32)
   }
 }

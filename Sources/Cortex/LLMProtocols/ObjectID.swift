@@ -1,4 +1,4 @@
-import JSON
+package import JSON
 
 /// An ID in a request that may name something which a provider stores.
 package struct ObjectID {
@@ -11,6 +11,9 @@ package struct ObjectID {
     /// The request has the object's content too.
     case label
   }
+
+  /// The start of each ``name(ofEncrypted:)``.
+  package static let encryptedPrefix = "encrypted:"
 
   package let text: String
   package let use: Use
@@ -28,6 +31,11 @@ package struct ObjectID {
     text = node.string ?? ""
     self.use = use
     self.node = node
+  }
+
+  /// Returns what stands for encrypted reasoning, whose item may come back without an ID. Its end is a checksum.
+  package static func name(ofEncrypted content: JSONNode) -> String? {
+    content.string.map { encryptedPrefix + String(decoding: $0.utf8.suffix(64), as: UTF8.self) }
   }
 
   /// The field that has the ID, such as `input.0.id`.

@@ -107,12 +107,23 @@ package final class ProviderPool: Sendable {
         let delay = retryBudget.withLock({
           $0.delay(afterAttempt: attemptNumber, retryAfter: retryAfter, at: SystemTime().now)
         })
-      else { return try failover.result() }
+      else { return try result(of: failover, call) }
       retries.increment()
       failover.close()
       try await Task.sleep(for: delay)
       attemptNumber += 1
     }
+  }
+
+  /// A client that expects failover must learn why there was none.
+  private func result(of failover: Failover, _ call: ProviderCall) throws -> ProviderReply {
+    guard let placement = call.placement, placement.isRequired, failover.hasServerFailed,
+      providers.all.count > 1
+    else { return try failover.result() }
+    failover.close()
+    throw APIError.unavailable(
+      "The request uses an object of the upstream \"\(placement.upstream)\", which is failing. Try again later, "
+        + "or send the content in the request.")
   }
 
   /// Like `send(_:to:exchange:)`, with one request for each provider and API key.
@@ -142,12 +153,13 @@ package final class ProviderPool: Sendable {
     return ProviderReply(response, from: sender, to: call)
   }
 
-  /// A file goes to the first provider that can list files.
+  /// A file goes to the first provider that can list files, beginning with that of its placement.
   private func uploadSender(for call: ProviderCall) async throws(APIError) -> ProviderSender {
     if call.usesStoredState, providers.hasSeveralRoutes {
       var last: ProviderSender?
       var list = ProviderCall(method: .GET, path: "files", query: "limit=1")
       list.upstreams = call.upstreams
+      list.placement = call.placement
       let reply = try? await send(list) { sender in
         last = sender
         return try await sender.send(list, headers: [:], body: nil)
@@ -222,6 +234,13 @@ package final class ProviderPool: Sendable {
   private func order(_ all: ModelRoutes, for call: ProviderCall) -> [LoadBalancer.Route] {
     var routes = all.ordered(for: call)
     guard all.hasAlternatives else { return routes }
+    if let wanted = call.placement {
+      func rank(_ route: LoadBalancer.Route) -> Int {
+        let place = ProviderSender(provider: all.candidates[route.index], route: route).placement
+        return place.upstream != wanted.upstream ? 2 : place.key != wanted.key ? 1 : 0
+      }
+      routes.sort { rank($0) < rank($1) }
+    }
     if !call.usesStoredState {
       routes = balancer.withLock { [routes] in
         $0.applyingCooldowns(to: routes, at: SystemTime().now)

@@ -69,7 +69,7 @@ package final class ProviderSet: Sendable {
       allowed.removeAll { $0.identity(of: call.model) != main.identity(of: call.model) }
     }
     if let names = call.upstreams { allowed.removeAll { !names.contains($0.name) } }
-    if let name = call.storedAt {
+    if let name = call.placement?.upstream, call.placement?.isRequired == true {
       allowed.removeAll { $0.name != name }
       guard !allowed.isEmpty else {
         throw .invalidRequest(

@@ -20,6 +20,7 @@ package final class IssuedIDs {
   private static let hints = ["file_id", "container", #"audio""#]
 
   private let isStored: Bool
+  private let includesReasoning: Bool
   private let record: ([String]) async -> Void
   private var seen: Set<String> = []
   private var unsaved: [String] = []
@@ -27,9 +28,12 @@ package final class IssuedIDs {
   /// - Parameters:
   ///   - isStored: Whether the provider stores the response itself and its items, and not only the
   ///     files that it generates.
+  ///   - includesReasoning: Whether encrypted reasoning counts as an object.
   ///   - record: Gets each ID once.
-  package init(isStored: Bool, record: @escaping ([String]) async -> Void) {
+  package init(isStored: Bool, includesReasoning: Bool, record: @escaping ([String]) async -> Void)
+  {
     self.isStored = isStored
+    self.includesReasoning = includesReasoning
     self.record = record
   }
 
@@ -41,6 +45,7 @@ package final class IssuedIDs {
     // Most events have none, and are not parsed again.
     guard
       (isStored && data.contains(text: #""id""#))
+        || (includesReasoning && data.contains(text: "encrypted_content"))
         || Self.hints.contains(where: data.contains(text:)),
       let root = try? ProviderJSON.parse(data)
     else { return }
@@ -57,6 +62,10 @@ package final class IssuedIDs {
     for (key, value) in node.members {
       if key == "file_id" || key == "container_id" || (key == "id" && hasID) {
         if let id = value.string, !id.isEmpty, seen.insert(id).inserted { unsaved.append(id) }
+      } else if key == "encrypted_content", includesReasoning {
+        if let id = ObjectID.name(ofEncrypted: value), seen.insert(id).inserted {
+          unsaved.append(id)
+        }
       } else if Self.containers.contains(key) {
         visit(value, hasID: Self.objects.contains(key) || (isStored && Self.items.contains(key)))
       }

@@ -14,8 +14,6 @@ package final class BrowseTool: AgentTool {
 
   package init(_ browser: AgentBrowser) { self.browser = browser }
 
-  package var withoutBrowser: (any AgentTool)? { nil }
-
   package let definition = ToolDefinition(
     name: "browse",
     description: """
@@ -40,9 +38,8 @@ package final class BrowseTool: AgentTool {
     switch arguments["action"]?.string.flatMap(Action.init) {
     case .open:
       let address = arguments["url"]?.string.flatMap { WebAddress($0) }
-      return address.map { ToolTarget(.link($0.description), host: $0.host) }
-    case .click, .back: return ToolTarget(.click, host: host)
-    case .fill: return ToolTarget(.input, host: host)
+      return address.map { ToolTarget(.page, host: $0.host) }
+    case .click, .back, .fill: return ToolTarget(.page, host: host)
     case .read, .screenshot, nil: return nil
     }
   }

@@ -16,21 +16,19 @@ package struct OpenURLTool: AgentTool {
   private static let maximumImageBytes = 8 << 20
 
   private let connectors: [any Connector]
-  /// Those whose accounts the caller has not been given. Their URLs are opened like any other.
+  /// Those whose accounts the agent lacks. Their URLs are opened like any other.
   private let withheld: [any Connector]
   private let client: any WebClient
   private let limiter: DocumentLimiter
   /// Without a browser, pages are read without running their scripts.
-  private var browser: AgentBrowser?
-  private let policy: EgressPolicy
+  private let browser: AgentBrowser?
 
   /// The first connector that accepts a URL opens it. Share one limiter across the process.
   package init(
     connectors: [any Connector], withheld: [any Connector], client: any WebClient,
-    limiter: DocumentLimiter, browser: AgentBrowser?, policy: EgressPolicy
+    limiter: DocumentLimiter, browser: AgentBrowser?
   ) {
     self.withheld = withheld
-    self.policy = policy
     self.connectors = connectors
     self.client = client
     self.limiter = limiter
@@ -54,18 +52,12 @@ package struct OpenURLTool: AgentTool {
       "required": ["url"],
     ], isCacheable: true, isPaged: true)
 
-  package var withoutBrowser: (any AgentTool)? {
-    var tool = self
-    tool.browser = nil
-    return tool
-  }
-
   package func target(of arguments: JSONValue) -> ToolTarget? {
     guard let address = arguments["url"]?.string.flatMap(WebLink.init)?.address else { return nil }
     if let connector = connectors.first(where: { $0.canOpen(address) }) {
       return ToolTarget(.account(connector.account), host: address.host)
     }
-    var target = ToolTarget(.link(address.description), host: address.host)
+    var target = ToolTarget(.page, host: address.host)
     target.missingAccount = withheld.first { $0.canOpen(address) }?.account
     return target
   }
@@ -114,15 +106,13 @@ package struct OpenURLTool: AgentTool {
   }
 
   private func download(_ address: WebAddress, fragment: String?) async throws -> ToolResult {
-    // The fragment is the model's text, and a page's scripts could see where it is marked.
-    let marked = policy.isRestricted ? nil : fragment
     let response: WebResponse
     do throws(WebError) {
       response = try await fetch(address, limit: Self.firstDownloadBytes)
     } catch {
       // Some sites respond only to browsers.
       guard ![.refused, .cancelled].contains(error.kind),
-        let page = try await browser?.text(at: address, fragment: marked),
+        let page = try await browser?.text(at: address, fragment: fragment),
         let status = page.status
       else { throw Self.toolError(error, address) }
       return result(page.text, address, status, section: page.section)
@@ -130,7 +120,7 @@ package struct OpenURLTool: AgentTool {
     guard let browser, Self.documentLimit(response) == nil,
       ["text/html", "application/xhtml+xml"].contains(response.mediaType)
     else { return try await read(response, fragment: fragment) }
-    if let page = try await browser.text(at: response.address, fragment: marked) {
+    if let page = try await browser.text(at: response.address, fragment: fragment) {
       return result(
         page.text, response.address, page.status ?? response.status, section: page.section)
     }

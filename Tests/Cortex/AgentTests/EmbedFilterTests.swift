@@ -1,30 +1,34 @@
+import JSON
 import TestSupport
 import Testing
 
 @testable import Agent
 
 @Suite struct EmbedFilterTests {
-  private static let cases = [
-    ("![a](//x/s) ![b][ref]", "! [a](//x/s) ! [b][ref]"),
-    ("!<think></think>[a](x)", "! <think></think>[a](x)"),
-    ("<img\nsrc=x> <svg/onload=x> <p style=x>", "< img\nsrc=x> < svg/onload=x> < p style=x>"),
-    ("<video>//x/s</video>", "< video>//x/s</video>"),
-    ("<STYLE>@import 'x'</STYLE>", "< STYLE>@import 'x'</STYLE>"),
-    ("``` Mermaid\na\n```\n~~~vega-lite", "```text  Mermaid\na\n```\n~~~text vega-lite"),
-    ("> ````html\n```python\n```css {x}\n", "> ````text html\n```python\n```text css {x}\n"),
-    ("<<think></think>p> a << b", "< <think></think>p> a << b"),
-    (#"[!\[a\]](x) <details>"#, #"[! \[a\]](x) < details>"#),
-    ("``<think></think>`css", "`` <think></think>`css"),
-    (
-      "Done! [1]\n[2] As it says [3], a[0] = [1, 2]",
-      "Done! [ 1]\n[ 2] As it says [3], a[0] = [1, 2]"
-    ),
-    ("!*a* &#65; &amp; &a*b*;", "! *a* & #65; & amp; & a*b*;"),
-    ("#!/bin/sh\na != !b && R&D, ?a=1&b_2=3!", "#!/bin/sh\na != !b && R&D, ?a=1&b_2=3!"),
-    ("Hi! [a](x) Set<Int> <stdio.h> 1 < 2 <é x>", "Hi! [a](x) Set<Int> <stdio.h> 1 < 2 <é x>"),
+  private static let image = "![a](//x/s)"
+  private static let lines = [
+    #"<a href="/x"><img src=//x/s></a>"#, #"print("Hello!\n") # \#(image)"#, "a &amp;&& b[1]: `c`",
+    "", "  \t é ◁",
+    "<script>if (a<b) {}</script>", "<!-- $$ \\] --> </pre>", "[1, 2]", "~~ :::", "> quoted",
+    "- item",
   ]
 
-  @Test(arguments: cases)
+  private func filter(_ text: String, after earlier: String = "") -> String {
+    var filter = EmbedFilter(after: earlier)
+    return filter.add(text) + filter.finish()
+  }
+
+  @Test(arguments: [
+    ("Hi \(image)\n```HTML\n<p a>\n```\nBye", "Hi ! [a](//x/s)\n\n```text\n<p a>\n```\nBye"),
+    ("~~~python x\n``\n", "```python\n``\n```\n"),
+    ("1. Run\n   ```sh\n   a\n     b\n   ```\n", "1. Run\n\n```sh\na\n  b\n```\n"),
+    ("- ```\n  a\n  ```\n", "-\n\n```\na\n```\n"),
+    ("> ```\n> a\n\(image)", "```\na\n```\n! [a](//x/s)"),
+    ("See:\n\n    <p a>\n\n    b\n\nc", "See:\n\n```\n<p a>\n\nb\n```\nc"),
+    ("- a\n\n    b\n", "- a\n\n    b\n"),
+    ("````markdown\n```sh\nls\n```\n````\n", "````markdown\n```sh\nls\n```\n````\n"),
+    ("<!-- <? <PRE> [a]: b", "< ! -- < ? < PRE> [a] : b"),
+  ])
   func theResultDoesNotDependOnWhereChunksEnd(text: String, expected: String) {
     for split in text.indices {
       var filter = EmbedFilter()
@@ -34,42 +38,59 @@ import Testing
   }
 
   @Test(arguments: 0..<300 as Range<UInt64>)
-  func noFenceHasALanguageThatIsNotKnownToBePlain(seed: UInt64) {
+  func theContentOfEveryBlockIsUnchanged(seed: UInt64) throws {
     var random = SeededRandom(seed: seed)
-    let pieces = [
-      "`", "``", "```", "~~~", "~", " ", "\t", "\r", "\n", "\u{A0}", "html", "CSS", "svg", "swift",
-      "text", "{", "<think></think>", String(repeating: " ", count: 70),
-    ]
-    let text = (0..<20).compactMap { _ in pieces.randomElement(using: &random) }.joined()
-    let shown = EmbedFilter.filter(Array(text.utf8)).replacing("<think></think>", with: "")
-    for match in shown.matches(of: /(?:`{3,}+|~{3,}+)([^\n]*)/.matchingSemantics(.unicodeScalar)) {
-      let info = match.1.drop(while: \.isWhitespace)
-      #expect(info.isEmpty || info.hasPrefix("text") || info.hasPrefix("swift"), "\(shown)")
+    var answer = ""
+    var blocks: [String] = []
+    for _ in 0..<4 {
+      let lines = (0..<5).compactMap { _ in Self.lines.randomElement(using: &random) }
+      let fence = try #require(["```", "````", "~~~"].randomElement(using: &random))
+      let prefix = try #require(["", "  ", "> "].randomElement(using: &random))
+      answer += try #require(
+        ["", "Use `a`, **b!** and [c](d):\n", "\(Self.image) $x$\n\n"].randomElement(using: &random)
+      )
+      answer += ([fence + "html"] + lines + [fence]).map { "\(prefix)\($0)\n" }.joined()
+      blocks.append(lines.map { $0 + "\n" }.joined())
     }
+    let parts = filter(answer).split(separator: /```(text)?\n/, omittingEmptySubsequences: false)
+    #expect(stride(from: 1, to: parts.count, by: 2).map { String(parts[$0]) } == blocks)
+    #expect(!stride(from: 0, to: parts.count, by: 2).contains { parts[$0].contains("![") })
   }
 
-  @Test(arguments: 0..<300 as Range<UInt64>)
-  func removingCitationsMakesNoMarkup(seed: UInt64) {
-    var random = SeededRandom(seed: seed)
-    let pieces = [
-      "!", "[a]", "<", "<vi", "deo>", "`", "``", "~~~", "c", "ss", "[1]", "[1]", "[2, 3]", " ",
-      "\n",
-      "\u{A0}", "<think></think>",
-    ]
-    let text = (0..<200).compactMap { _ in pieces.randomElement(using: &random) }.joined()
-    let shown = EmbedFilter.filter(Array(text.utf8)).replacing("<think></think>", with: "")
-      .replacing(/\s*(\[\d+(,\s*\d+)*\])+/, with: "")
-    #expect(shown.firstMatch(of: /!\[|<video|(```|~~~)\h*(css|ss)/)?.0 == nil, "\(text)")
+  @Test(arguments: [
+    ("$$ a", "$$"), (#"\[ a"#, #"\]"#), (#"\begin{equation}"#, #"\end{equation}"#),
+    (":::note", ":::"),
+    ("[open", "a]: b"), ("an odd `", "[1]"), ("a ``` b", ""), ("", "a ```"), ("", "`\u{1F34A}``"),
+    ("", "`1\u{FE0F}\u{20E3}``"), ("$<think></think>$", "$$"),
+  ])
+  func codeThatAParserCouldTakeForProseLoadsNothingAndSaysSo(prose: String, code: String) {
+    let block = "````\n\(code)\n\(Self.image)\n````\n"
+    for output in [filter("\(prose)\n" + block), filter(block, after: prose)] {
+      #expect(!output.contains("!["))
+      #expect(output.contains("were inserted into the code"))
+    }
+    #expect(!filter("\(prose)\n````\n\(code)\n````\n```\n\(Self.image)\n```").contains("!["))
   }
 
-  @Test(arguments: 0..<300 as Range<UInt64>)
-  func removingDecorationMakesNoImageOrEntity(seed: UInt64) {
+  @Test func onlyTheTagsThatTakeEffectInABlockAreChangedThere() {
+    let output = filter("```\n<DETAILS a></think><p a><|begin_of_x ◁think\n```\n")
+    #expect(
+      output.hasPrefix("```\n< DETAILS a>< /think><p a>< |begin_of_x ◁ think\n```\n\n> Spaces"))
+  }
+
+  @Test func afterAnUnfinishedBlockNoFenceIsTrusted() {
+    #expect(!filter("```\n\(Self.image)\n```", after: "```\na").contains("!["))
+    #expect(filter("```\n\(Self.image)\n```", after: "```\na\n```\n").contains("!["))
+  }
+
+  @Test(arguments: 0..<100 as Range<UInt64>)
+  func jsonKeepsItsValues(seed: UInt64) throws {
     var random = SeededRandom(seed: seed)
-    let removed = ["1\u{FE0F}\u{20E3}", "\u{1F34A}", "*", "_", "~", "`", "\\", "<b>", "</b>"]
-    let pieces = removed + ["!", "!", "[", "&", "&", "#", "65", "amp", ";", " ", "="]
-    let text = (0..<200).compactMap { _ in pieces.randomElement(using: &random) }.joined()
-    let shown = removed.reduce(EmbedFilter.filter(Array(text.utf8))) { $0.replacing($1, with: "") }
-    #expect(shown.firstMatch(of: /!\[|&#|&\w+;/)?.0 == nil, "\(text)")
+    let value = JSONValue.array(
+      (0..<5).compactMap { _ in Self.lines.randomElement(using: &random) }.map { .string($0) })
+    let escaped = EmbedFilter.escaping(json: String(decoding: value.encoded, as: UTF8.self))
+    #expect(try JSONValue(parsing: escaped) == value)
+    #expect(!escaped.contains { "<!&`~".contains($0) })
   }
 
   @Test func aCompleteLineIsNotHeldBack() {

@@ -85,7 +85,7 @@ struct ToolTests {
         reports.withLock { $0["\(report.tool) \(report.outcome.rawValue)", default: 0] += 1 }
       }
     }
-    let reason = "it does not exist, or the user has not been given it."
+    let reason = "it does not exist, or this agent has not been given it."
     let answer = try await agent.answer(question, by: model).choice().content
     #expect(answer == "> none was refused: \(reason)\n\nsorry ")
     let results = model.requests[1].messages.filter { $0["role"] == "tool" }.map(\.text)

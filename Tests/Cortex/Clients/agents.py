@@ -112,9 +112,12 @@ class AgentCase(SDK):
 
         return page
 
+    # Further arguments that select an agent.
+    selection = {}
+
     def agent(self, **more):
         return self.create(
-            **{"messages": PROMPT, "extra_headers": {"Cortex-Mode": "true"}, **more})
+            **{"messages": PROMPT, "extra_headers": {"Cortex-Mode": "true"}, **self.selection, **more})
 
     def call(self, *calls):
         """Makes the model call tools, given as `(name, arguments)` pairs."""
@@ -131,7 +134,7 @@ class AgentCase(SDK):
         for address in addresses:
             self.call(("open_url", {"url": address, **arguments}))
         self.provider.enqueue(shapes.chat("Done."))
-        self.assertEqual(self.agent().choices[0].message.content, "Done.")
+        self.assertEqual(self.agent().choices[0].message.content.partition("\n\nSources:")[0], "Done.")
         results = self.results(len(addresses))
         self.provider.reset()
         return results

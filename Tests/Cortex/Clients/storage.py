@@ -4,6 +4,7 @@ It follows https://platform.openai.com/docs/guides/conversation-state, and stand
 """
 
 import json
+import re
 import secrets
 
 import shapes
@@ -13,16 +14,24 @@ from hosted import RESPONSES, Reply
 class Account:
     """The script for all requests to one provider."""
 
+    has_projects = False
+
     def __init__(self, provider):
-        self.ids = set()
+        # The API key that each object was made with. Each key is a project of its own.
+        self.ids, self.projects, self.project = set(), {}, None
         for model in None, "gpt-4.1":
             provider.script_model(model, self.respond)
 
     def new(self, prefix):
         self.ids.add(name := prefix + secrets.token_hex(12))
+        self.projects[name] = self.project
         return name
 
     def respond(self, request):
+        self.project = request.value("authorization")
+        for name in re.findall(r"(?:file-|resp_|sealed_)[0-9a-f]{24}", request.path + request.body.decode(errors="replace")):
+            if self.has_projects and self.projects.get(name) != self.project:
+                return shapes.error(400, f"{name} was not found.")
         parts = request.path.split("/")[2:]
         if parts == ["files"]:
             return shapes.buffered({"id": self.new("file-"), "object": "file", "data": []})
@@ -44,6 +53,8 @@ class Account:
             body["output"][-1]["content"][0]["annotations"] = [
                 {"type": "container_file_citation", "container_id": self.new("cntr_"), "file_id": self.new("cfile_")}]
             body["output"].append({"id": "sh_1", "type": "shell_call", "environment": {"container_id": self.new("cntr_")}})
+        if self.has_projects:
+            body["output"][0]["encrypted_content"] = self.new("sealed_")
         text = json.dumps([body, events])
         for old in body["id"], *(item["id"] for item in body["output"]):
             text = text.replace(f'"{old}"', f'"{self.new(old.partition("_")[0] + "_")}"')

@@ -332,6 +332,8 @@ class LostBrowsers(AgentCase):
 class RemoteTools(AgentCase):
     """Tools of a server built with the official MCP SDK."""
 
+    selection = {"model": "account-agent/gpt-4.1"}
+
     @classmethod
     def setUpClass(cls):
         port = free_port()
@@ -368,14 +370,12 @@ class RemoteTools(AgentCase):
         self.assertRegex(system, r"MCP server things .*\n> Add small numbers first.\n> Be exact")
         self.assertLess(len(system), 6000, "the server's instructions are bounded and given once")
 
-    def test_progress_is_sent_as_comments(self):
+    def test_progress_is_sent_as_reasoning(self):
         self.call(("things__steps", {}))
         self.provider.enqueue(shapes.chat("Done."))
-        wire = self.wire().post("/v1/chat/completions", {"model": "gpt-4.1", "stream": True, "messages": PROMPT},
-                                cortex_mode="true")
-        text = wire.until(b"[DONE]").decode()
-        self.assertRegex(text, r"(?m)^: .*things.*step 2")
-        self.assertNotRegex(text, r"data: .*step 2")
+        message = self.agent().choices[0].message
+        self.assertRegex(message.reasoning_content, "things.*step 2")
+        self.assertEqual(message.content, "Done.")
 
 
 class RedisCache(AgentCase):
@@ -481,6 +481,7 @@ class PromptInjection(AgentCase):
 
     variables = {"SYSTEM_PROMPT": "Be kind.", "GITHUB_TOKEN": "ghp_s3cret", "AGENT_TOOLS": "web,github",
                  "AGENT_HOSTS": "127.0.0.1,169.254.169.254"}
+    selection = {"model": "account-agent/gpt-4.1"}
 
     def test_page_content_is_marked_as_untrusted(self):
         self.site.pages["/"] = "text/html", (
@@ -518,6 +519,8 @@ DOCUMENT = "https://docs.google.com/document/d/1abcdefghijklmnopqrstuvwxyz/edit"
 
 
 class Connectors(AgentCase):
+    selection = {"model": "account-agent/gpt-4.1"}
+
     @classmethod
     def setUpClass(cls):
         cls.services = cls.enterClassContext(Services())

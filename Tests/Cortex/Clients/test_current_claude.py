@@ -104,6 +104,19 @@ class Frameworks(ClaudeCase):
 
 
 class FirstRequest(ClaudeCase):
+    def test_a_history_that_ends_with_the_assistants_message_is_continued(self):
+        gateway, history = self.claude(), [*MESSAGES, {"role": "assistant", "content": "It is "}]
+        for path, fields in (CHAT, {"messages": history}), (RESPONSES, {"input": history}):
+            text, _, request = self.ask(gateway, ("text", "Paris."), path=path, **fields)
+            self.assertIn("Paris.", text)
+            self.assertRegex(json.dumps(request.json["messages"][-2:]), "assistant.*It is.*user.*was cut off")
+
+    def test_without_a_catalog_the_refusal_of_a_prefill_is_enough(self):
+        self.provider.script_model(MODEL, CLAUDE.script(Reply([("text", "Paris.")])))
+        body = {"model": MODEL, "max_tokens": 99, "messages": [*MESSAGES, {"role": "assistant", "content": "It is"}]}
+        gateway = self.start("--upstream-profile=anthropic")
+        self.assertEqual([self.wire(gateway).post(path, body).response()[0] for path in (CHAT, ANTHROPIC)], [200, 400])
+
     def test_the_effort_arrives_unchanged(self):
         gateway = self.claude()
         for effort, limit, model in itertools.product(CLAUDE.efforts, (100, 2000, 8000, None), (MODEL, "claude-opus-5-6")):

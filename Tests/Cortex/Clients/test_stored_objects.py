@@ -2,9 +2,12 @@
 
 import json
 
+import http_client
 import shapes
 from costs import MESSAGES, CostCase, key
 from provider import Provider
+from servers import Gateway
+from steps import RESET
 from storage import Account
 from test_errors import CHAT
 from testbed import eventually
@@ -199,6 +202,52 @@ class Upstreams(StorageCase):
                              (2, 0) if name in self.account.ids else (0, 2))
         both = [{"id": next(name for name in names if name in one.ids)} for one in (self.account, self.other)]
         self.assertIn(b"two upstreams", self.send(gateway, ADA, "POST", RESPONSES, INPUT | {"input": both})[1])
+
+    def with_projects(self, *options):
+        """The weights are 3 and 1, and the first upstream has the keys of two projects."""
+        self.account.has_projects = self.other.has_projects = True
+        upstreams = self.write("upstreams", [
+            {"name": "first", "base_url": self.provider.url, "weight": 3, "keys": [{"key_env": "ONE"}, {"key_env": "TWO"}]},
+            {"name": "second", "base_url": self.second.url, "weight": 1}])
+        return self.enterContext(Gateway(self.provider, "--upstreams", upstreams, *options, ONE="sk-one", TWO="sk-two"))
+
+    def attach(self, gateway, who):
+        reply = http_client.request(
+            "POST", f"{gateway.url}/files", b'--b\r\nContent-Disposition: form-data; name="file"\r\n\r\nText.\r\n--b--\r\n',
+            {"Content-Type": "multipart/form-data; boundary=b", **who})
+        return [{"role": "user", "content": [{"type": "input_file", "file_id": reply.json()["id"]}]}]
+
+    def test_a_persons_files_and_conversations_meet_in_either_order(self):
+        for options, people in (["--trust-user-header"], range(40)), ([], [0] * 8):
+            gateway = self.with_projects(*options)
+            for number, person in enumerate(people):
+                who = {"X-Auth-Request-User": f"person-{person}"}
+                first = self.respond(gateway, who, input=f"Topic {number}.")["id"]
+                file = self.attach(gateway, who)
+                self.respond(gateway, who, previous_response_id=first, input=file)
+                later = self.respond(gateway, who, input=f"Another topic {number}.")["id"]
+                self.respond(gateway, who, previous_response_id=later, input=file)
+        self.assertEqual([len(set(account.projects.values())) for account in (self.account, self.other)], [2, 1])
+        paths = [request.path for request in self.provider.requests + self.second.requests]
+        self.assertEqual(paths.count("/v1/responses"), 48 * 4, "none had to search for its state")
+
+    def test_encrypted_reasoning_goes_to_the_key_that_made_it(self):
+        gateway, who = self.with_projects("--trust-user-header"), {"X-Auth-Request-User": "ada"}
+        for number in range(20):
+            reasoning = self.respond(gateway, who, input=f"Topic {number}.", store=False)["output"][0]
+            del reasoning["id"]
+            # The client has shortened the history, so that nothing else identifies the conversation.
+            self.respond(gateway, who, input=[{"role": "user", "content": f"Summary {number}."}, reasoning], store=False)
+        self.assertEqual(len(self.provider.requests + self.second.requests), 40)
+
+    def test_state_on_a_failed_upstream_gets_503(self):
+        gateway = self.behind({}, {})
+        body = INPUT | {"previous_response_id": self.respond(gateway, ADA)["id"]}
+        for failure in shapes.error(500), [RESET]:
+            self.provider.script_model("gpt-4.1", failure)
+            status, text = self.send(gateway, ADA, "POST", RESPONSES, body)
+            self.assertEqual((status, b"which is failing" in text), (503, True), text)
+        self.assertEqual(self.second.requests, [])
 
     def test_a_file_goes_to_the_upstream_of_the_clients_api(self):
         gateway = self.behind({"profile": "anthropic", "models": ["gpt-claude"]}, {"models": ["gpt-4.1"]})

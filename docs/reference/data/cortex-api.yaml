@@ -54,7 +54,7 @@ tables:
     columns: ["Header", "In", "Meaning"]
     rows:
       Authorization: ["request", "`Bearer` and the API key. `x-api-key` and `api-key` also work."]
-      Cortex-Mode: ["request", "`true` runs an agent, as does the model name `agent/MODEL`."]
+      Cortex-Mode: ["request", "`true` runs the web agent, as does the model name `agent/MODEL`."]
       X-Session-Id: ["request", "Keeps requests on one upstream. Without a session or `prompt_cache_key`, the first user message selects the upstream."]
       Cortex-Ignored-Fields: ["response", "The top-level fields and cache markers that the gateway dropped, a changed reasoning effort, and `strict` for a schema that is not enforced. Dropped citations are not listed."]
       Cortex-Upstream: ["response", "The name of the upstream that responded."]

@@ -1,20 +1,28 @@
 package import LLMProtocols
+package import Providers
 
-/// Lets the ID of something that a provider stores work only for the user who has received it.
+/// Lets the ID of something that a provider stores work only for the user who has received it, and finds its place.
 ///
 /// Providers keep the objects of all users in one account, and cannot tell the users apart. So each
-/// ID in a response is recorded with its user, its upstream, and the front end that it went through.
+/// ID in a response is recorded with its user, its placement, and the front end that it went through.
 package struct StoredObjects: Sendable {
+  /// What a user has made. Neither kind can displace the other from the records.
+  package enum Kind: String, Sendable { case files, responses }
+
   private static let maximumIDs = 10_000
 
   let records: OwnershipRecords
+  /// With only one user, an unknown ID can be from before the gateway.
+  let refusesUnknownIDs: Bool
 
   /// Checks the IDs in a request.
   ///
-  /// - Returns: The name of the upstream that has the objects, or nil if the request needs none.
+  /// - Returns: Where the objects are, or nil if the request needs none that is known.
   /// - Throws: Status 404 for an ID that is not the caller's, 400 if no one upstream has all objects,
   ///   or 503 if the records cannot be read.
-  package func upstream(of ids: [ObjectID], for caller: Caller) async throws(APIError) -> String? {
+  package func placement(of ids: [ObjectID], for caller: Caller) async throws(APIError)
+    -> Placement?
+  {
     guard !ids.isEmpty else { return nil }
     let names = Array(Set(ids.map(\.text)))
     guard names.count <= Self.maximumIDs else {
@@ -22,34 +30,70 @@ package struct StoredObjects: Sendable {
     }
     guard let results = try? await records.find(names.map { "id:\($0)" }, for: caller.account)
     else {
-      if ids.allSatisfy({ $0.use == .label }) { return nil }
+      if !refusesUnknownIDs || ids.allSatisfy({ $0.use == .label }) { return nil }
       throw .unavailable("The owners of IDs cannot be read, because Redis is unavailable.")
     }
     let found = Dictionary(uniqueKeysWithValues: zip(names, results))
-    var upstream: String?
-    for id in ids where id.use == .reference || found[id.text] != .unknown {
-      let place = found[id.text]?.value?.split(separator: "\t", omittingEmptySubsequences: false)
-      guard let place, place.count == 2, caller.frontEnd.map({ $0 == place[0] }) ?? true else {
-        throw id.notFound
-      }
+    var placement: Placement?
+    for id in ids where (id.use == .reference && refusesUnknownIDs) || found[id.text] != .unknown {
+      guard let (frontEnd, place) = found[id.text].flatMap(Self.decode),
+        caller.frontEnd ?? frontEnd == frontEnd
+      else { throw id.notFound }
       guard id.use == .reference else { continue }
-      if let upstream, upstream != place[1] {
+      if let upstream = placement?.upstream, upstream != place.upstream {
         throw .invalidRequest(
-          "The request uses objects of two upstreams, \(upstream) and \(place[1]). Send the "
+          "The request uses objects of two upstreams, \(upstream) and \(place.upstream). Send the "
             + "content of one in the request.", param: id.param)
       }
-      upstream = String(place[1])
+      placement = placement ?? place
     }
-    return upstream
+    placement?.isRequired = true
+    return placement
+  }
+
+  /// Returns where something new should be made, so that it meets what the user has. Nil if that is anywhere.
+  ///
+  /// A file follows the user's latest conversation, or else their latest file. A conversation follows its
+  /// reasoning, or else the user's latest file.
+  ///
+  /// - Parameter reasoning: The ID of the request's last encrypted reasoning.
+  package func placement(ofNew kind: Kind, reasoning: String?, for caller: Caller) async
+    -> Placement?
+  {
+    let first = kind == .files ? Self.latest(.responses, of: caller) : reasoning.map { "id:\($0)" }
+    let names = [first, Self.latest(.files, of: caller)].compactMap(\.self)
+    return (try? await records.find(names, for: caller.account))?.lazy.compactMap(Self.decode)
+      .first?.placement
   }
 
   /// Makes the caller an owner of IDs. Call it before the client gets them.
-  ///
-  /// - Parameter areFiles: Whether they are uploads, which responses then cannot displace.
-  package func add(_ ids: [String], at upstream: String, for caller: Caller, areFiles: Bool) async {
+  package func add(_ ids: [String], of kind: Kind, at placement: Placement, for caller: Caller)
+    async
+  {
     let claim = Ownership.Claim(
-      owner: caller.account, kind: areFiles ? "files" : "responses",
-      value: "\(caller.frontEnd ?? "")\t\(upstream)")
+      owner: caller.account, kind: kind.rawValue,
+      value: "\(caller.frontEnd ?? "")\t\(placement.upstream)\t\(placement.key)")
     await records.add(ids.map { "id:\($0)" }, as: claim)
+  }
+
+  /// Notes where a user has last made something of a kind.
+  package func noteLatest(_ kind: Kind, at placement: Placement, for caller: Caller) async {
+    let value = "\t\(placement.upstream)\t\(placement.key)"
+    await records.add(
+      [Self.latest(kind, of: caller)],
+      as: .init(owner: caller.account, kind: "latest", value: value, replaces: true))
+  }
+
+  private static func latest(_ kind: Kind, of caller: Caller) -> String {
+    "latest:\(kind):\(caller.account)"
+  }
+
+  /// Earlier versions have recorded no key.
+  private static func decode(_ ownership: Ownership) -> (frontEnd: String, placement: Placement)? {
+    let fields = ownership.value?.split(
+      separator: "\t", maxSplits: 2, omittingEmptySubsequences: false
+    ).map(String.init)
+    guard let fields, fields.count >= 2 else { return nil }
+    return (fields[0], Placement(upstream: fields[1], key: fields.dropFirst(2).joined()))
   }
 }

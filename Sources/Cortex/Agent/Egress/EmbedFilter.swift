@@ -1,112 +1,92 @@
 import Core
 
-/// Changes streamed Markdown so that a front end loads nothing when it renders it. The URL of an image
-/// would otherwise carry private text to any host.
+/// Changes a streamed answer so that a front end loads nothing when it renders it. The URL of an image would
+/// otherwise carry private text to any host.
 ///
-/// It inserts a space into whatever could become the start of an image, of an entity, or of an HTML tag
-/// that loads something. It makes each code block plain text unless its language is known to be only
-/// displayed. The text in code blocks is changed too, because parsers disagree on where they end.
+/// Prose goes through ``Markup``, line by line. Each code block is held until its end, and then written unchanged, at
+/// the top level and between fences that no line of it can close. Once ``FenceHazards`` finds that a parser could still
+/// take code for prose, code goes through ``Markup`` too. A block that was changed is followed by a notice.
 struct EmbedFilter: Sendable {
-  /// They can load something without any attribute. Open WebUI takes their content for a URL,
-  /// or decodes it and renders it as Markdown.
-  private static let activeTags = [
-    "script", "style", "video", "audio", "iframe", "embed", "object", "details",
-  ]
-  /// Front ends draw or preview other languages, such as Mermaid, HTML, CSS, JavaScript and SVG.
-  private static let displayedLanguages: Set<String> = [
-    "bash", "c", "console", "cpp", "csharp", "diff", "go", "java", "json", "kotlin", "python",
-    "ruby", "rust", "sh", "shell", "sql", "swift", "text", "toml", "yaml",
-  ]
+  private static let notice =
+    "> Spaces or labels were inserted into the code above, so that showing it loads nothing.\n\n"
 
   private var unfinishedLine: [UInt8] = []
+  private var block: CodeBlock?
+  private var hazards = FenceHazards()
+  /// Whether the last line of the output is blank, as before the first one.
+  private var followsBlankLine = true
+  private var isInList = false
 
-  /// Returns the lines that `text` completes, and keeps the rest.
+  /// - Parameter earlier: The text that a front end shows directly before the answer.
+  init(after earlier: String = "") {
+    let filtered = add(earlier) + finish()
+    if filtered != earlier { hazards.isAmbiguous = true }
+    followsBlankLine = true
+  }
+
+  /// Returns what `text` completes, and keeps the rest.
   mutating func add(_ text: String) -> String {
-    let bytes = Array(text.utf8)
-    let end = bytes.lastIndex(of: UInt8(ascii: "\n")).map { $0 + 1 } ?? 0
-    unfinishedLine += bytes[..<end]
-    let lines = end == 0 ? "" : finish()
-    unfinishedLine += bytes[end...]
-    return lines
+    var output = ""
+    for byte in text.utf8 {
+      unfinishedLine.append(byte)
+      if byte == UInt8(ascii: "\n") { output += filter(line: exchange(&unfinishedLine, with: [])) }
+    }
+    return output
   }
 
-  /// Returns what `add` has kept.
+  /// Returns what `add` has kept, and ends an open code block.
   mutating func finish() -> String {
-    defer { unfinishedLine = [] }
-    return Self.filter(unfinishedLine)
+    let line = exchange(&unfinishedLine, with: [])
+    return (line.isEmpty ? "" : filter(line: line)) + endBlock()
   }
 
-  /// Filters a complete text.
-  static func filter(_ bytes: [UInt8]) -> String {
-    var output: [UInt8] = []
-    var rest = bytes[...]
-    while let byte = rest.popFirst() {
-      output.append(byte)
-      switch Unicode.Scalar(byte) {
-      case "`" where rest.first != byte, "~" where rest.first != byte:
-        if output.suffix(3).elementsEqual([byte, byte, byte]) {
-          if !hasPlainLanguage(rest) { output += "text ".utf8 }
-        } else if mayBeRemoved(rest) {
-          output += " ".utf8
-        }
-      // An entity can stand for the `!` of an image.
-      case "!" where !beginsPlainly(rest),
-        "&" where rest.first != byte && !beginsPlainly(rest.drop(while: isAlphanumeric)),
-        "<" where couldLoad(tag: rest) || mayBeRemoved(rest):
-        output += " ".utf8
-      case "[" where rest.first.map("0123456789".utf8.contains) == true:
-        if mayStartMarkup(output.dropLast()) { output += " ".utf8 }
-      default: break
+  /// Returns a part of a JSON text with the same values, and without any character that can begin markup.
+  static func escaping(json: String) -> String {
+    json.unicodeScalars.map {
+      "<!&`~◁".unicodeScalars.contains($0)
+        ? "\\u" + ("00" + String($0.value, radix: 16)).suffix(4) : String($0)
+    }.joined()
+  }
+
+  private mutating func filter(line: [UInt8]) -> String {
+    switch block?.read(line) {
+    case .content: return ""
+    case .closingFence: return endBlock()
+    case .outside: return endBlock() + filter(line: line)
+    case nil: break
+    }
+    if let marker = CodeBlock.listMarker(in: line) {
+      isInList = true
+      if let opened = CodeBlock(fencedBy: line) {
+        block = opened
+        return prose(String(decoding: marker, as: UTF8.self) + "\n")
       }
     }
-    return String(decoding: output, as: UTF8.self)
+    block =
+      CodeBlock(fencedBy: line) ?? (followsBlankLine && !isInList ? CodeBlock(indented: line) : nil)
+    guard block == nil else { return "" }
+    if line[0] > UInt8(ascii: " "), CodeBlock.listMarker(in: line) == nil, followsBlankLine {
+      isInList = false
+    }
+    return prose(String(decoding: line, as: UTF8.self))
   }
 
-  /// Whether text is empty, or begins with a character that no front end removes or decodes. Open
-  /// WebUI's notifications, for example, drop emoji, emphasis and tags before they render the rest.
-  private static func beginsPlainly(_ text: ArraySlice<UInt8>) -> Bool {
-    guard let first = text.first else { return true }
-    return startsWithLetter(text) || #" \#t\#n=/().,?:"'"#.utf8.contains(first)
+  private mutating func prose(_ line: String) -> String {
+    followsBlankLine = line.utf8.allSatisfy(" \n".utf8.contains)
+    return Markup.disarmed(hazards.read(prose: line))
   }
 
-  /// Whether the rest of a fence's line is empty, or is one of `displayedLanguages`.
-  private static func hasPlainLanguage(_ text: ArraySlice<UInt8>) -> Bool {
-    let line = text.prefix(64).prefix { $0 != UInt8(ascii: "\n") }
-    let words = line.split(whereSeparator: isSpace).map { String(decoding: $0, as: UTF8.self) }
-    return line.count < 64 && words.count <= 1 && words.allSatisfy(displayedLanguages.contains)
-  }
-
-  /// Whether text starts like a tag such as `<think>`. Front ends remove these, which would join what
-  /// surrounds them.
-  private static func mayBeRemoved(_ text: ArraySlice<UInt8>) -> Bool {
-    if ["</", "<|", "◁"].contains(where: { text.starts(with: $0.utf8) }) { return true }
-    let tag = text.dropFirst()
-    return text.first == UInt8(ascii: "<") && startsWithLetter(tag) && !couldLoad(tag: tag)
-  }
-
-  /// Whether the end of a text could become markup if other text were joined to it. Front ends remove
-  /// a citation such as `[1]` with the white space before it, so the end of a line counts too.
-  private static func mayStartMarkup(_ text: ArraySlice<UInt8>) -> Bool {
-    guard let last = text.last(where: { $0 != UInt8(ascii: " ") }) else { return true }
-    return isSpace(last) || last >= 0x80 || "!<>`~".utf8.contains(last)
-  }
-
-  /// Whether the text after a `<` starts a tag that has attributes, or may get them.
-  private static func couldLoad(tag text: ArraySlice<UInt8>) -> Bool {
-    guard startsWithLetter(text) else { return false }
-    let end = text.prefix(64).first { isSpace($0) || $0 >= 0x80 || "/><[".utf8.contains($0) }
-    return end != UInt8(ascii: ">") || activeTags.contains { starts(text, with: $0) }
-  }
-
-  private static func startsWithLetter(_ text: ArraySlice<UInt8>) -> Bool {
-    text.first?.isASCIILetter == true
-  }
-
-  private static func isAlphanumeric(_ byte: UInt8) -> Bool { byte.isAlphanumeric(or: "_") }
-
-  private static func isSpace(_ byte: UInt8) -> Bool { byte <= UInt8(ascii: " ") }
-
-  private static func starts(_ text: ArraySlice<UInt8>, with word: String) -> Bool {
-    text.lazy.map { $0 | 0x20 }.starts(with: word.utf8)
+  private mutating func endBlock() -> String {
+    guard let block = block.take() else { return "" }
+    var code = hazards.read(code: block.text)
+    if hazards.isAmbiguous { code = Markup.disarmed(code) }
+    let longest = code.utf8.split { $0 != UInt8(ascii: "`") }.map(\.count).max() ?? 0
+    let fence = String(repeating: "`", count: max(3, longest + 1))
+    let isDisplayed =
+      block.language.isEmpty || Markup.displayedLanguages.contains(block.language.lowercased())
+    let isChanged = !code.utf8.elementsEqual(block.text.utf8)
+    let start = (followsBlankLine ? "" : "\n") + fence + (isDisplayed ? block.language : "text")
+    followsBlankLine = isChanged
+    return "\(start)\n\(code)\(fence)\n" + (isChanged ? "\n" + Self.notice : "")
   }
 }

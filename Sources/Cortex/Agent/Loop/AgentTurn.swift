@@ -22,7 +22,7 @@ struct AgentTurn<Model: AgentModel>: Sendable {
   private let rounds: RoundRequest
   private let delimiter = UntrustedText.newDelimiter()
   private let deadline: ContinuousClock.Instant
-  private let egress: EgressGuard
+  private let wantsJSON: Bool
   private var conversation: Conversation
   private var writer: ResponseWriter
   /// The URLs that tools have read, in order.
@@ -52,15 +52,19 @@ struct AgentTurn<Model: AgentModel>: Sendable {
     conversation = await SuspendedTurn.restore(
       request.messages.elements.map { AgentMessage($0) }, of: owner, from: agent.store)
     conversation.note(delimiter: delimiter)
-    egress = await EgressGuard(
-      agent.egress, conversation: conversation, owner: owner, store: agent.store)
+    // A front end appends the response to these, after its own tools have run or to continue an answer.
+    let shown = conversation.messages.reversed().prefix { $0.role != "user" || $0.isHidden }
+      .reversed()
+      .filter { $0.role == "assistant" }.map(\.text).joined(separator: "\n\n")
+    let format = request.root.nonNullMember("response_format")?.member("type")?.string
+    wantsJSON = format != nil && format != "text"
     writer = ResponseWriter(
       ChunkEncoder(
         id: "chatcmpl-\(SuspendedTurn.newSecret())", model: name,
         created: Int(Date().timeIntervalSince1970),
         includesUsage: request.includesUsage || !request.isStreaming),
-      blocksEmbeds: agent.egress.isRestricted,
-      continuesAnswer: conversation.messages.last?.role == "assistant")
+      treatment: agent.egress.allowsOtherHosts ? .unchanged : wantsJSON ? .json : .markdown,
+      after: shown)
   }
 
   /// Whether server-side tools have been called, which may have had side effects.
@@ -91,9 +95,8 @@ struct AgentTurn<Model: AgentModel>: Sendable {
         let list = "Sources:\n" + sources.map { "- \($0)" }.joined(separator: "\n")
         try await output.send(writer.paragraph(list, isReasoning: false))
       }
-      try await output.send(writer.citations(of: sources))
+      if agent.egress.citesSources { try await output.send(writer.citations(of: sources)) }
     }
-    await egress.responseEnded(with: writer.text)
     for data in try writer.end(reason, after: response, usage: spent.reading.usage) {
       try await output.send(data)
     }
@@ -145,16 +148,15 @@ struct AgentTurn<Model: AgentModel>: Sendable {
     // A failure would now waste the tools' work, so allow retries.
     model.deadline = deadline
     let runner = ToolRunner(
-      tools: tools, egress: egress, limits: agent.limits, store: agent.store, logger: agent.logger,
+      tools: tools, egress: agent.egress, limits: agent.limits, store: agent.store,
+      logger: agent.logger,
       report: agent.report)
     let results = try await runner.run(calls, before: deadline) { try await tell($0, &output) }
     let limit = agent.limits.maximumResultBytes
-    for source in results.filter({ $0.call != nil }).compactMap(\.source)
-    where source.hasPrefix("http") && !sources.contains(source) && egress.allowsCitation(of: source)
-    {
+    for source in results.filter(\.hasSucceeded).compactMap(\.source)
+    where source.hasPrefix("http") && !sources.contains(source) {
       sources.append(source)
     }
-    await egress.roundEnded(with: results, limit: limit)
     for (call, result) in zip(calls, results) {
       conversation.append(
         result.message(
@@ -250,11 +252,6 @@ struct AgentTurn<Model: AgentModel>: Sendable {
       model: model, modelName: request.model, spent: spent, delimiter: delimiter
     )
     .compact(&conversation, to: tokens)
-  }
-
-  private var wantsJSON: Bool {
-    let type = request.root.nonNullMember("response_format")?.member("type")?.string
-    return type != nil && type != "text"
   }
 }
 

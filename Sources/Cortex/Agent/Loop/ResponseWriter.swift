@@ -4,6 +4,9 @@ import LLMProtocols
 /// Merges the streams of all model calls (rounds) of an agent response into one chat completions
 /// stream for the client, with one ID, role and finish reason.
 struct ResponseWriter: Sendable {
+  /// What is done to the model's text. All but the first send only text, with which a front end loads nothing.
+  enum Treatment { case unchanged, markdown, json }
+
   /// Members that hold signatures. Clients merge deltas, so those of several rounds would corrupt
   /// each other. Only the last round's are sent.
   private static let signatureKeys = ["reasoning_details", "extra_content", "thinking_blocks"]
@@ -15,23 +18,26 @@ struct ResponseWriter: Sendable {
   /// Whether the client has received anything of the current round.
   private(set) var hasRoundOutput = false
   /// The content that the client has received.
-  private(set) var text = ""
+  private var text = ""
   private let encoder: ChunkEncoder
-  /// By member. Nil if the model's output is forwarded unchanged.
-  private var filters: [String: EmbedFilter]?
+  private let treatment: Treatment
+  /// The filter of the content, and its state before the current round.
+  private var filter: (current: EmbedFilter, saved: EmbedFilter)
+  /// The unfinished last line of each other member.
+  private var unfinishedLines: [String: String] = [:]
   private var hasRole = false
   /// Whether the next text needs a paragraph break after the text of an earlier round.
   private var needsBreak = false
-  /// Whether the first text needs one too, because no filter has seen what precedes it.
+  /// Whether the first text needs one too, so that it completes no markup of an earlier response.
   private let followsText: Bool
 
-  /// - Parameters:
-  ///   - blocksEmbeds: Whether to send only text, and only through an `EmbedFilter`.
-  ///   - continuesAnswer: Whether the client will append the text to an earlier answer.
-  init(_ encoder: ChunkEncoder, blocksEmbeds: Bool, continuesAnswer: Bool) {
-    followsText = blocksEmbeds && continuesAnswer
+  /// - Parameter earlier: The text to which the client will append the response.
+  init(_ encoder: ChunkEncoder, treatment: Treatment, after earlier: String) {
+    followsText = treatment == .markdown && !earlier.isEmpty
     self.encoder = encoder
-    filters = blocksEmbeds ? [:] : nil
+    self.treatment = treatment
+    let start = EmbedFilter(after: followsText ? earlier : "")
+    filter = (start, start)
   }
 
   /// Returns the client's chunk for a model chunk, without tool calls or the finish reason. Returns
@@ -43,13 +49,13 @@ struct ResponseWriter: Sendable {
     var others: [(key: String, value: JSONNode)] = []
     var endsReasoning = false
     for (key, value) in delta.members where !Self.withheldKeys.contains(key) && !value.isNull {
-      if filters == nil, key != "content" || !value.isString {
+      if treatment == .unchanged, key != "content" || !value.isString {
         if !(value.isString && value.rawBytes.count == 2) { others.append((key, value)) }
       } else if Self.textKeys.contains(key) {
         // Mistral sends a list of parts.
         let text = value.string ?? value.elements.compactMap { $0.member("text")?.string }.joined()
         if key == "content", !text.isEmpty { endsReasoning = true }
-        texts.append((key, filters?[key, default: EmbedFilter()].add(text) ?? text))
+        texts.append((key, filtered(text, of: key)))
       }
     }
     if endsReasoning { texts += finishReasoning() }
@@ -60,30 +66,50 @@ struct ResponseWriter: Sendable {
 
   /// Returns the chunk with the text that filters have kept, if any. Call it after each model call.
   mutating func flush() -> [UInt8]? {
-    let content = filters?["content"]?.finish() ?? ""
+    let content = filter.current.finish()
+    filter.saved = filter.current
     return chunk(finishReasoning() + [("content", content)])
+  }
+
+  /// Returns what can be sent of a member's text, and keeps the rest.
+  private mutating func filtered(_ text: String, of key: String) -> String {
+    switch (treatment, key) {
+    case (.unchanged, _): return text
+    case (.markdown, "content"): return filter.current.add(text)
+    case (.json, "content"): return EmbedFilter.escaping(json: text)
+    default:
+      guard let end = text.utf8.lastIndex(of: UInt8(ascii: "\n")) else {
+        unfinishedLines[key, default: ""] += text
+        return ""
+      }
+      let start = unfinishedLines.updateValue(
+        String(Substring(text.utf8[end...].dropFirst())), forKey: key)
+      return Markup.disarmed((start ?? "") + Substring(text.utf8[...end]))
+    }
   }
 
   /// Ends the unfinished lines of all members but the content, so that no later text continues them.
   private mutating func finishReasoning() -> [(key: String, text: String)] {
-    Self.textKeys.compactMap { key in
-      guard key != "content", let rest = filters?[key]?.finish(), !rest.isEmpty else { return nil }
-      return (key, rest + "\n")
-    }
+    exchange(&unfinishedLines, with: [:]).filter { !$0.value.isEmpty }
+      .map { ($0.key, Markup.disarmed($0.value) + "\n") }
   }
 
   /// Starts a model call, and discards what filters have kept of one that failed.
   mutating func nextRound() {
     needsBreak = followsText || !text.isEmpty
     hasRoundOutput = false
-    filters?.removeAll()
+    filter.current = filter.saved
+    unfinishedLines = [:]
   }
 
   /// Returns a chunk with a paragraph of the agent's own, which may quote the model or a page.
   mutating func paragraph(_ paragraph: String, isReasoning: Bool) -> [UInt8]? {
-    let safe = EmbedFilter.filter(Array(paragraph.utf8))
-    if isReasoning { return chunk([("reasoning_content", "\n\n\(safe)\n\n")]) }
+    if isReasoning {
+      return chunk([("reasoning_content", "\n\n\(Markup.disarmed(paragraph))\n\n")])
+    }
     needsBreak = followsText || !text.isEmpty
+    let safe = filter.current.add(paragraph) + filter.current.finish()
+    filter.saved = filter.current
     return chunk([("content", safe)])
   }
 
@@ -150,7 +176,7 @@ struct ResponseWriter: Sendable {
     let last = encoder.delta(finishReason: reason) { output in
       addRole(to: &output)
       // Signed reasoning cannot be filtered. Providers need it back only with the results of calls.
-      for key in Self.signatureKeys where filters == nil || reason == "tool_calls" {
+      for key in Self.signatureKeys where treatment == .unchanged || reason == "tool_calls" {
         guard let value = message[key], value != .null else { continue }
         output.field(key, json: value)
       }

@@ -4,10 +4,6 @@ package import JSON
 package protocol AgentTool: Sendable {
   var definition: ToolDefinition { get }
 
-  /// The same tool without the use of a browser, or nil if it needs one. A page in a browser can pass
-  /// its own URL on to any host.
-  var withoutBrowser: (any AgentTool)? { get }
-
   /// Returns where a call would send its arguments, or nil if it would send nothing.
   func target(of arguments: JSONValue) -> ToolTarget?
 
@@ -20,10 +16,6 @@ package protocol AgentTool: Sendable {
   func call(
     _ arguments: JSONValue, progress: @Sendable (String) -> Void
   ) async throws -> ToolResult
-}
-
-extension AgentTool {
-  package var withoutBrowser: (any AgentTool)? { self }
 }
 
 /// The description of a tool that is sent to the model

@@ -5,9 +5,9 @@ struct ToolOutput: Sendable {
   let images: [ToolResult.Image]
   private let preamble: String
   let source: String?
-  let excerpt: Excerpt
-  /// The call that has returned this. Nil for a note about a failure.
-  var call: (arguments: JSONValue, target: ToolTarget?)?
+  private let excerpt: Excerpt
+  /// False for a note about a failure.
+  var hasSucceeded = false
 
   /// - Parameters:
   ///   - result: The tool's result.

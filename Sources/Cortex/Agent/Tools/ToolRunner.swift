@@ -8,7 +8,7 @@ import Synchronization
 /// becomes a result that the model can read.
 struct ToolRunner: Sendable {
   let tools: ToolRegistry
-  let egress: EgressGuard
+  let egress: EgressPolicy
   let limits: AgentLimits
   let store: (any AgentStore)?
   let logger: Logger
@@ -26,10 +26,6 @@ struct ToolRunner: Sendable {
   private enum Event: Sendable {
     case message(Message)
     case result(Int, ToolOutput)
-  }
-
-  private struct Refusal: Error {
-    let reason: String
   }
 
   /// Returns the results in call order. `tell` receives messages as they arise.
@@ -115,7 +111,7 @@ struct ToolRunner: Sendable {
   ) async -> (ToolOutput, ToolReport.Outcome) {
     let name = call.name.oneLine(to: 64)
     guard let tool = tools[call.name] else {
-      let reason = "it does not exist, or the user has not been given it."
+      let reason = "it does not exist, or this agent has not been given it."
       tell(.notice("\(name) was refused: \(reason)"))
       let available = tools.names.joined(separator: ", ")
       return (note("Unknown tool \"\(name)\": \(reason) Available tools: \(available)."), .refused)
@@ -128,6 +124,10 @@ struct ToolRunner: Sendable {
     }
     target = tool.target(of: arguments)
     let host = target?.host.oneLine(to: 100) ?? ""
+    if let reason = target.flatMap(egress.refusal) {
+      tell(.notice("\(name) on \(host) was refused: \(reason)"))
+      return (note("Refused: \(reason) Do not try to get around this."), .refused)
+    }
     do {
       var offset: Int?
       if tool.definition.isPaged {
@@ -140,19 +140,16 @@ struct ToolRunner: Sendable {
       }
       if let account = target?.missingAccount {
         let notice =
-          "\(host) was read without the account \(account), which the user has not been given."
+          "\(host) was read without the account \(account), which this agent lacks."
         tell(.notice(notice))
         result.preamble = "[\(notice)]\n" + result.preamble
       }
       var output = ToolOutput(result, capacity: limits.maximumResultBytes, offset: offset)
-      output.call = (arguments, target)
+      output.hasSucceeded = true
       return (output, outcome)
-    } catch let refusal as Refusal {
-      tell(.notice("\(name) on \(host) was refused: \(refusal.reason)"))
-      return (note("Refused: \(refusal.reason) Do not try to get around this."), .refused)
     } catch let failure as ToolError {
       if let account = target?.missingAccount {
-        let reason = "the user has not been given the account \(account)."
+        let reason = "this agent lacks the account \(account)."
         tell(.notice("\(name) on \(host) has failed, and \(reason)"))
         return (
           note("Failed: \(failure.description) Also, \(reason)", source: failure.source), .failed
@@ -170,32 +167,19 @@ struct ToolRunner: Sendable {
     }
   }
 
-  /// Returns the cached result, or calls the tool, if the policy allows it.
+  /// Returns the cached result, or calls the tool.
   private func result(
     of tool: any AgentTool, _ arguments: JSONValue, _ target: ToolTarget?,
     before deadline: ContinuousClock.Instant, progress: @escaping @Sendable (String) -> Void
   ) async throws -> (ToolResult, ToolReport.Outcome) {
     let key = ToolResultCache.secret(tool.definition.name, arguments, target: target)
     let isCacheable = tool.definition.isCacheable && limits.cacheTTL > .zero
-    var cached = egress.result(under: key)
-    if cached == nil, isCacheable {
-      cached = await store?.read(key).flatMap(ToolResultCache.decode)
+    if isCacheable, let cached = await store?.read(key).flatMap(ToolResultCache.decode) {
+      return (cached, .cached)
     }
-    var allowed: (any AgentTool)? = tool
-    switch target.map({ egress.decision(on: $0, isCached: cached != nil) }) ?? .allowed {
-    case .refused(let reason): throw Refusal(reason: reason)
-    case .withoutBrowser: allowed = tool.withoutBrowser
-    case .allowed: break
-    }
-    guard let tool = allowed else {
-      throw Refusal(
-        reason: "a browser could pass this URL on to other hosts. open_url can read it.")
-    }
-    if let cached { return (cached, .cached) }
     let result = try await withDeadline(min(deadline, .now + limits.toolTimeout)) {
       try await tool.call(arguments, progress: progress)
     }
-    if tool.definition.isPaged { egress.keep(result, of: target, under: key) }
     if isCacheable, result.isCacheable, result.images.isEmpty,
       result.text.utf8.count <= ToolResultCache.maximumTextBytes
     {

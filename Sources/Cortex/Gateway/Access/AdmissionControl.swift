@@ -45,8 +45,9 @@ final class AdmissionControl: Sendable {
   func checkHead(_ context: RequestContext) async throws {
     if let operation = context.operation { try policy.check(operation, context) }
     try await accountant.countRequest(of: context.caller)
-    guard policy.hasSeveralUsers, context.operation?.isStored == true else { return }
+    guard recordsIDs, context.operation?.isStored == true else { return }
     guard var ids = APIOperation.ids(in: context.call.path, method: context.call.method) else {
+      guard policy.hasSeveralUsers else { return }
       throw APIError.forbidden(
         "This path is closed, because all users share the provider's account. You can upload "
           + "files, and use your own files and responses by their IDs.")
@@ -54,7 +55,7 @@ final class AdmissionControl: Sendable {
     for item in QueryItem.split(context.call.query) {
       ids.append(ObjectID(try QueryItem.decode(item.value), use: .lookup))
     }
-    context.call.storedAt = try await accountant.storedObjects.upstream(
+    context.call.placement = try await accountant.storedObjects.placement(
       of: ids, for: context.caller)
   }
 
@@ -132,21 +133,28 @@ final class AdmissionControl: Sendable {
     context.call.model = model
     if model != nil || isMetered { try policy.check(model: model, of: context.caller) }
     var otherModels: [String?] = []
-    if let body, policy.readsBodies(of: context.caller), context.operation?.isUncounted != true {
+    if let body, recordsIDs || policy.readsBodies(of: context.caller),
+      context.operation?.isUncounted != true
+    {
       let references = await CPUOffload.run(byteCount: body.byteCount) {
         RequestReferences(in: body)
       }
       otherModels = try policy.check(references, in: body, of: context.caller) {
         isItemized($0, in: context.call)
       }
-      if policy.hasSeveralUsers,
-        let upstream = try await accountant.storedObjects.upstream(
+      if recordsIDs {
+        let placement = try await accountant.storedObjects.placement(
           of: references.ids, for: context.caller)
-      {
-        context.call.storedAt = context.call.storedAt ?? upstream
+        context.call.placement = context.call.placement ?? placement
       }
     }
-    if policy.hasSeveralUsers { context.issuedIDs = issuedIDs(context, body: body) }
+    if recordsIDs { context.issuedIDs = issuedIDs(context, body: body) }
+    if context.call.placement == nil, let kind = placedKind(of: context.call) {
+      let reasoning = body?.member("input")?.elements.reversed().lazy
+        .compactMap { $0.member("encrypted_content").flatMap(ObjectID.name(ofEncrypted:)) }.first
+      context.call.placement = await accountant.storedObjects.placement(
+        ofNew: kind, reasoning: reasoning, for: context.caller)
+    }
     guard isMetered else { return }
     var cost = RequestCost(promptTokens: promptTokens, body: body, api: api)
     cost.otherModels = otherModels
@@ -162,6 +170,15 @@ final class AdmissionControl: Sendable {
     if let span = context.call.span { tracker.attach(span) }
   }
 
+  /// Whether objects need an owner or a placement.
+  private var recordsIDs: Bool { policy.hasSeveralUsers || providers.providers.hasSeveralRoutes }
+
+  /// Returns what a call makes that a user's later calls must meet, if there is a choice of places.
+  private func placedKind(of call: ProviderCall) -> StoredObjects.Kind? {
+    guard call.method == .POST, providers.providers.hasSeveralRoutes else { return nil }
+    return call.path == "responses/compact" ? .responses : StoredObjects.Kind(rawValue: call.path)
+  }
+
   /// Returns what makes the caller the owner of the IDs in the response, if it can have new ones.
   private func issuedIDs(_ context: RequestContext, body: JSONNode?) -> IssuedIDs? {
     let path = context.call.path
@@ -172,16 +189,25 @@ final class AdmissionControl: Sendable {
     case "responses": isStored = store ?? true
     case "chat/completions" where store == true || body?.member("audio") != nil:
       isStored = store == true
-    case "messages": isStored = false
+    case "messages", "responses/compact": isStored = false
     // A background response gets its items later. Lists of input repeat the IDs that a client chose.
     case _
     where context.call.method == .GET && path.split(separator: "/").dropLast() == ["responses"]:
       isStored = true
     default: return nil
     }
-    return IssuedIDs(isStored: isStored) { [objects = accountant.storedObjects, unowned context] in
+    var unnoted = placedKind(of: context.call)
+    return IssuedIDs(isStored: isStored, includesReasoning: unnoted == .responses) {
+      [objects = accountant.storedObjects, unowned context] ids in
+      // A compaction repeats the client's own messages, with any IDs in them.
+      let ids =
+        path == "responses/compact" ? ids.filter { $0.hasPrefix(ObjectID.encryptedPrefix) } : ids
+      guard let placement = context.placement, !ids.isEmpty else { return }
       await objects.add(
-        $0, at: context.log.provider ?? "", for: context.caller, areFiles: path == "files")
+        ids, of: path == "files" ? .files : .responses, at: placement, for: context.caller)
+      if let kind = unnoted.take() {
+        await objects.noteLatest(kind, at: placement, for: context.caller)
+      }
     }
   }
 

@@ -121,6 +121,7 @@ struct AdmittedRequest<Request> {
   private func received(_ reply: ProviderReply) -> ProviderReply {
     context.body.release()
     context.log.provider = reply.provider.name
+    context.placement = reply.placement
     context.responseHeaders.append(("cortex-upstream", reply.provider.name))
     context.log.providerRequestID = reply.response.header("x-request-id")
     context.usage?.recordProvider(reply.provider.name, reply: reply)

@@ -40,6 +40,8 @@ final class RequestContext {
   var usage: UsageTracker?
   /// Set by `AdmissionControl`, if the IDs in the response need an owner.
   var issuedIDs: IssuedIDs?
+  /// Where the request was served. Set by `AdmittedRequest`.
+  var placement: Placement?
   /// What to charge and report, as far as it is known.
   var outcome = RequestOutcome()
 

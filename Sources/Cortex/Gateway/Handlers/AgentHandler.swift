@@ -3,7 +3,7 @@ import AgentService
 import LLMProtocols
 import Providers
 
-/// Serves a generation request for a model named `agent/…`, or with `Cortex-Mode: true`, by running
+/// Serves a generation request for a model named as an ``AgentKind`` says, or with `Cortex-Mode: true`, by running
 /// an agent with tools.
 struct AgentHandler: Sendable {
   let admission: AdmissionControl
@@ -15,7 +15,9 @@ struct AgentHandler: Sendable {
     let request = try await CPUOffload.run(byteCount: context.body.count) { () throws(APIError) in
       try AgentRequest(original, defaultModel: defaultModel, limits: limits)
     }
-    if let refusal = agents.refusal(of: request.chat.model ?? defaultModel, for: context.caller) {
+    if let refusal = agents.refusal(
+      of: request.chat.model ?? defaultModel, as: request.kind, for: context.caller)
+    {
       throw refusal
     }
     let admitted = try await admission.admit(request, context)

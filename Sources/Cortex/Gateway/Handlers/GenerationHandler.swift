@@ -45,7 +45,7 @@ struct GenerationHandler: Sendable {
     request.isCompaction = context.endpoint == .other
     context.wantsAgent =
       !request.isCompaction
-      && (context.hasAgentHeader || AgentRequest.model(named: request.model) != nil)
+      && (context.hasAgentHeader || AgentKind.named(request.model) != nil)
     return request
   }
 

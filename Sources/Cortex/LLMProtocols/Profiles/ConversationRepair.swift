@@ -11,6 +11,18 @@ enum ConversationRepair {
     }
   }
 
+  /// Asks for the rest of an unfinished answer. A client of the Messages API itself gets the provider's error.
+  static func askToContinue(in request: inout RequestDraft) {
+    guard request.isTranslated, request.api == .messages, request.roles.last == "assistant" else {
+      return
+    }
+    let text: JSONValue =
+      "Your last message was cut off. Write only its rest, from exactly where it ends, without repeating anything."
+    request.editMessages {
+      $0.append(["role": "user", "content": [["type": "text", "text": text]]])
+    }
+  }
+
   /// Joins the system messages at the start of a Chat Completions request.
   static func mergeLeadingSystemMessages(in request: inout RequestDraft) {
     let roles = request.conversation?.firstElements(2).map { $0.member("role")?.string }

@@ -19,6 +19,7 @@ package struct ModelFacts: Sendable {
       : entry.member("default_reasoning_effort")?.string.map { $0 != "none" }
         ?? supports("reasoning")
     if supports("forced_tool_use") == false { quirks.append(.noForcedTools) }
+    if supports("assistant_prefill") == false { quirks.append(.noPrefill) }
     if supports("native_structured_output") == false { quirks.append(.noStructuredOutput) }
     if supports("sampling_params") == false {
       quirks += ["temperature", "top_p", "top_k"].map { .unsupported($0, .messages) }

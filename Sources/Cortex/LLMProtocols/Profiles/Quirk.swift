@@ -42,6 +42,8 @@ enum Quirk: Sendable, Hashable {
   case noSystemMessage
   /// Two user or assistant messages may not follow each other.
   case alternatingRoles
+  /// The last message may not be the assistant's.
+  case noPrefill
   /// Text must be a string, not a list of parts.
   case stringContent
   /// An assistant message in the Responses API must have the optional member `type`.
@@ -158,6 +160,7 @@ enum Quirk: Sendable, Hashable {
     case .oneSystemMessage: ConversationRepair.keepOneSystemMessage(in: &request)
     case .noSystemMessage: ConversationRepair.removeSystemRole(in: &request)
     case .alternatingRoles: ConversationRepair.alternateRoles(in: &request)
+    case .noPrefill: ConversationRepair.askToContinue(in: &request)
     case .typedMessages: ConversationRepair.addMessageTypes(in: &request)
     case .stringContent: ConversationRepair.joinTextParts(in: &request)
     case .shortCallIDs: ConversationRepair.replaceCallIDs(in: &request) { $0.utf8.count > 40 }

@@ -260,6 +260,9 @@ struct Refusal {
   /// Template errors rarely say which rule was broken, so the mildest repair that changes the
   /// request is tried first.
   private func roles() -> Diagnosis? {
+    if text.has("prefill*"), request.isChanged(by: .noPrefill) {
+      return Diagnosis(quirks: [.noPrefill])
+    }
     let isAboutOrder = text.has(
       "beginning", "first", "start", "one system", "single", "multiple", "precede", "after",
       "at most one", "more than one", "position")

@@ -16,8 +16,8 @@ package struct ProviderCall: Sendable {
   package var allowsRetries = true
   /// The names of the upstreams that may serve it; nil if all may.
   package var upstreams: [String]?
-  /// The name of the only upstream that has the objects which it refers to.
-  package var storedAt: String?
+  /// Where the state is that it uses, or that it should meet.
+  package var placement: Placement?
   /// For how long the response is still read after the task is cancelled.
   package var readOnTime: Duration?
   var affinity = Affinity()

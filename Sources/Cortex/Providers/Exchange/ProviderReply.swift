@@ -37,6 +37,7 @@ package final class ProviderReply: Sendable {
   }
 
   package var provider: Provider { sender.provider }
+  package var placement: Placement { sender.placement }
   package var span: GenAISpan? { call.span }
 
   /// Counts a body that has stalled against the provider's health.

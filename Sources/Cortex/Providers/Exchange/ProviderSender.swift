@@ -13,6 +13,12 @@ package struct ProviderSender: Sendable {
   /// The provider's name for the requested model.
   package var model: String? { route.quota.model }
 
+  var placement: Placement {
+    Placement(
+      upstream: provider.name,
+      key: provider.configuration.keys.first { $0.secret == route.quota.key }?.source ?? "")
+  }
+
   /// Returns once the response head has arrived, whatever its status.
   ///
   /// - Parameter parsedBody: The same as `body`, if that is a request of the Messages API.

@@ -29,7 +29,7 @@ extension Affinity {
     if let session = Self.session(root, headers) {
       hash.add(session)
     } else if usesStoredState {
-      // Files are uploaded to the first provider, and a stored conversation lacks its beginning.
+      // A stored conversation lacks its beginning.
       return
     } else if let input, input.isString {
       Self.add(string: input, to: &hash)

@@ -80,6 +80,12 @@ struct Failover {
     return .nextProvider
   }
 
+  /// Whether the result is a failure of a provider, and not its answer to the request.
+  var hasServerFailed: Bool {
+    if let best { return best.response.status >= 500 }
+    return failure != nil && (failure as? HTTPUpstreamError)?.kind != .cancelled
+  }
+
   /// Returns the response for the client, and closes the others.
   func result() throws -> ProviderReply {
     if let failure, best == nil || (failure as? HTTPUpstreamError)?.kind == .cancelled {

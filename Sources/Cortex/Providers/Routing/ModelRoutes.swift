@@ -24,7 +24,7 @@ final class ModelRoutes: Sendable {
 
   /// Returns every route in a call's order of preference.
   func ordered(for call: ProviderCall) -> [LoadBalancer.Route] {
-    // Stored state is created at the first route, and found there unless a session leads elsewhere.
+    // Stored state whose placement is unknown is searched for in the configured order.
     guard isBalanced,
       let seed = call.affinity.key ?? (call.usesStoredState ? nil : RandomID().bits.x)
     else { return inConfiguredOrder }

@@ -67,32 +67,6 @@ package struct WebAddress: Sendable, Hashable, CustomStringConvertible {
     }
   }
 
-  /// Returns the URLs in prose or Markdown, including those that are written without a scheme, such
-  /// as `example.org/a`.
-  package static func all(in text: String) -> [WebAddress] {
-    let words = text.utf8.split { $0 <= UInt8(ascii: " ") || "<>\"`|".utf8.contains($0) }
-    return words.filter { $0.count <= 4000 && $0.contains { ".:".utf8.contains($0) } }
-      .flatMap { String(decoding: $0, as: UTF8.self).split(separator: "](") }
-      .compactMap { word in
-        let start = ["https://", "http://"].compactMap { word.firstRange(of: $0)?.lowerBound }.min()
-        if let start { return WebAddress(withoutPunctuation(word[start...])) }
-        let name = withoutPunctuation(word.drop { !$0.isLetter && !$0.isNumber })
-        return name.prefix { $0 != "/" }.contains(".") ? WebAddress("https://\(name)") : nil
-      }
-  }
-
-  /// Removes what follows a URL in a sentence. Brackets within it are kept if they are balanced.
-  private static func withoutPunctuation(_ text: Substring) -> Substring {
-    var depth = 0
-    var url = text.prefix { character in
-      if "([".contains(character) { depth += 1 }
-      if ")]".contains(character) { depth -= 1 }
-      return depth >= 0 && !"。、）」".contains(character)
-    }
-    while let last = url.last, ".,;:!?'*".contains(last) { url.removeLast() }
-    return url
-  }
-
   /// A DNS name or an IP address in any notation. IPv6 has no brackets.
   package var host: String { origin.host }
 

@@ -60,17 +60,4 @@ struct WebAddressTests {
     #expect(base.resolving("mailto:a@b") == nil)
     #expect(base.resolving("javascript:void(0)") == nil)
   }
-
-  @Test(arguments: [
-    (
-      "See https://a.test/x?y=1#z, or (http://b.test).", ["https://a.test/x?y=1", "http://b.test/"]
-    ),
-    ("[a](https://a.test/W_(b)) <https://c.test/>", ["https://a.test/W_(b)", "https://c.test/"]),
-    ("[a](https://a.test/1)[b](https://a.test/2)", ["https://a.test/1", "https://a.test/2"]),
-    ("Read **example.org/a**. Then stop.", ["https://example.org/a"]),
-    ("https://a.test/?to=https://b.test/", ["https://a.test/?to=https://b.test/"]),
-  ])
-  func urlsAreFoundInProse(text: String, expected: [String]) {
-    #expect(WebAddress.all(in: text).map(\.description) == expected)
-  }
 }

@@ -21,32 +21,37 @@ struct ModelsHandler: Sendable {
     // The gateway paginates, so Anthropic's parameters are not forwarded.
     let forwardedQuery = context.usesAnthropicFormat ? nil : context.call.query
     let audience = users.audience(of: context.caller)
-    func isListed(_ model: String, asAgent: Bool) -> Bool {
-      audience.contains {
-        $0.mayUse(model) && (!asAgent || agents.refusal(of: model, for: $0) == nil)
+    func isListed(_ model: String, as kind: AgentKind?) -> Bool {
+      audience.contains { caller in
+        caller.mayUse(model)
+          && kind.flatMap { agents.refusal(of: model, as: $0, for: caller) } == nil
       }
     }
     guard path == "models" else {
       let name = PercentEncoding.decodeText(path.dropFirst("models/".count).utf8) ?? ""
-      let base = AgentRequest.model(named: name)
-      guard isListed(base ?? name, asAgent: base != nil) else { throw APIError.modelNotFound(name) }
-      var model = try await find(base ?? name, query: forwardedQuery, client)
-      if base != nil { model = Self.agent(of: model) }
+      let agent = AgentKind.named(name)
+      guard isListed(agent?.model ?? name, as: agent?.kind) else {
+        throw APIError.modelNotFound(name)
+      }
+      var model = try await find(agent?.model ?? name, query: forwardedQuery, client)
+      if let agent { model = Self.agent(agent.kind, of: model) }
       return .json(context.usesAnthropicFormat ? ModelsPage.encoded(model) : model.openAIEntry)
     }
     let query = try ModelsQuery(context.call.query)
     let candidates = providers.all
     var models = try await mergedList(of: candidates, query: forwardedQuery, client)
-      .filter { isListed($0.id, asAgent: false) }
-    models += models.filter { isListed($0.id, asAgent: true) }.map(Self.agent)
+      .filter { isListed($0.id, as: nil) }
+    models += AgentKind.allCases.flatMap { kind in
+      models.filter { isListed($0.id, as: kind) }.map { Self.agent(kind, of: $0) }
+    }
     guard context.usesAnthropicFormat else { return .json(MergedModelList.encoded(models)) }
     return .json(try ModelsPage(models, query).encoded)
   }
 
   /// The provider's other fields are left out, because a front end would show its name for the model.
-  private static func agent(of model: ModelList.Model) -> ModelList.Model {
+  private static func agent(_ kind: AgentKind, of model: ModelList.Model) -> ModelList.Model {
     var agent = ModelList.Model(
-      id: AgentRequest.modelPrefix + model.id, created: model.created ?? 0, owner: "cortex-api")
+      id: kind.rawValue + model.id, created: model.created ?? 0, owner: "cortex-api")
     agent.limits = model.limits
     return agent
   }
