@@ -84,7 +84,7 @@ package final class AgentFactory: Sendable {
     let granted = kind == .accounts ? accounts(in: grants) : []
     let names = granted.map(\.account)
     var policy = agent.egress
-    policy.citesSources = kind == .web
+    policy.hasAccounts = kind == .accounts
     policy.allowsOtherHosts = kind == .web && grants.contains(.web)
     policy.allowsListedHosts = grants.contains(.web) || grants.contains(.listedHosts)
     var web = web
@@ -99,7 +99,9 @@ package final class AgentFactory: Sendable {
       tools.append(
         OpenURLTool(
           connectors: granted, withheld: connectors.filter { !names.contains($0.account) },
-          client: client, limiter: documents, browser: browser))
+          client: client, limiter: documents, browser: browser,
+          hosts: policy.allowsOtherHosts ? nil : policy.allowsListedHosts ? policy.listedHosts : [])
+      )
     }
     if let browser { tools.append(BrowseTool(browser)) }
     if let search, kind == .web, grants.contains(.search) { tools.append(search) }

@@ -19,7 +19,7 @@ package struct AgentOptions: ParsableArguments, Sendable {
 
   @Option(
     "agent-hosts", .list(of: "hosts such as docs.example.com or *.example.com", parse: host),
-    help: "The hosts that agents may open with any URL, even one that has private text.")
+    help: "The only hosts that the account agent reads. Its URLs can have private text.")
   var listedHosts: [String] = []
 
   @Option(

@@ -41,7 +41,7 @@ package final class AgentRun: EventSource {
     var (agent, browser) = await agents.makeAgent(request.kind, with: caller.tools)
     agent.showsProgress = request.isSelectedByName
     agent.listsSources =
-      request.isSelectedByName && (request.translation != nil || !agent.egress.citesSources)
+      request.isSelectedByName && (request.translation != nil || agent.egress.hasAccounts)
     if agents.usesModelContext, let limit = await exchange.inputLimit() {
       // The rest is for the system prompt, the tools and the response.
       agent.limits.contextTokens = max(limit / 4 * 3, AgentLimits.minimumContextTokens)

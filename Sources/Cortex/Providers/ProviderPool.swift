@@ -121,9 +121,11 @@ package final class ProviderPool: Sendable {
       providers.all.count > 1
     else { return try failover.result() }
     failover.close()
-    throw APIError.unavailable(
+    var error = APIError.unavailable(
       "The request uses an object of the upstream \"\(placement.upstream)\", which is failing. Try again later, "
         + "or send the content in the request.")
+    error.retryAfter = failover.retryAfter
+    throw error
   }
 
   /// Like `send(_:to:exchange:)`, with one request for each provider and API key.

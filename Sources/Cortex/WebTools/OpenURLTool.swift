@@ -24,10 +24,13 @@ package struct OpenURLTool: AgentTool {
   private let browser: AgentBrowser?
 
   /// The first connector that accepts a URL opens it. Share one limiter across the process.
+  ///
+  /// - Parameter hosts: The only other hosts that the model is told to read, or nil for all.
   package init(
     connectors: [any Connector], withheld: [any Connector], client: any WebClient,
-    limiter: DocumentLimiter, browser: AgentBrowser?
+    limiter: DocumentLimiter, browser: AgentBrowser?, hosts: [String]?
   ) {
+    definition = Self.definition(accounts: connectors.map(\.account), hosts: hosts)
     self.withheld = withheld
     self.connectors = connectors
     self.client = client
@@ -35,22 +38,26 @@ package struct OpenURLTool: AgentTool {
     self.browser = browser
   }
 
-  package let definition = ToolDefinition(
-    name: "open_url",
-    description: """
-      Reads what is behind an address: a page, a PDF, an image, a text; a file, an issue or a pull request on \
-      GitHub; a message or a file on Slack; a document on Google Drive. Gives its text, with the addresses that \
-      it links to. A long text starts at the section that the #fragment names, and says at which \
-      offset it continues.
-      """,
-    parameters: [
-      "type": "object",
-      "properties": [
-        "url": ["type": "string", "description": "the full URL, including any #fragment"],
-        "offset": ["type": "integer", "description": "to read on in a long text, in bytes"],
-      ],
-      "required": ["url"],
-    ], isCacheable: true, isPaged: true)
+  package let definition: ToolDefinition
+
+  private static func definition(accounts: [String], hosts: [String]?) -> ToolDefinition {
+    let sources = accounts + [hosts.map { $0.joined(separator: ", ") } ?? "the public web"]
+    return ToolDefinition(
+      name: "open_url",
+      description: """
+        Reads what is behind an address, such as a page, a PDF, an image, an issue or a message, from: \
+        \(sources.filter { !$0.isEmpty }.joined(separator: ", ")). Gives its text, with the addresses that it \
+        links to. A long text starts at the section that the #fragment names, and says at which offset it continues.
+        """,
+      parameters: [
+        "type": "object",
+        "properties": [
+          "url": ["type": "string", "description": "the full URL, including any #fragment"],
+          "offset": ["type": "integer", "description": "to read on in a long text, in bytes"],
+        ],
+        "required": ["url"],
+      ], isCacheable: true, isPaged: true)
+  }
 
   package func target(of arguments: JSONValue) -> ToolTarget? {
     guard let address = arguments["url"]?.string.flatMap(WebLink.init)?.address else { return nil }

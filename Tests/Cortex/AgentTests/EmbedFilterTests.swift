@@ -9,7 +9,8 @@ import Testing
   private static let lines = [
     #"<a href="/x"><img src=//x/s></a>"#, #"print("Hello!\n") # \#(image)"#, "a &amp;&& b[1]: `c`",
     "", "  \t é ◁",
-    "<script>if (a<b) {}</script>", "<!-- $$ \\] --> </pre>", "[1, 2]", "~~ :::", "> quoted",
+    "<script>if (a<b) {}</script>", "<!-- $$ \\] --> </pre>", "[1, 2]", "List<ReasonCode>",
+    "~~ :::", "> quoted",
     "- item",
   ]
 

@@ -263,7 +263,7 @@ class AccountAgent(GrantCase):
 
     def test_code_comes_back_unchanged(self):
         code = '<a href="/x"><img src=y></a>\nprint("Hello, World!\\n") # ![a](b) &amp;\n'
-        self.assertEqual(self.ask("Hello.", answer=f"**Done**\n\n```html\n{code}```\n").content, f"**Done**\n\n```text\n{code}```\n")
+        self.assertEqual(self.ask("Hello.", answer=f"```html\n{code}```\n").content, f"```text\n{code}```\n")
 
     def test_json_keeps_its_values_and_has_no_markup(self):
         value = {"text": f"![a]({self.page}) <img src=x> ```html &amp; \\< ◁", "list": [1, [2]]}
@@ -308,6 +308,17 @@ class AccountAgent(GrantCase):
         for caller, model, is_restored in ("all", ACCOUNTS, True), ("all", MODEL, False), ("member", ACCOUNTS, False):
             self.ask("Go on.", history=history, tools=tools, caller=caller, model=model)
             self.assertEqual(SECRET in str(self.seen), is_restored, (caller, model))
+
+    def test_signed_reasoning_stays_on_the_server_and_returns_to_the_model(self):
+        tools, signature = [{"type": "function", "function": {"name": "note"}}], {"google": {"thought_signature": SECRET}}
+        self.provider.enqueue(shapes.stream(shapes.event(shapes.chunk(PROMPT, {"extra_content": signature, "tool_calls": [
+            {"index": 0, **shapes.call(0, "note", "{}"), "extra_content": signature}]}, finish="tool_calls"))))
+        message = self.client.with_options(api_key="all").chat.completions.create(
+            model=ACCOUNTS, messages=PROMPT["messages"], tools=tools).choices[0].message
+        self.assertNotIn(SECRET, message.to_json())
+        self.ask("Go on.", tools=tools, history=[
+            *PROMPT["messages"], message.to_dict(), {"role": "tool", "tool_call_id": message.tool_calls[0].id, "content": "ok"}])
+        self.assertIn(SECRET.encode(), self.provider.request().body)
 
     def test_an_answer_embeds_nothing(self):
         answer = f"![a]({self.page}?{SECRET}) <IMG\nsrc=//x/{SECRET}> Array<Int>"

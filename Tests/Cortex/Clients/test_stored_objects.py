@@ -218,18 +218,24 @@ class Upstreams(StorageCase):
         return [{"role": "user", "content": [{"type": "input_file", "file_id": reply.json()["id"]}]}]
 
     def test_a_persons_files_and_conversations_meet_in_either_order(self):
-        for options, people in (["--trust-user-header"], range(40)), ([], [0] * 8):
-            gateway = self.with_projects(*options)
-            for number, person in enumerate(people):
-                who = {"X-Auth-Request-User": f"person-{person}"}
-                first = self.respond(gateway, who, input=f"Topic {number}.")["id"]
-                file = self.attach(gateway, who)
-                self.respond(gateway, who, previous_response_id=first, input=file)
-                later = self.respond(gateway, who, input=f"Another topic {number}.")["id"]
-                self.respond(gateway, who, previous_response_id=later, input=file)
+        gateway = self.with_projects("--trust-user-header")
+        for person in range(40):
+            who = {"X-Auth-Request-User": f"person-{person}"}
+            first = self.respond(gateway, who, input="One topic.", stream=person % 2 == 0)["id"]
+            file = self.attach(gateway, who)
+            self.respond(gateway, who, previous_response_id=first, input=file)
+            later = self.respond(gateway, who, input="Another topic.")["id"]
+            self.respond(gateway, who, previous_response_id=later, input=file)
         self.assertEqual([len(set(account.projects.values())) for account in (self.account, self.other)], [2, 1])
         paths = [request.path for request in self.provider.requests + self.second.requests]
-        self.assertEqual(paths.count("/v1/responses"), 48 * 4, "none had to search for its state")
+        self.assertEqual(paths.count("/v1/responses"), 40 * 4, "none had to search for its state")
+
+    def test_an_only_users_file_goes_to_the_first_upstream_and_new_conversations_follow_it(self):
+        gateway = self.with_projects()
+        file = self.attach(gateway, {})
+        for number in range(20):
+            self.respond(gateway, {}, previous_response_id=self.respond(gateway, {}, input=f"Topic {number}.")["id"], input=file)
+        self.assertEqual(self.second.requests, [])
 
     def test_encrypted_reasoning_goes_to_the_key_that_made_it(self):
         gateway, who = self.with_projects("--trust-user-header"), {"X-Auth-Request-User": "ada"}

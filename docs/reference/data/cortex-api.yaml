@@ -55,7 +55,7 @@ tables:
     rows:
       Authorization: ["request", "`Bearer` and the API key. `x-api-key` and `api-key` also work."]
       Cortex-Mode: ["request", "`true` runs the web agent, as does the model name `agent/MODEL`."]
-      X-Session-Id: ["request", "Keeps requests on one upstream. Without a session or `prompt_cache_key`, the first user message selects the upstream."]
+      X-Session-Id: ["request", "Keeps requests on one upstream. Without a session or `prompt_cache_key`, the first user message selects the upstream. Stored state and a recent file come first."]
       Cortex-Ignored-Fields: ["response", "The top-level fields and cache markers that the gateway dropped, a changed reasoning effort, and `strict` for a schema that is not enforced. Dropped citations are not listed."]
       Cortex-Upstream: ["response", "The name of the upstream that responded."]
       X-RateLimit-Remaining-Tokens: ["response", "The rest of the user's token budget."]

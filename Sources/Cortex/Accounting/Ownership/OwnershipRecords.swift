@@ -15,6 +15,9 @@ final class OwnershipRecords: Service {
 
   init(store: any OwnershipStore) { self.store = store }
 
+  /// False while additions fail.
+  var isAvailable: Bool { !isFailing.load(ordering: .relaxed) }
+
   func run() async throws {
     await cancelWhenGracefulShutdown { [self] in
       while (try? await Task.sleep(for: .seconds(1))) != nil { await addPending() }

@@ -1,3 +1,4 @@
+import Core
 package import LLMProtocols
 package import Providers
 
@@ -6,10 +7,12 @@ package import Providers
 /// Providers keep the objects of all users in one account, and cannot tell the users apart. So each
 /// ID in a response is recorded with its user, its placement, and the front end that it went through.
 package struct StoredObjects: Sendable {
-  /// What a user has made. Neither kind can displace the other from the records.
-  package enum Kind: String, Sendable { case files, responses }
+  /// What a user has made. No kind can displace another from the records.
+  package enum Kind: String, Sendable { case files, responses, reasoning }
 
   private static let maximumIDs = 10_000
+  /// For how many seconds a file draws new conversations, which are otherwise balanced.
+  private static let attractionTime = 3600
 
   let records: OwnershipRecords
   /// With only one user, an unknown ID can be from before the gateway.
@@ -51,19 +54,24 @@ package struct StoredObjects: Sendable {
     return placement
   }
 
-  /// Returns where something new should be made, so that it meets what the user has. Nil if that is anywhere.
-  ///
-  /// A file follows the user's latest conversation, or else their latest file. A conversation follows its
-  /// reasoning, or else the user's latest file.
-  ///
-  /// - Parameter reasoning: The ID of the request's last encrypted reasoning.
-  package func placement(ofNew kind: Kind, reasoning: String?, for caller: Caller) async
-    -> Placement?
-  {
-    let first = kind == .files ? Self.latest(.responses, of: caller) : reasoning.map { "id:\($0)" }
-    let names = [first, Self.latest(.files, of: caller)].compactMap(\.self)
-    return (try? await records.find(names, for: caller.account))?.lazy.compactMap(Self.decode)
-      .first?.placement
+  /// Returns where a new file meets the user's latest conversation, or else their latest file.
+  package func placementOfFile(for caller: Caller) async -> Placement? {
+    await find(
+      [Self.latest(.responses, of: caller), Self.latest(.files, of: caller)], for: caller)?
+      .placement
+  }
+
+  /// Returns where a new conversation meets the file that the user has uploaded in the last hour, if any.
+  package func placementOfConversation(for caller: Caller) async -> Placement? {
+    guard let (time, placement) = await find([Self.latest(.files, of: caller)], for: caller) else {
+      return nil
+    }
+    return SystemTime().unixSeconds - (Int(time) ?? 0) < Self.attractionTime ? placement : nil
+  }
+
+  /// Returns where the encrypted reasoning with this ID was made, if that is known.
+  package func placement(ofReasoning id: String, for caller: Caller) async -> Placement? {
+    await find(["id:\(id)"], for: caller)?.placement
   }
 
   /// Makes the caller an owner of IDs. Call it before the client gets them.
@@ -78,18 +86,26 @@ package struct StoredObjects: Sendable {
 
   /// Notes where a user has last made something of a kind.
   package func noteLatest(_ kind: Kind, at placement: Placement, for caller: Caller) async {
-    let value = "\t\(placement.upstream)\t\(placement.key)"
+    let value = "\(SystemTime().unixSeconds)\t\(placement.upstream)\t\(placement.key)"
     await records.add(
       [Self.latest(kind, of: caller)],
       as: .init(owner: caller.account, kind: "latest", value: value, replaces: true))
+  }
+
+  /// Returns the first record that exists. No request waits for one while Redis is failing.
+  private func find(_ names: [String], for caller: Caller) async -> (
+    origin: String, placement: Placement
+  )? {
+    guard records.isAvailable else { return nil }
+    return (try? await records.find(names, for: caller.account))?.lazy.compactMap(Self.decode).first
   }
 
   private static func latest(_ kind: Kind, of caller: Caller) -> String {
     "latest:\(kind):\(caller.account)"
   }
 
-  /// Earlier versions have recorded no key.
-  private static func decode(_ ownership: Ownership) -> (frontEnd: String, placement: Placement)? {
+  /// The origin is the front end of an ID, and the time of a latest object. Earlier versions have recorded no key.
+  private static func decode(_ ownership: Ownership) -> (origin: String, placement: Placement)? {
     let fields = ownership.value?.split(
       separator: "\t", maxSplits: 2, omittingEmptySubsequences: false
     ).map(String.init)

@@ -56,7 +56,12 @@ final class RememberedTeams: Sendable {
   func remember(_ user: SignedInUser) async {
     guard let names = user.teams else { return }
     let new = Entry(names, issuedAt: user.issuedAt)
-    guard new.replaces(try? await entry(of: user.name)) else { return }
+    do {
+      guard new.replaces(try await entry(of: user.name)) else { return }
+    } catch {
+      // Redis may have a newer one.
+      return keep(new, of: user.name)
+    }
     keep(new, of: user.name)
     await write(new, of: user.name)
   }

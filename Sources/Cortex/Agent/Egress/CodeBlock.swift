@@ -5,6 +5,8 @@ struct CodeBlock: Sendable {
   /// What a line is to the block.
   enum Line { case content, closingFence, outside }
 
+  /// Each line is compared with the prefix.
+  private static let maximumPrefix = 64
   private static let space = UInt8(ascii: " ")
   private static let tab = UInt8(ascii: "\t")
   private static let quote = UInt8(ascii: ">")
@@ -20,6 +22,7 @@ struct CodeBlock: Sendable {
     let start = Self.listMarker(in: line) ?? []
     prefix =
       start + line[start.count...].prefix { [Self.space, Self.tab, Self.quote].contains($0) }
+    guard prefix.count <= Self.maximumPrefix else { return nil }
     let rest = line[prefix.count...]
     guard let first = rest.first, "`~".utf8.contains(first) else { return nil }
     fence = rest.prefix { $0 == first }.map(\.self)

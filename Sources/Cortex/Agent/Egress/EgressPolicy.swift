@@ -5,8 +5,9 @@ package struct EgressPolicy: Sendable {
   package var allowsOtherHosts = true
   /// The hosts that the operator trusts with private data: names, or `*.` and a domain.
   package var listedHosts: [String] = []
-  /// Whether the URLs that were read are annotations. Open WebUI sends each of those to a service for icons.
-  package var citesSources = true
+  /// Whether tools return private data. Sources are then no annotations, because Open WebUI sends each of those to a
+  /// service for icons. Signed reasoning stays on the server, because a provider would read it for the other agent.
+  package var hasAccounts = false
 
   /// A policy that allows everything.
   package init() {}
@@ -21,7 +22,9 @@ package struct EgressPolicy: Sendable {
   func refusal(of target: ToolTarget) -> String? {
     guard target.kind == .page, !(isListed(target.host) ? allowsListedHosts : allowsOtherHosts)
     else { return nil }
-    return target.missingAccount.map { "this agent lacks the account \($0)." }
+    return target.missingAccount.map {
+      "this agent lacks the account \($0), which needs its grant and account-agent/MODEL."
+    }
       ?? "this agent reads only the hosts that the operator has listed, if the user may read those."
   }
 

@@ -9,6 +9,8 @@ import Core
 struct EmbedFilter: Sendable {
   private static let notice =
     "> Spaces or labels were inserted into the code above, so that showing it loads nothing.\n\n"
+  /// The client chooses that text, and it is read on the event loop.
+  private static let maximumEarlierBytes = 64 << 10
 
   private var unfinishedLine: [UInt8] = []
   private var block: CodeBlock?
@@ -19,8 +21,9 @@ struct EmbedFilter: Sendable {
 
   /// - Parameter earlier: The text that a front end shows directly before the answer.
   init(after earlier: String = "") {
-    let filtered = add(earlier) + finish()
-    if filtered != earlier { hazards.isAmbiguous = true }
+    let isKnown =
+      earlier.utf8.count <= Self.maximumEarlierBytes && add(earlier) + finish() == earlier
+    if !isKnown { hazards.isAmbiguous = true }
     followsBlankLine = true
   }
 

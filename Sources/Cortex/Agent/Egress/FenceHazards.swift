@@ -14,11 +14,10 @@ struct FenceHazards: Sendable {
   private static let blockStarts = [
     ("<", "!"), ("<", "?"), ("<", "pre"), ("<", "textarea"), ("]", ":"),
   ]
-  /// What the server cuts at, or the page removes with all that follows. `thinking` and `reasoning` are covered too.
+  /// What the server cuts at, or the page removes with all that follows. A `>` at the end stands for the end of a name.
   private static let tags =
-    ["think", "thought", "reason", "code_interpreter", "details"].flatMap {
-      [("<", $0), ("<", "/" + $0)]
-    }
+    ["think>", "thinking>", "thought>", "reason>", "reasoning>", "code_interpreter>", "details"]
+    .flatMap { [("<", $0), ("<", "/" + $0)] }
     + [("<", "|begin_of_"), ("<", "|end_of_"), ("◁", "think"), ("◁", "/think")]
   /// After an unpaired backtick, the page takes code for prose when it removes citations such as `[1]`.
   private static let citations = (0...9).map { "[\($0)" }
@@ -68,8 +67,8 @@ struct FenceHazards: Sendable {
     for (index, scalar) in scalars.enumerated() {
       // A keycap begins with a digit or a sign.
       let isKeycap = scalars.dropFirst(index + 1).first == "\u{FE0F}"
-      let isSymbol = scalar.properties.isEmoji || !scalar.properties.isAlphabetic
-      let isRemoved = scalar.isASCII ? isKeycap : isSymbol
+      let isRemoved =
+        scalar.isASCII ? isKeycap : scalar.properties.isEmoji || !scalar.properties.isAlphabetic
       count = scalar == mark ? count + 1 : isRemoved ? count : 0
       if count == 3 { return true }
     }
@@ -82,12 +81,18 @@ struct FenceHazards: Sendable {
     var rest = Array(text.utf8)[...]
     while let byte = rest.popFirst() {
       output.append(byte)
+      guard !byte.isAlphanumeric(or: " ") else { continue }
       let isBetween = sequences.contains { first, second in
         first.utf8.last == byte && output.reversed().starts(with: first.utf8.reversed())
-          && rest.starts(with: second.utf8) { $0 == $1 || $0.isASCIILetter && $0 | 0x20 == $1 }
+          && rest.starts(with: second.utf8, by: matches)
       }
       if isBetween { output.append(UInt8(ascii: " ")) }
     }
     return String(decoding: output, as: UTF8.self)
+  }
+
+  private static func matches(_ byte: UInt8, _ wanted: UInt8) -> Bool {
+    if wanted == UInt8(ascii: ">") { return !byte.isAlphanumeric(or: "_") }
+    return (byte.isASCIILetter ? byte | 0x20 : byte) == wanted
   }
 }

@@ -95,9 +95,14 @@ struct AgentTurn<Model: AgentModel>: Sendable {
         let list = "Sources:\n" + sources.map { "- \($0)" }.joined(separator: "\n")
         try await output.send(writer.paragraph(list, isReasoning: false))
       }
-      if agent.egress.citesSources { try await output.send(writer.citations(of: sources)) }
+      if !agent.egress.hasAccounts { try await output.send(writer.citations(of: sources)) }
     }
-    for data in try writer.end(reason, after: response, usage: spent.reading.usage) {
+    // Signed reasoning cannot be filtered. Providers need it back only with the results of calls.
+    let isSigned =
+      agent.egress.allowsOtherHosts || (reason == "tool_calls" && !agent.egress.hasAccounts)
+    for data in try writer.end(
+      reason, signaturesOf: isSigned ? response : nil, usage: spent.reading.usage)
+    {
       try await output.send(data)
     }
   }
@@ -112,7 +117,8 @@ struct AgentTurn<Model: AgentModel>: Sendable {
     let secret = SuspendedTurn.newSecret()
     // Messages that the client does not see must be stored until it returns.
     let hasServerHistory =
-      !conversation.turn.isEmpty || calls.contains { !clientTools.contains($0.name) }
+      agent.egress.hasAccounts || !conversation.turn.isEmpty
+      || calls.contains { !clientTools.contains($0.name) }
     let identifiedCalls = calls.enumerated().map { index, call in
       // Some providers omit the IDs.
       let needsGeneratedID =
@@ -134,7 +140,8 @@ struct AgentTurn<Model: AgentModel>: Sendable {
         suspended.encoded, under: SuspendedTurn.key(secret, of: owner),
         for: agent.limits.suspendedTurnTTL)
     }
-    try await output.send(writer.calls(in: message, named: clientTools))
+    try await output.send(
+      writer.calls(in: message, named: clientTools, areSigned: !agent.egress.hasAccounts))
     // Tell the client if the calls were truncated.
     let reason = response.finishReason == "length" ? "length" : "tool_calls"
     try await end(reason, after: response, &output)

@@ -153,7 +153,9 @@ struct ResponseWriter: Sendable {
   }
 
   /// Returns one chunk with the complete calls of the client's tools, and their extension fields.
-  mutating func calls(in message: AgentMessage, named names: Set<String>) throws -> [UInt8] {
+  mutating func calls(in message: AgentMessage, named names: Set<String>, areSigned: Bool) throws
+    -> [UInt8]
+  {
     let calls = (try JSONValue(parsing: message.bytes)["tool_calls"]?.array ?? [])
       .filter { names.contains($0["function"]?["name"]?.string ?? "") }
     return encoder.delta { output in
@@ -162,6 +164,7 @@ struct ResponseWriter: Sendable {
         for (index, call) in calls.enumerated() {
           var call = call
           call["index"] = .number(String(index))
+          for key in Self.signatureKeys where !areSigned { call[key] = nil }
           call.write(to: &list)
         }
       }
@@ -170,14 +173,13 @@ struct ResponseWriter: Sendable {
 
   /// Returns the last chunks. `response` is that of the last round.
   mutating func end(
-    _ reason: String, after response: AccumulatedChoice, usage: TokenUsage
+    _ reason: String, signaturesOf response: AccumulatedChoice?, usage: TokenUsage
   ) throws -> [[UInt8]] {
-    let message = try response.messageValue()
+    let message = try response?.messageValue()
     let last = encoder.delta(finishReason: reason) { output in
       addRole(to: &output)
-      // Signed reasoning cannot be filtered. Providers need it back only with the results of calls.
-      for key in Self.signatureKeys where treatment == .unchanged || reason == "tool_calls" {
-        guard let value = message[key], value != .null else { continue }
+      for key in Self.signatureKeys {
+        guard let value = message?[key], value != .null else { continue }
         output.field(key, json: value)
       }
     }

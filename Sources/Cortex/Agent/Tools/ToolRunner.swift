@@ -149,7 +149,8 @@ struct ToolRunner: Sendable {
       return (output, outcome)
     } catch let failure as ToolError {
       if let account = target?.missingAccount {
-        let reason = "this agent lacks the account \(account)."
+        let reason =
+          "this agent lacks the account \(account), which needs its grant and account-agent/MODEL."
         tell(.notice("\(name) on \(host) has failed, and \(reason)"))
         return (
           note("Failed: \(failure.description) Also, \(reason)", source: failure.source), .failed

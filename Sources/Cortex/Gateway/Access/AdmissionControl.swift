@@ -149,11 +149,8 @@ final class AdmissionControl: Sendable {
       }
     }
     if recordsIDs { context.issuedIDs = issuedIDs(context, body: body) }
-    if context.call.placement == nil, let kind = placedKind(of: context.call) {
-      let reasoning = body?.member("input")?.elements.reversed().lazy
-        .compactMap { $0.member("encrypted_content").flatMap(ObjectID.name(ofEncrypted:)) }.first
-      context.call.placement = await accountant.storedObjects.placement(
-        ofNew: kind, reasoning: reasoning, for: context.caller)
+    if context.call.placement == nil {
+      context.call.placement = await preferredPlacement(context, body: body)
     }
     guard isMetered else { return }
     var cost = RequestCost(promptTokens: promptTokens, body: body, api: api)
@@ -176,7 +173,29 @@ final class AdmissionControl: Sendable {
   /// Returns what a call makes that a user's later calls must meet, if there is a choice of places.
   private func placedKind(of call: ProviderCall) -> StoredObjects.Kind? {
     guard call.method == .POST, providers.providers.hasSeveralRoutes else { return nil }
-    return call.path == "responses/compact" ? .responses : StoredObjects.Kind(rawValue: call.path)
+    return ["files": .files, "responses": .responses, "responses/compact": .responses][call.path]
+  }
+
+  /// Returns where a call without stored objects meets its reasoning, or what the user has made before.
+  private func preferredPlacement(_ context: RequestContext, body: JSONNode?) async -> Placement? {
+    guard let kind = placedKind(of: context.call), !context.wantsAgent else { return nil }
+    let objects = accountant.storedObjects
+    // An only user can also put files into batches and vector stores, which are at the first upstream.
+    if kind == .files {
+      return policy.hasSeveralUsers ? await objects.placementOfFile(for: context.caller) : nil
+    }
+    let items = body?.member("input")?.elements ?? []
+    let encrypted = items.reversed().lazy.compactMap {
+      $0.member("encrypted_content").flatMap(ObjectID.name(ofEncrypted:))
+    }
+    if let id = encrypted.first {
+      return await objects.placement(ofReasoning: id, for: context.caller)
+    }
+    // A conversation that has begun keeps its prompt cache.
+    let hasBegun = items.contains {
+      $0.member("role")?.isString("assistant") == true || $0.member("call_id") != nil
+    }
+    return hasBegun ? nil : await objects.placementOfConversation(for: context.caller)
   }
 
   /// Returns what makes the caller the owner of the IDs in the response, if it can have new ones.
@@ -199,12 +218,14 @@ final class AdmissionControl: Sendable {
     var unnoted = placedKind(of: context.call)
     return IssuedIDs(isStored: isStored, includesReasoning: unnoted == .responses) {
       [objects = accountant.storedObjects, unowned context] ids in
+      guard let placement = context.placement else { return }
+      let byKind = Dictionary(grouping: ids) { id -> StoredObjects.Kind in
+        id.hasPrefix(ObjectID.encryptedPrefix) ? .reasoning : path == "files" ? .files : .responses
+      }
       // A compaction repeats the client's own messages, with any IDs in them.
-      let ids =
-        path == "responses/compact" ? ids.filter { $0.hasPrefix(ObjectID.encryptedPrefix) } : ids
-      guard let placement = context.placement, !ids.isEmpty else { return }
-      await objects.add(
-        ids, of: path == "files" ? .files : .responses, at: placement, for: context.caller)
+      for (kind, ids) in byKind where kind == .reasoning || path != "responses/compact" {
+        await objects.add(ids, of: kind, at: placement, for: context.caller)
+      }
       if let kind = unnoted.take() {
         await objects.noteLatest(kind, at: placement, for: context.caller)
       }

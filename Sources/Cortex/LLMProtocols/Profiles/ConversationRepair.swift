@@ -11,15 +11,15 @@ enum ConversationRepair {
     }
   }
 
-  /// Asks for the rest of an unfinished answer. A client of the Messages API itself gets the provider's error.
+  /// Asks for the rest of an unfinished answer. A client of the provider's own API gets the provider's error.
   static func askToContinue(in request: inout RequestDraft) {
-    guard request.isTranslated, request.api == .messages, request.roles.last == "assistant" else {
+    guard request.isTranslated, request.roles.last == "assistant" else {
       return
     }
     let text: JSONValue =
       "Your last message was cut off. Write only its rest, from exactly where it ends, without repeating anything."
     request.editMessages {
-      $0.append(["role": "user", "content": [["type": "text", "text": text]]])
+      $0.append(["role": "user", "content": text])
     }
   }
 

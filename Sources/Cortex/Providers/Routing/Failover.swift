@@ -82,9 +82,11 @@ struct Failover {
 
   /// Whether the result is a failure of a provider, and not its answer to the request.
   var hasServerFailed: Bool {
-    if let best { return best.response.status >= 500 }
-    return failure != nil && (failure as? HTTPUpstreamError)?.kind != .cancelled
+    if let best { return best.response.status >= 500 && best.response.status != 501 }
+    return (failure as? HTTPUpstreamError).map { $0.kind != .cancelled } ?? false
   }
+
+  var retryAfter: Duration? { best?.response.retryAfter }
 
   /// Returns the response for the client, and closes the others.
   func result() throws -> ProviderReply {
