@@ -28,6 +28,7 @@ import Testing
     ("See:\n\n    <p a>\n\n    b\n\nc", "See:\n\n```\n<p a>\n\nb\n```\nc"),
     ("- a\n\n    b\n", "- a\n\n    b\n"),
     ("````markdown\n```sh\nls\n```\n````\n", "````markdown\n```sh\nls\n```\n````\n"),
+    ("<b>a</b> <think> <\0b c> </DIV\n", "<b>a</b> < think> <\u{FFFD}b c> < /DIV\n"),
     ("<!-- <? <PRE> [a]: b", "< ! -- < ? < PRE> [a] : b"),
   ])
   func theResultDoesNotDependOnWhereChunksEnd(text: String, expected: String) {
@@ -62,7 +63,7 @@ import Testing
     ("$$ a", "$$"), (#"\[ a"#, #"\]"#), (#"\begin{equation}"#, #"\end{equation}"#),
     (":::note", ":::"),
     ("[open", "a]: b"), ("an odd `", "[1]"), ("a ``` b", ""), ("", "a ```"), ("", "`\u{1F34A}``"),
-    ("", "`1\u{FE0F}\u{20E3}``"), ("$<think></think>$", "$$"),
+    ("", "`1\u{FE0F}\u{20E3}``"), ("$ [1]$", "$$"), ("[a b[1]", "a]: b"),
   ])
   func codeThatAParserCouldTakeForProseLoadsNothingAndSaysSo(prose: String, code: String) {
     let block = "````\n\(code)\n\(Self.image)\n````\n"
@@ -77,6 +78,11 @@ import Testing
     let output = filter("```\n<DETAILS a></think><p a><|begin_of_x ◁think\n```\n")
     #expect(
       output.hasPrefix("```\n< DETAILS a>< /think><p a>< |begin_of_x ◁ think\n```\n\n> Spaces"))
+  }
+
+  @Test(arguments: ["Use `2>&1`.", "```\n`\0`\n```"])
+  func noCodeIsChangedInSilence(text: String) {
+    #expect(filter(text).contains("were inserted into the code"))
   }
 
   @Test func afterAnUnfinishedBlockNoFenceIsTrusted() {

@@ -5,7 +5,7 @@ import Core
 ///
 /// Prose goes through ``Markup``, line by line. Each code block is held until its end, and then written unchanged, at
 /// the top level and between fences that no line of it can close. Once ``FenceHazards`` finds that a parser could still
-/// take code for prose, code goes through ``Markup`` too. A block that was changed is followed by a notice.
+/// take code for prose, code goes through ``Markup`` too. A notice follows any code that was changed.
 struct EmbedFilter: Sendable {
   private static let notice =
     "> Spaces or labels were inserted into the code above, so that showing it loads nothing.\n\n"
@@ -18,6 +18,7 @@ struct EmbedFilter: Sendable {
   /// Whether the last line of the output is blank, as before the first one.
   private var followsBlankLine = true
   private var isInList = false
+  private var hasChangedCodeSpan = false
 
   /// - Parameter earlier: The text that a front end shows directly before the answer.
   init(after earlier: String = "") {
@@ -40,7 +41,8 @@ struct EmbedFilter: Sendable {
   /// Returns what `add` has kept, and ends an open code block.
   mutating func finish() -> String {
     let line = exchange(&unfinishedLine, with: [])
-    return (line.isEmpty ? "" : filter(line: line)) + endBlock()
+    let rest = (line.isEmpty ? "" : filter(line: line)) + endBlock()
+    return exchange(&hasChangedCodeSpan, with: false) ? rest + "\n\n" + Self.notice : rest
   }
 
   /// Returns a part of a JSON text with the same values, and without any character that can begin markup.
@@ -76,7 +78,14 @@ struct EmbedFilter: Sendable {
 
   private mutating func prose(_ line: String) -> String {
     followsBlankLine = line.utf8.allSatisfy(" \n".utf8.contains)
-    return Markup.disarmed(hazards.read(prose: line))
+    let safe = Markup.disarmed(hazards.read(prose: line))
+    let parts = [line, safe].map {
+      $0.utf8.split(separator: UInt8(ascii: "`"), omittingEmptySubsequences: false)
+    }
+    for (index, pair) in zip(parts[0], parts[1]).enumerated() where !index.isMultiple(of: 2) {
+      if !pair.0.elementsEqual(pair.1) { hasChangedCodeSpan = true }
+    }
+    return safe
   }
 
   private mutating func endBlock() -> String {

@@ -31,22 +31,22 @@ struct FenceHazards: Sendable {
 
   /// Returns the line without the starts of those constructs that cannot be followed.
   mutating func read(prose line: String) -> String {
-    // The parts of a line that is cut can join, or be parsed apart.
-    let isCut = Self.separating(Self.tags, in: line) != line
-    for (start, end) in Self.constructs where isCut || line.containsBytes(of: start) {
+    let uncited = Self.withoutCitations(line)
+    for (start, end) in Self.constructs
+    where [line, uncited].contains(where: { $0.containsBytes(of: start) }) {
       ends.insert(end)
     }
-    if isCut || !line.utf8.count(where: { $0 == UInt8(ascii: "`") }).isMultiple(of: 2) {
+    if !line.utf8.count(where: { $0 == UInt8(ascii: "`") }).isMultiple(of: 2) {
       ends.formUnion(Self.citations + ["]:"])
     }
     var previous: UInt8 = 0
-    for byte in line.utf8 {
+    for byte in uncited.utf8 {
       if byte == UInt8(ascii: "[") { hasOpenLabel = true }
       if byte == UInt8(ascii: "]"), previous != UInt8(ascii: "\\") { hasOpenLabel = false }
       previous = byte
     }
     if Self.mayHaveFence(line, of: "`") || Self.mayHaveFence(line, of: "~") { isAmbiguous = true }
-    return Self.separating(Self.blockStarts, in: line)
+    return Self.separating(Self.blockStarts + Self.tags, in: line)
   }
 
   /// Returns the content of a block without the tags that take effect even there.
@@ -57,7 +57,25 @@ struct FenceHazards: Sendable {
     {
       isAmbiguous = true
     }
-    return Self.separating(Self.tags, in: code)
+    return Self.separating(Self.tags, in: Markup.withoutNulls(code))
+  }
+
+  /// Removes what could be a citation such as `[1, 2]`, with the white space before it, as the page can.
+  private static func withoutCitations(_ line: String) -> String {
+    var output: [UInt8] = []
+    var start: Int?
+    for byte in line.utf8 {
+      if output.last == UInt8(ascii: "["), start == nil, "0123456789".utf8.contains(byte) {
+        start = output.count - 1
+      }
+      output.append(byte)
+      guard byte == UInt8(ascii: "]"), let index = start.take() else { continue }
+      output.removeSubrange(index...)
+      while output.last.map({ $0 <= UInt8(ascii: " ") || $0 >= 0x80 }) == true {
+        output.removeLast()
+      }
+    }
+    return String(decoding: output, as: UTF8.self)
   }
 
   /// Whether a text has three marks in a row, if emoji are left out. Notifications remove those first.

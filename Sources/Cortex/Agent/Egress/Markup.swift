@@ -22,7 +22,7 @@ enum Markup {
   /// Returns whole lines in a form that loads nothing.
   static func disarmed(_ text: String) -> String {
     var output: [UInt8] = []
-    var rest = Array(text.utf8)[...]
+    var rest = Array(withoutNulls(text).utf8)[...]
     while let byte = rest.popFirst() {
       output.append(byte)
       switch Unicode.Scalar(byte) {
@@ -35,7 +35,7 @@ enum Markup {
       // An entity can stand for the `!` of an image.
       case "!" where !beginsPlainly(rest),
         "&" where rest.first != byte && !beginsPlainly(rest.drop(while: isAlphanumeric)),
-        "<" where couldLoad(tag: rest) || mayBeRemoved(rest):
+        "<" where couldLoad(tag: rest) || mayBeRemoved(rest) || isUnfinishedEndTag(rest):
         output += " ".utf8
       case "[" where rest.first.map("0123456789".utf8.contains) == true:
         if mayStartMarkup(output.dropLast()) { output += " ".utf8 }
@@ -43,6 +43,17 @@ enum Markup {
       }
     }
     return String(decoding: output, as: UTF8.self)
+  }
+
+  /// Open WebUI removes U+0000 when it saves a chat, which would join what surrounds it.
+  static func withoutNulls(_ text: String) -> String {
+    String(String.UnicodeScalarView(text.unicodeScalars.map { $0 == "\0" ? "\u{FFFD}" : $0 }))
+  }
+
+  /// Whether the text after a `<` starts an end tag without its `>`, which can take a blank line for its own.
+  private static func isUnfinishedEndTag(_ text: ArraySlice<UInt8>) -> Bool {
+    text.first == UInt8(ascii: "/")
+      && text.dropFirst().prefix(64).first { !isAlphanumeric($0) } != UInt8(ascii: ">")
   }
 
   /// Whether text is empty, or begins with a character that no front end removes or decodes. Open
