@@ -87,7 +87,11 @@ struct StatusRule: KeyRule {
   private func waiters(_ view: KeyView, _ record: KeyRecord?) -> [String: [Holder]] {
     let all = view.queue?.waiters(
       for: view.key, after: record?.waiters ?? [], holders: record?.holders ?? [])
-    return Dictionary(grouping: all ?? []) { $0.namespace ?? view.key.namespace }
+    // A failed revision's Pod can join the store's queue for a moment, before its sidecar has seen the label.
+    let withdrawn = Set(view.pods.filter { $0.condition == .withdrawn }.map(\.reference.uid))
+    return Dictionary(grouping: (all ?? []).filter { !withdrawn.contains($0.podUID ?? "") }) {
+      $0.namespace ?? view.key.namespace
+    }
   }
 
   /// Returns the last answer to a lookup, and repeats that ever less often.
