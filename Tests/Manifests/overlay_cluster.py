@@ -108,12 +108,23 @@ class OverlayCluster(LocalCluster):
         if not documents.cluster_wide(item):
             path += f"/namespaces/{namespace}"
         path += "/" + re.sub("ys$", "ies", f"{item['kind'].lower()}s")
-        if item["kind"] != "Namespace":
+        if item["kind"] == "CustomResourceDefinition":
+            self._define(item, path, stack)
+        elif item["kind"] != "Namespace":
             self.api.create(path, item)
             stack.callback(self.api.request, "DELETE", f"{path}/{item['metadata']['name']}")
         # No controller would finish the deletion of a Namespace, so the next overlay replaces it.
         elif self.api.request("PUT", f"{path}/{namespace}", item)[0] != 200:
             self.api.create(path, item)
+
+    def _define(self, definition, path, stack):
+        """The API server needs a moment to serve a new resource, and to remove one. A Pod here starts at once."""
+        spec, own = definition["spec"], f"{path}/{definition['metadata']['name']}"
+        self.api.create(path, definition)
+        stack.callback(eventually, lambda: self.api.request("GET", own)[0] == 404, "the definition is gone")
+        stack.callback(self.api.request, "DELETE", own)
+        objects = f"/apis/{spec['group']}/{spec['versions'][0]['name']}/{spec['names']['plural']}?resourceVersion=0"
+        eventually(lambda: self.api.request("GET", objects)[0] == 200, "the resource is served from the cache")
 
     def _start_stores(self, item, objects, secrets, stack):
         """Starts a StatefulSet's servers under their DNS names. Service names resolve to the first one."""
