@@ -25,6 +25,8 @@ struct StatusRule: KeyRule {
   private var reportAt = Duration.zero
   private var readAt = Duration.zero
   private var explanations: [Lookup: Explanation] = [:]
+  /// Sorting a long queue is the only cost that grows with it.
+  private var queue: (revision: Int?, stored: [Holder], waiters: [String: [Holder]])?
   private var stoppedUIDs: Set<String> = []
   private var lastStopAt: Duration?
 
@@ -84,14 +86,18 @@ struct StatusRule: KeyRule {
   }
 
   /// Returns the waiting Pods and Jobs of each namespace, in their order.
-  private func waiters(_ view: KeyView, _ record: KeyRecord?) -> [String: [Holder]] {
-    let all = view.queue?.waiters(
-      for: view.key, after: record?.waiters ?? [], holders: record?.holders ?? [])
+  private mutating func waiters(_ view: KeyView, _ record: KeyRecord?) -> [String: [Holder]] {
     // A failed revision's Pod can join the store's queue for a moment, before its sidecar has seen the label.
     let withdrawn = Set(view.pods.filter { $0.condition == .withdrawn }.map(\.reference.uid))
-    return Dictionary(grouping: (all ?? []).filter { !withdrawn.contains($0.podUID ?? "") }) {
-      $0.namespace ?? view.key.namespace
+    let waiting = (record?.waiters ?? []).filter { !withdrawn.contains($0.podUID ?? "") }
+    let stored = (record?.holders ?? []) + waiting
+    if let queue, queue.revision == view.queue?.revision, queue.stored == stored {
+      return queue.waiters
     }
+    let all = view.queue?.waiters(for: view.key, after: waiting, holders: record?.holders ?? [])
+    let waiters = Dictionary(grouping: all ?? []) { $0.namespace ?? view.key.namespace }
+    queue = (view.queue?.revision, stored, waiters)
+    return waiters
   }
 
   /// Returns the last answer to a lookup, and repeats that ever less often.
