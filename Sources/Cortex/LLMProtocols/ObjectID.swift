@@ -33,6 +33,12 @@ package struct ObjectID {
     self.node = node
   }
 
+  /// Whether an input item is a history that a provider has compacted, and that no other can read.
+  package static func isProvidersCompaction(_ item: JSONNode) -> Bool {
+    item.member("type")?.isString("compaction") == true
+      && Compaction.message(content: item.member("encrypted_content")?.string) == nil
+  }
+
   /// Returns what stands for encrypted reasoning, whose item may come back without an ID. Its end is a checksum.
   package static func name(ofEncrypted content: JSONNode) -> String? {
     content.string.map { encryptedPrefix + String(decoding: $0.utf8.suffix(64), as: UTF8.self) }

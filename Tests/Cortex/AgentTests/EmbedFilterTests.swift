@@ -11,7 +11,12 @@ import Testing
     "", "  \t é ◁",
     "<script>if (a<b) {}</script>", "<!-- $$ \\] --> </pre>", "[1, 2]", "List<ReasonCode>",
     "~~ :::", "> quoted",
-    "- item",
+    "- item", "$$", "\\]", ":::", "\\end{equation}", "if a[0]: b", "[1] TRUE",
+  ]
+  private static let prose = [
+    "", "Use `a`, **b!** and [c](d):\n", "\(image) $x$\n\n", "$$\nx\n$$\n",
+    "So $$a^{2}$$ and \\[\nb\n\\]\n",
+    "\\begin{equation}\n", ":::note\n", "[open\n", "an odd `\n", "a ``` b ~~~\n", "| a |\n| - |\n",
   ]
 
   private func filter(_ text: String, after earlier: String = "") -> String {
@@ -27,9 +32,16 @@ import Testing
     ("> ```\n> a\n\(image)", "```\na\n```\n! [a](//x/s)"),
     ("See:\n\n    <p a>\n\n    b\n\nc", "See:\n\n```\n<p a>\n\nb\n```\nc"),
     ("- a\n\n    b\n", "- a\n\n    b\n"),
-    ("````markdown\n```sh\nls\n```\n````\n", "````markdown\n```sh\nls\n```\n````\n"),
+    ("- a\n\n      <p a>\n", "- a\n\n```\n<p a>\n```\n"),
+    ("# A\n    <p a>\n", "# A\n\n```\n<p a>\n```\n"),
+    (">     <p a>\n", "```\n<p a>\n```\n"),
+    ("- a\n  - b\n    ```\n    c\n    ```\n    d\n- e", "- a\n  - b\n\n```\nc\n```\nd\n- e"),
+    ("**Done!** `&str`, `2>&1`", "**Done!** `&str`, `2>&1`"),
+    ("````\n```\n````\n", "````\n```\n```````\n"),
+    ("$$a$$\n```\necho $$\n```\n", "$$a$$\n\n[//]: # \"\n$$\n\"\n\n```\necho $$\n```\n"),
     ("<b>a</b> <think> <\0b c> </DIV\n", "<b>a</b> < think> <\u{FFFD}b c> < /DIV\n"),
-    ("<!-- <? <PRE> [a]: b", "< ! -- < ? < PRE> [a] : b"),
+    ("<!-- <? <PRE> [a]: b", "< !-- < ? < PRE> [a] : b"),
+    ("a ~~~ b", #"a \~\~\~ b"#),
   ])
   func theResultDoesNotDependOnWhereChunksEnd(text: String, expected: String) {
     for split in text.indices {
@@ -48,9 +60,7 @@ import Testing
       let lines = (0..<5).compactMap { _ in Self.lines.randomElement(using: &random) }
       let fence = try #require(["```", "````", "~~~"].randomElement(using: &random))
       let prefix = try #require(["", "  ", "> "].randomElement(using: &random))
-      answer += try #require(
-        ["", "Use `a`, **b!** and [c](d):\n", "\(Self.image) $x$\n\n"].randomElement(using: &random)
-      )
+      answer += try #require(Self.prose.randomElement(using: &random))
       answer += ([fence + "html"] + lines + [fence]).map { "\(prefix)\($0)\n" }.joined()
       blocks.append(lines.map { $0 + "\n" }.joined())
     }
@@ -61,17 +71,49 @@ import Testing
 
   @Test(arguments: [
     ("$$ a", "$$"), (#"\[ a"#, #"\]"#), (#"\begin{equation}"#, #"\end{equation}"#),
-    (":::note", ":::"),
-    ("[open", "a]: b"), ("an odd `", "[1]"), ("a ``` b", ""), ("", "a ```"), ("", "`\u{1F34A}``"),
-    ("", "`1\u{FE0F}\u{20E3}``"), ("$ [1]$", "$$"), ("[a b[1]", "a]: b"),
+    (":::note", ":::"), ("[open", "a]: b"), ("$ [1]$", "$$"), ("[a b[1]", "a]: b"),
+    ("a [1 $[2]$", "$[3,\n4#a]$"),
   ])
-  func codeThatAParserCouldTakeForProseLoadsNothingAndSaysSo(prose: String, code: String) {
-    let block = "````\n\(code)\n\(Self.image)\n````\n"
+  func whatProseHasBegunEndsBeforeABlockThatWouldEndIt(prose: String, code: String) {
+    let block = "```\n\(code)\n\(Self.image)\n```\n"
     for output in [filter("\(prose)\n" + block), filter(block, after: prose)] {
-      #expect(!output.contains("!["))
-      #expect(output.contains("were inserted into the code"))
+      #expect(output.contains("[//]: # \""))
+      #expect(output.hasSuffix("\n\"\n\n" + block))
     }
-    #expect(!filter("\(prose)\n````\n\(code)\n````\n```\n\(Self.image)\n```").contains("!["))
+    #expect(!filter("\(prose)\n```\nx\n```\n").contains("[//]"))
+  }
+
+  @Test func aNestedBlockIsUnchangedUnlessItHasAnImage() {
+    let block = #"""
+      ````markdown
+      \#(Self.image)
+      ```html
+      <!-- a --><a href="/x?a=1&b=2">&lt;print("Hello!\n")</a>
+      ```
+      ````
+
+      """#
+    #expect(filter(block + "\n" + block) == block + "\n" + block)
+  }
+
+  /// Notifications render what is left without the pairs of three backticks, and previews run what is in them.
+  @Test(arguments: 0..<300 as Range<UInt64>)
+  func pairingAnyThreeBackticksFindsNoImageAndNoPreview(seed: UInt64) {
+    var random = SeededRandom(seed: seed)
+    let parts = [
+      "```", "``", "`", "\n", "\n", "\n~~~~\n", "html\n", "!", "[a](b)", Self.image, "🍊",
+    ]
+    let answer = (0..<30).compactMap { _ in parts.randomElement(using: &random) }.joined()
+    let pieces = filter(answer).replacing("🍊", with: "").split(
+      separator: "```", omittingEmptySubsequences: false)
+    #expect(!pieces.count.isMultiple(of: 2))
+    #expect(!stride(from: 0, to: pieces.count, by: 2).map { pieces[$0] }.joined().contains("!["))
+    #expect(!stride(from: 1, to: pieces.count, by: 2).contains { pieces[$0].hasPrefix("html\n") })
+  }
+
+  @Test(arguments: ["`\u{1F34A}``", "`1\u{FE0F}\u{20E3}``", "a\n` [1]``", "[1]`"])
+  func codeFromWhichThePageWouldMakeAFenceIsChangedAndSaysSo(code: String) {
+    #expect(filter("```\n\(code)\n```\n").contains("were inserted into the code"))
   }
 
   @Test func onlyTheTagsThatTakeEffectInABlockAreChangedThere() {
@@ -80,7 +122,7 @@ import Testing
       output.hasPrefix("```\n< DETAILS a>< /think><p a>< |begin_of_x ◁ think\n```\n\n> Spaces"))
   }
 
-  @Test(arguments: ["Use `2>&1`.", "```\n`\0`\n```"])
+  @Test(arguments: ["Use `Map<K, V>`.", "```\n`\0`\n```"])
   func noCodeIsChangedInSilence(text: String) {
     #expect(filter(text).contains("were inserted into the code"))
   }

@@ -255,6 +255,16 @@ class Upstreams(StorageCase):
             self.assertEqual((status, b"which is failing" in text), (503, True), text)
         self.assertEqual(self.second.requests, [])
 
+    def test_reasoning_fails_over_and_a_compacted_history_does_not(self):
+        gateway, self.account.has_projects = self.behind({}, {}), True
+        sealed = {"encrypted_content": self.respond(gateway, ADA, store=False)["output"][0]["encrypted_content"]}
+        self.provider.script_model("gpt-4.1", shapes.error(500))
+        for item in {"type": "compaction"}, {"type": "reasoning", "summary": []}:
+            body = INPUT | {"store": False, "input": [item | sealed, {"role": "user", "content": "Go on."}]}
+            status, text = self.send(gateway, ADA, "POST", RESPONSES, body)
+            self.assertEqual(status == 503, item["type"] == "compaction", text)
+            self.assertEqual(self.second.requests == [], item["type"] == "compaction")
+
     def test_a_file_goes_to_the_upstream_of_the_clients_api(self):
         gateway = self.behind({"profile": "anthropic", "models": ["gpt-claude"]}, {"models": ["gpt-4.1"]})
         claudes = self.anthropic(gateway).beta.files.upload(file=("a.txt", b"Private.")).id

@@ -14,7 +14,7 @@ struct CodeBlock: Sendable {
   /// The first word after the opening fence.
   private(set) var language = ""
   /// What precedes the opening fence, or the indentation of a block without one.
-  private var prefix = Array("    ".utf8)
+  private var prefix: [UInt8]
   private var fence: [UInt8] = []
   private var content: [UInt8] = []
 
@@ -31,8 +31,13 @@ struct CodeBlock: Sendable {
     language = String(decoding: info.split { $0 <= Self.space }.first ?? [], as: UTF8.self)
   }
 
-  init?(indented line: [UInt8]) {
-    guard !Self.isBlank(line[...]), read(line) == .content else { return nil }
+  /// - Parameter column: Where the content of the enclosing list item starts.
+  init?(indented line: [UInt8], from column: Int) {
+    let quotes = line.prefix { [Self.space, Self.quote].contains($0) }.lastIndex(of: Self.quote)
+    let isQuoted = line.prefix(column + 4).contains(Self.quote)
+    let container = isQuoted ? quotes.map { line[...$0] + [Self.space] } : nil
+    prefix = Array(container ?? Array(repeating: Self.space, count: column)[...]) + "    ".utf8
+    guard prefix.count <= Self.maximumPrefix, read(line) == .content else { return nil }
   }
 
   /// The content, which ends with a line feed unless it is empty.
@@ -63,7 +68,7 @@ struct CodeBlock: Sendable {
       } else if rest.first == Self.space
         || (rest.first == Self.tab && (byte == Self.tab || fence.isEmpty))
       {
-        if rest.removeFirst() == Self.tab, fence.isEmpty { break }
+        if rest.removeFirst() == Self.tab, fence.isEmpty, prefix.count == 4 { break }
       } else if fence.isEmpty, !Self.isBlank(rest) {
         return .outside
       }

@@ -3,9 +3,8 @@ import Core
 /// Changes a streamed answer so that a front end loads nothing when it renders it. The URL of an image would
 /// otherwise carry private text to any host.
 ///
-/// Prose goes through ``Markup``, line by line. Each code block is held until its end, and then written unchanged, at
-/// the top level and between fences that no line of it can close. Once ``FenceHazards`` finds that a parser could still
-/// take code for prose, code goes through ``Markup`` too. A notice follows any code that was changed.
+/// Prose goes through ``FenceHazards`` and ``Markup``, line by line. Each code block is held until its end, and then
+/// written at the top level as ``FencedCode``. A notice follows any code that was changed.
 struct EmbedFilter: Sendable {
   private static let notice =
     "> Spaces or labels were inserted into the code above, so that showing it loads nothing.\n\n"
@@ -17,14 +16,20 @@ struct EmbedFilter: Sendable {
   private var hazards = FenceHazards()
   /// Whether the last line of the output is blank, as before the first one.
   private var followsBlankLine = true
-  private var isInList = false
+  /// Whether the last line of the input was text, which an indented line would continue.
+  private var isInParagraph = false
+  /// The columns at which the content of the open list items starts.
+  private var listColumns: [Int] = []
+  /// The indentation that prose loses, because a block at the top level has ended its list.
+  private var lostIndentation = 0
+  /// Whether the text before the answer may have left a block open, so that code is taken for prose.
+  private var distrustsFences = false
   private var hasChangedCodeSpan = false
 
   /// - Parameter earlier: The text that a front end shows directly before the answer.
   init(after earlier: String = "") {
-    let isKnown =
-      earlier.utf8.count <= Self.maximumEarlierBytes && add(earlier) + finish() == earlier
-    if !isKnown { hazards.isAmbiguous = true }
+    distrustsFences =
+      earlier.utf8.count > Self.maximumEarlierBytes || add(earlier) + finish() != earlier
     followsBlankLine = true
   }
 
@@ -60,20 +65,25 @@ struct EmbedFilter: Sendable {
     case .outside: return endBlock() + filter(line: line)
     case nil: break
     }
-    if let marker = CodeBlock.listMarker(in: line) {
-      isInList = true
-      if let opened = CodeBlock(fencedBy: line) {
-        block = opened
-        return prose(String(decoding: marker, as: UTF8.self) + "\n")
-      }
+    let indentation = line.prefix { $0 == UInt8(ascii: " ") }.count
+    let isBlank = line.allSatisfy(" >\t\r\n".utf8.contains)
+    if !isBlank {
+      listColumns.removeAll { $0 > indentation }
+      lostIndentation = min(lostIndentation, indentation)
     }
-    block =
-      CodeBlock(fencedBy: line) ?? (followsBlankLine && !isInList ? CodeBlock(indented: line) : nil)
-    guard block == nil else { return "" }
-    if line[0] > UInt8(ascii: " "), CodeBlock.listMarker(in: line) == nil, followsBlankLine {
-      isInList = false
+    if !isInParagraph, !isBlank { block = CodeBlock(indented: line, from: listColumns.last ?? 0) }
+    var text = line
+    if block == nil {
+      let marker = CodeBlock.listMarker(in: line)
+      if let marker { listColumns.append(marker.count + 1) }
+      block = CodeBlock(fencedBy: line)
+      if block != nil { text = marker.map { $0 + "\n".utf8 } ?? [] }
+    } else {
+      text = []
     }
-    return prose(String(decoding: line, as: UTF8.self))
+    isInParagraph = block == nil && !isBlank && line[indentation] != UInt8(ascii: "#")
+    let kept = text.dropFirst(min(lostIndentation, indentation))
+    return text.isEmpty ? "" : prose(String(decoding: kept, as: UTF8.self))
   }
 
   private mutating func prose(_ line: String) -> String {
@@ -90,15 +100,13 @@ struct EmbedFilter: Sendable {
 
   private mutating func endBlock() -> String {
     guard let block = block.take() else { return "" }
-    var code = hazards.read(code: block.text)
-    if hazards.isAmbiguous { code = Markup.disarmed(code) }
-    let longest = code.utf8.split { $0 != UInt8(ascii: "`") }.map(\.count).max() ?? 0
-    let fence = String(repeating: "`", count: max(3, longest + 1))
-    let isDisplayed =
-      block.language.isEmpty || Markup.displayedLanguages.contains(block.language.lowercased())
-    let isChanged = !code.utf8.elementsEqual(block.text.utf8)
-    let start = (followsBlankLine ? "" : "\n") + fence + (isDisplayed ? block.language : "text")
+    var code = block.text
+    if distrustsFences { code = Markup.disarmed(hazards.read(prose: code)) }
+    let fenced = FencedCode(code, language: block.language)
+    let isChanged = fenced.isChanged || !code.utf8.elementsEqual(block.text.utf8)
+    let start = (followsBlankLine ? "" : "\n") + hazards.terminator(before: fenced.text)
     followsBlankLine = isChanged
-    return "\(start)\n\(code)\(fence)\n" + (isChanged ? "\n" + Self.notice : "")
+    lostIndentation = listColumns.last ?? 0
+    return start + fenced.text + (isChanged ? "\n" + Self.notice : "")
   }
 }

@@ -1,10 +1,9 @@
 import Core
 
-/// Changes text so that a front end loads nothing when it renders it as Markdown, wherever code blocks end.
+/// Changes text so that a front end loads nothing when it renders it as Markdown.
 ///
 /// It inserts a space into whatever could become the start of an image, of an entity, or of an HTML tag
-/// that loads something. It makes each code block plain text unless its language is known to be only
-/// displayed.
+/// that loads something.
 enum Markup {
   /// They can load something without any attribute. Open WebUI takes their content for a URL,
   /// or decodes it and renders it as Markdown.
@@ -19,28 +18,62 @@ enum Markup {
     sh shell sql swift text toml ts tsx typescript yaml yml zsh
     """.split(separator: " ").map(String.init))
 
-  /// Returns whole lines in a form that loads nothing.
+  /// Returns whole lines without fences in a form that loads nothing.
   static func disarmed(_ text: String) -> String {
     var output: [UInt8] = []
     var rest = Array(withoutNulls(text).utf8)[...]
     while let byte = rest.popFirst() {
       output.append(byte)
       switch Unicode.Scalar(byte) {
-      case "`" where rest.first != byte, "~" where rest.first != byte:
-        if output.suffix(3).elementsEqual([byte, byte, byte]) {
-          if !hasPlainLanguage(rest) { output += "text ".utf8 }
-        } else if mayBeRemoved(rest) {
-          output += " ".utf8
-        }
-      // An entity can stand for the `!` of an image.
-      case "!" where !beginsPlainly(rest),
-        "&" where rest.first != byte && !beginsPlainly(rest.drop(while: isAlphanumeric)),
+      case "`" where mayBeRemoved(rest), "~" where mayBeRemoved(rest): output += " ".utf8
+      case "!" where !beginsPlainly(rest.drop(while: isEmphasis)),
+        "&" where rest.first != byte && !beginsPlainly(rest.drop(while: isInName)),
         "<" where couldLoad(tag: rest) || mayBeRemoved(rest) || isUnfinishedEndTag(rest):
         output += " ".utf8
       case "[" where rest.first.map("0123456789".utf8.contains) == true:
-        if mayStartMarkup(output.dropLast()) { output += " ".utf8 }
+        let endsInLine = rest.prefix(256).contains(UInt8(ascii: "]"))
+        if !endsInLine || mayStartMarkup(output.dropLast()) { output += " ".utf8 }
       default: break
       }
+    }
+    return String(decoding: output, as: UTF8.self)
+  }
+
+  /// Returns a text in which a notification finds no image, whatever follows it. Notifications show no HTML, but
+  /// decode entities.
+  static func withoutImages(_ text: String) -> String {
+    var output: [UInt8] = []
+    var rest = Array(text.utf8)[...]
+    while let byte = rest.popFirst() {
+      output.append(byte)
+      let isImage = byte == UInt8(ascii: "!")
+      guard isImage || (byte == UInt8(ascii: "&") && rest.first != byte) else { continue }
+      let next = rest.drop(while: isImage ? isEmphasis : isInName)
+      let name = rest[..<next.startIndex].filter(\.isASCIILetter)
+      let isOtherEntity = next.first == UInt8(ascii: ";") && !name.elementsEqual("excl".utf8)
+      if next.isEmpty || !(beginsPlainly(next) || isOtherEntity) { output += " ".utf8 }
+    }
+    return String(decoding: output, as: UTF8.self)
+  }
+
+  /// Returns the length of each run of three or more marks.
+  static func fences(of mark: Unicode.Scalar, in text: String) -> [Int] {
+    text.utf8.split { $0 != UInt8(ascii: mark) }.map(\.count).filter { $0 >= 3 }
+  }
+
+  /// Inserts a space between the two parts of each sequence, whatever the case of its letters. A `>` in the second
+  /// part stands for the end of a name.
+  static func separating(_ sequences: [(String, String)], in text: String) -> String {
+    var output: [UInt8] = []
+    var rest = Array(text.utf8)[...]
+    while let byte = rest.popFirst() {
+      output.append(byte)
+      guard !byte.isAlphanumeric(or: " ") else { continue }
+      let isBetween = sequences.contains { first, second in
+        first.utf8.last == byte && output.reversed().starts(with: first.utf8.reversed())
+          && rest.starts(with: second.utf8, by: matches)
+      }
+      if isBetween { output.append(UInt8(ascii: " ")) }
     }
     return String(decoding: output, as: UTF8.self)
   }
@@ -60,14 +93,7 @@ enum Markup {
   /// WebUI's notifications, for example, drop emoji, emphasis and tags before they render the rest.
   private static func beginsPlainly(_ text: ArraySlice<UInt8>) -> Bool {
     guard let first = text.first else { return true }
-    return startsWithLetter(text) || #" \#t\#n=/().,?:"'"#.utf8.contains(first)
-  }
-
-  /// Whether the rest of a fence's line is empty, or is one of `displayedLanguages`.
-  private static func hasPlainLanguage(_ text: ArraySlice<UInt8>) -> Bool {
-    let line = text.prefix(64).prefix { $0 != UInt8(ascii: "\n") }
-    let words = line.split(whereSeparator: isSpace).map { String(decoding: $0, as: UTF8.self) }
-    return line.count < 64 && words.count <= 1 && words.allSatisfy(displayedLanguages.contains)
+    return startsWithLetter(text) || #" \#t\#n=/().,?:"'-$}"#.utf8.contains(first)
   }
 
   /// Whether text starts like a tag such as `<think>`. Front ends remove these, which would join what
@@ -97,6 +123,17 @@ enum Markup {
   }
 
   private static func isAlphanumeric(_ byte: UInt8) -> Bool { byte.isAlphanumeric(or: "_") }
+
+  /// Front ends remove these marks, and keep what they surround.
+  private static func isEmphasis(_ byte: UInt8) -> Bool { "*_~`\\".utf8.contains(byte) }
+
+  /// Whether a byte can be in the name of an entity, which can stand for the `!` of an image.
+  private static func isInName(_ byte: UInt8) -> Bool { isAlphanumeric(byte) || isEmphasis(byte) }
+
+  private static func matches(_ byte: UInt8, _ wanted: UInt8) -> Bool {
+    if wanted == UInt8(ascii: ">") { return !isAlphanumeric(byte) }
+    return (byte.isASCIILetter ? byte | 0x20 : byte) == wanted
+  }
 
   private static func isSpace(_ byte: UInt8) -> Bool { byte <= UInt8(ascii: " ") }
 

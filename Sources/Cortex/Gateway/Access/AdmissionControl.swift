@@ -189,7 +189,10 @@ final class AdmissionControl: Sendable {
       $0.member("encrypted_content").flatMap(ObjectID.name(ofEncrypted:))
     }
     if let id = encrypted.first {
-      return await objects.placement(ofReasoning: id, for: context.caller)
+      var placement = await objects.placement(ofReasoning: id, for: context.caller)
+      // Another upstream can do without reasoning, but not without the compacted history.
+      placement?.isRequired = items.contains(where: ObjectID.isProvidersCompaction)
+      return placement
     }
     // A conversation that has begun keeps its prompt cache.
     let hasBegun = items.contains {
