@@ -290,6 +290,14 @@ class AccountAgent(GrantCase):
             model=ACCOUNTS, messages=PROMPT["messages"]).choices[0].message
         self.assertEqual(message.reasoning_content, f"Hm !\n[a]({self.page})\n")
 
+    def test_reasoning_has_no_code_block_that_a_front_end_could_draw(self):
+        reasoning = {"reasoning_content": "```mermaid\ngraph\n```\n~~~svg", "content": "Done."}
+        self.provider.enqueue(shapes.stream(shapes.event(shapes.chunk(PROMPT, reasoning, finish="stop"))))
+        message = self.client.with_options(api_key="all").chat.completions.create(
+            model=ACCOUNTS, messages=PROMPT["messages"]).choices[0].message
+        self.assertIn("mermaid", message.reasoning_content)
+        self.assertNotRegex(message.reasoning_content, "```|~~~")
+
     def test_a_listed_host_passes_nothing_on(self):
         url = f"{self.page}?{SECRET}"
         self.trusted.pages["/away"] = lambda request: response("text/plain", "", 302, Location=url)

@@ -10,6 +10,8 @@ struct EmbedFilter: Sendable {
     "> Spaces or labels were inserted into the code above, so that showing it loads nothing.\n\n"
   /// The client chooses that text, and it is read on the event loop.
   private static let maximumEarlierBytes = 64 << 10
+  /// Each line is compared with all of them.
+  private static let maximumContainers = 32
 
   private var unfinishedLine: [UInt8] = []
   private var block: CodeBlock?
@@ -18,8 +20,8 @@ struct EmbedFilter: Sendable {
   private var followsBlankLine = true
   /// Whether the last line of the input was text, which an indented line would continue.
   private var isInParagraph = false
-  /// The columns at which the content of the open list items starts.
-  private var listColumns: [Int] = []
+  /// The open quotations and list items of the input, outermost first.
+  private var containers: [MarkdownLine.Container] = []
   /// The indentation that prose loses, because a block at the top level has ended its list.
   private var lostIndentation = 0
   /// Whether the text before the answer may have left a block open, so that code is taken for prose.
@@ -58,32 +60,41 @@ struct EmbedFilter: Sendable {
     }.joined()
   }
 
-  private mutating func filter(line: [UInt8]) -> String {
-    switch block?.read(line) {
+  /// Returns whole lines of a text that is only read, such as reasoning, as prose without code blocks.
+  static func withoutBlocks(_ text: String) -> String {
+    var hazards = FenceHazards()
+    return Markup.disarmed(hazards.read(prose: text))
+  }
+
+  private mutating func filter(line bytes: [UInt8]) -> String {
+    var line = MarkdownLine(bytes)
+    var open = Array(containers.prefix { line.skip($0) })
+    let continued = open.count
+    switch continued == containers.count ? block?.read(line) : nil {
     case .content: return ""
     case .closingFence: return endBlock()
-    case .outside: return endBlock() + filter(line: line)
-    case nil: break
+    case .outside, nil: break
     }
-    let indentation = line.prefix { $0 == UInt8(ascii: " ") }.count
-    let isBlank = line.allSatisfy(" >\t\r\n".utf8.contains)
-    if !isBlank {
-      listColumns.removeAll { $0 > indentation }
-      lostIndentation = min(lostIndentation, indentation)
+    let ended = endBlock()
+    while open.count < Self.maximumContainers,
+      let next = line.open(isInParagraph: isInParagraph && open == containers)
+    {
+      open.append(next)
     }
-    if !isInParagraph, !isBlank { block = CodeBlock(indented: line, from: listColumns.last ?? 0) }
-    var text = line
-    if block == nil {
-      let marker = CodeBlock.listMarker(in: line)
-      if let marker { listColumns.append(marker.count + 1) }
-      block = CodeBlock(fencedBy: line)
-      if block != nil { text = marker.map { $0 + "\n".utf8 } ?? [] }
-    } else {
-      text = []
-    }
-    isInParagraph = block == nil && !isBlank && line[indentation] != UInt8(ascii: "#")
-    let kept = text.dropFirst(min(lostIndentation, indentation))
-    return text.isEmpty ? "" : prose(String(decoding: kept, as: UTF8.self))
+    let continuesParagraph = isInParagraph && open.count == continued
+    block = CodeBlock(line, isInParagraph: continuesParagraph)
+    isInParagraph = block == nil && !line.isBlank && !line.isBreak && !line.endsHeading
+    // A paragraph goes on without the markers of its containers.
+    if !(continuesParagraph && isInParagraph) { containers = open }
+
+    var text = MarkdownLine(bytes)
+    if !text.isBlank { lostIndentation = min(lostIndentation, text.indentation) }
+    text.skip(columns: lostIndentation)
+    guard block != nil else { return ended + prose(String(decoding: text.rest, as: UTF8.self)) }
+    let markers = text.rest.dropLast(line.text.count).reversed().drop { $0 <= UInt8(ascii: " ") }
+    let beginsItem = open[continued...].contains { $0 != .quotation }
+    return ended
+      + (beginsItem ? prose(String(decoding: markers.reversed(), as: UTF8.self) + "\n") : "")
   }
 
   private mutating func prose(_ line: String) -> String {
@@ -101,12 +112,14 @@ struct EmbedFilter: Sendable {
   private mutating func endBlock() -> String {
     guard let block = block.take() else { return "" }
     var code = block.text
-    if distrustsFences { code = Markup.disarmed(hazards.read(prose: code)) }
+    if distrustsFences { code = Self.withoutBlocks(code) }
     let fenced = FencedCode(code, language: block.language)
     let isChanged = fenced.isChanged || !code.utf8.elementsEqual(block.text.utf8)
     let start = (followsBlankLine ? "" : "\n") + hazards.terminator(before: fenced.text)
     followsBlankLine = isChanged
-    lostIndentation = listColumns.last ?? 0
+    lostIndentation = containers.reduce(0) {
+      if case .item(let width) = $1 { $0 + width } else { $0 }
+    }
     return start + fenced.text + (isChanged ? "\n" + Self.notice : "")
   }
 }

@@ -15,6 +15,9 @@ struct FenceHazards: Sendable {
     ("<", "!"), ("<", "?"), ("<", "pre"), ("<", "textarea"), ("]", ":"),
   ]
 
+  /// The page replaces these with names, which could complete a tag.
+  private static let placeholders = ["{user}", "{char}", "{video_", "{html_"].map { ("{", $0) }
+
   /// What would end a construct that prose may have begun.
   private var ends: Set<String> = []
   /// Whether a `[` is open, which `]:` would make the label of a link.
@@ -34,7 +37,7 @@ struct FenceHazards: Sendable {
       ends.insert(end)
     }
     hasOpenLabel = variants.contains(where: leavesLabelOpen)
-    return Markup.separating(Self.blockStarts + PageEdits.tags, in: line)
+    return Markup.separating(Self.blockStarts + Self.placeholders + PageEdits.tags, in: line)
   }
 
   /// Returns what must precede a block, so that `code` ends nothing that prose has begun.

@@ -84,14 +84,14 @@ struct ResponseWriter: Sendable {
       }
       let start = unfinishedLines.updateValue(
         String(Substring(text.utf8[end...].dropFirst())), forKey: key)
-      return Markup.disarmed((start ?? "") + Substring(text.utf8[...end]))
+      return EmbedFilter.withoutBlocks((start ?? "") + Substring(text.utf8[...end]))
     }
   }
 
   /// Ends the unfinished lines of all members but the content, so that no later text continues them.
   private mutating func finishReasoning() -> [(key: String, text: String)] {
     exchange(&unfinishedLines, with: [:]).filter { !$0.value.isEmpty }
-      .map { ($0.key, Markup.disarmed($0.value) + "\n") }
+      .map { ($0.key, EmbedFilter.withoutBlocks($0.value) + "\n") }
   }
 
   /// Starts a model call, and discards what filters have kept of one that failed.
@@ -105,7 +105,7 @@ struct ResponseWriter: Sendable {
   /// Returns a chunk with a paragraph of the agent's own, which may quote the model or a page.
   mutating func paragraph(_ paragraph: String, isReasoning: Bool) -> [UInt8]? {
     if isReasoning {
-      return chunk([("reasoning_content", "\n\n\(Markup.disarmed(paragraph))\n\n")])
+      return chunk([("reasoning_content", "\n\n\(EmbedFilter.withoutBlocks(paragraph))\n\n")])
     }
     needsBreak = followsText || !text.isEmpty
     let safe = filter.current.add(paragraph) + filter.current.finish()
