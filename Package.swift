@@ -131,9 +131,13 @@ let cortex: [Target] = [
 
 let kvs: [Target] = [
   .systemLibrary(name: "CXXHash", path: "Sources/KVS/CXXHash"),
+  .target(name: "CXXHashDispatch", path: "Sources/KVS/CXXHashDispatch"),
   library(
     "KVS/ObjectStore",
-    ["CLinux", "CloudCredentials", "CXXHash", "CZlib", .crypto, .lifecycle, .logging]),
+    [
+      "CLinux", "CloudCredentials", "CXXHash", "CXXHashDispatch", "CZlib", .crypto, .lifecycle,
+      .logging,
+    ]),
   library("KVS/BazelCache", exclude: ["Protocol"], ["ObjectStore", .protobuf]),
   library("KVS/KeyValueServer", ["BazelCache", "HTTPServer", "OTLP", "ServiceKit"]),
   executable("KVS/http-kvs", ["KeyValueServer"]),

@@ -1,10 +1,11 @@
+package import Core
 package import NIOCore
 package import ServiceLifecycle
 
 /// The storage backend of http-kvs (S3, files or memory), with atomic writes and consistent reads.
 ///
-/// Values are streamed in both directions, with only a few buffers in memory. Every wait for the
-/// disk or the network has a timeout, but a transfer may take any time while it makes progress. If
+/// Values are streamed in both directions, with only a few buffers in memory. Each successful call
+/// to the disk or the network is reported to `ProgressTracker.current`, whose owner sets the deadline. If
 /// the task is cancelled, methods throw `cancelled`, or the error of the caller's closure.
 ///
 /// An expired value counts as missing for reads, listings and preconditions.
@@ -71,9 +72,14 @@ package protocol ObjectContent: AnyObject {
   ///
   /// - Throws: If the remaining bytes of this version cannot be read.
   func next() async throws(ObjectStoreError) -> ByteBuffer?
+
+  /// Where the latest chunk has just been read from, if that was the page cache.
+  var location: FileLocation? { get }
 }
 
 extension ObjectContent {
+  package var location: FileLocation? { nil }
+
   /// The remaining bytes as the source of a write. An error of the read becomes that write's
   /// `cause`.
   package var source: any ObjectSource { ContentSource(self) }

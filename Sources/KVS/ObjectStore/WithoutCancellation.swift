@@ -1,3 +1,5 @@
+import Core
+
 /// Runs `body` to its end even if the calling task is cancelled. It must have its own deadline.
 func withoutCancellation<Value: Sendable>(
   _ body: @escaping @Sendable () async throws(ObjectStoreError) -> Value
@@ -10,4 +12,9 @@ func withoutCancellation<Value: Sendable>(
       return .failure(error)
     }
   }.value
+}
+
+/// Runs `body` for at most ``Timeouts/cleanup``, even if the calling task is cancelled.
+func cleanUp(_ body: @escaping @Sendable () async throws -> Void) async -> Result<Void, any Error> {
+  await Task { try await withDeadline(.now + Timeouts.cleanup, body) }.result
 }

@@ -12,6 +12,8 @@ package import ServiceKit
 package final class ServerMonitor: UpstreamTopology {
   /// The interval of the timer for sentinel polls and role probes.
   static let tickInterval = TimeAmount.milliseconds(250)
+  /// How often a new connection shows where the address leads, while the old server still responds.
+  private static let addressCheckInterval = TimeAmount.seconds(10)
   /// Seconds before the primary's failure that a replica may have lost its link and still be read.
   private static let stalenessLimit: Int64 = 30
 
@@ -30,6 +32,7 @@ package final class ServerMonitor: UpstreamTopology {
   private var probes: RoleProbes?
   /// Restarts the connection attempts that wait until the primary is known.
   private var postponed: [() -> Void] = []
+  private lazy var addressCheckedAt = manager.now
   private var primarySeenAt: NIODeadline?
   private(set) var hasReachedPrimary = false
   private var refusedCommands: Set<String> = []
@@ -41,6 +44,8 @@ package final class ServerMonitor: UpstreamTopology {
 
   /// Whether the primary is one of several servers, so that a replica is never taken for it.
   private var discoversPrimary: Bool { sentinels != nil || probes != nil }
+
+  package var followsAddress: Bool { !discoversPrimary && cluster == nil }
 
   /// Whether commands are waiting for a failover that is in progress.
   private var isFailingOver: Bool { sentinels?.isFailingOver ?? false }
@@ -206,6 +211,7 @@ package final class ServerMonitor: UpstreamTopology {
       if upstream.serverInfo.status?.role != .replica { hasReachedPrimary = true }
       reachesOnlyReplica = !hasReachedPrimary
       if reachesPrimary(upstream) { setPrimaryDown(false) }
+      if followsAddress { leaveServers(otherThan: upstream.serverInfo) }
     case .failure(let failure):
       lastFailure = failure.reason
       if case .unreachable = failure, primaryConnections.isEmpty { setPrimaryDown(true) }
@@ -269,9 +275,10 @@ package final class ServerMonitor: UpstreamTopology {
     for upstream in connections {
       if upstream.isIdle {
         responds = true
-        guard hasReplicas else { continue }
+        guard cluster == nil else { continue }
         upstream.query(StatusQuery.hello.command) { [self] reply in
           let status = ServerStatus(reply)
+          if followsAddress, let status { upstream.serverInfo.status = status }
           if rejectionReason(for: status, at: upstream.address, as: .primary) != nil {
             upstream.retire()
           }
@@ -297,10 +304,35 @@ package final class ServerMonitor: UpstreamTopology {
       if upstream.isSilent, !exchange(&manager.isPrimarySilent, with: true) {
         manager.logger.warning("The primary does not respond; new clients get new connections")
       }
+      for other in allPrimaryConnections { other.mayBeOutdated = true }
       manager.endpoints[.primary]?.expire()
       roleChecker.avoid(upstream.address, as: .primary)
       manager.pool(UpstreamKey(role: .primary)).shared.connect()
     }
+    guard followsAddress, addressCheckedAt + Self.addressCheckInterval <= manager.now,
+      let key = allPrimaryConnections.first(where: { $0.serverInfo.runID != nil })?.key
+    else { return }
+    addressCheckedAt = manager.now
+    manager.connector.open(key) { try? $0.get().close() }
+  }
+
+  /// Ends the connections to any other server than the primary that the address has just led to.
+  private func leaveServers(otherThan new: ServerInfo) {
+    guard new.status?.role != .replica, !new.isBusy else { return }
+    for upstream in allPrimaryConnections {
+      let isLeased = upstream.owner != nil
+      let isKnown = new.runID != nil && upstream.serverInfo.runID != nil
+      let isOther =
+        isKnown ? upstream.serverInfo.runID != new.runID : upstream.mayBeOutdated && isLeased
+      upstream.mayBeOutdated = false
+      guard isOther else { continue }
+      // A subscriber or a blocked client would never finish. It connects again.
+      if isLeased || upstream.isSilent { upstream.abort() } else { upstream.retire() }
+    }
+  }
+
+  private var allPrimaryConnections: [UpstreamConnection] {
+    manager.pools(for: .primary).flatMap(\.connections)
   }
 
   /// Whether other servers could serve reads while the primary is down.

@@ -2,6 +2,8 @@ package import NIOCore
 
 /// Knows which server has which role, and learns from what happens to connections.
 package protocol UpstreamTopology: AnyObject {
+  /// Whether the primary is whichever server the one configured address leads to.
+  var followsAddress: Bool { get }
   /// Delays a connection attempt while it is not known where the primary is.
   ///
   /// - Returns: False if the attempt can go ahead now. Otherwise `resume` is called later.

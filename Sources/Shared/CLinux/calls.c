@@ -1,9 +1,14 @@
 #define _GNU_SOURCE
 #include "CLinux.h"
 
+#include <errno.h>
 #include <fcntl.h>
+#include <linux/magic.h>
+#include <linux/openat2.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
+#include <sys/syscall.h>
 #include <sys/uio.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -14,7 +19,47 @@ ssize_t linux_pread_nowait(int descriptor, void *buffer, size_t count, int64_t o
 }
 
 int linux_begin_writing(int descriptor, int64_t offset, int64_t count) {
+  int64_t earlier = offset - 16 * count;
+  if (earlier >= 0) sync_file_range(descriptor, earlier, count, SYNC_FILE_RANGE_WAIT_BEFORE);
   return sync_file_range(descriptor, offset, count, SYNC_FILE_RANGE_WRITE);
+}
+
+int linux_open_nowait(int directory, const char *path) {
+  struct open_how how = {.flags = O_RDONLY | O_CLOEXEC | O_NOATIME | O_NONBLOCK, .resolve = RESOLVE_CACHED};
+  int descriptor = syscall(SYS_openat2, directory, path, &how, sizeof how);
+  // Older kernels, seccomp profiles and files of other users all refuse the call itself.
+  if (descriptor < 0 && errno != ENOENT && errno != ENOTDIR) errno = EAGAIN;
+  return descriptor;
+}
+
+bool linux_is_cached(const char *path) {
+  struct open_how how = {.flags = O_RDONLY | O_CLOEXEC | O_NONBLOCK, .resolve = RESOLVE_CACHED};
+  int descriptor = syscall(SYS_openat2, AT_FDCWD, path, &how, sizeof how);
+  if (descriptor < 0) return errno == ENOENT || errno == EACCES;
+  char byte;
+  bool isCached = linux_pread_nowait(descriptor, &byte, 1, 0) >= 0 || errno == EOPNOTSUPP;
+  struct stat status;
+  isCached = isCached && fstat(descriptor, &status) == 0 && S_ISREG(status.st_mode);
+  close(descriptor);
+  return isCached;
+}
+
+enum linux_storage linux_storage_at(const char *path) {
+  int descriptor = open(path, O_PATH | O_CLOEXEC);
+  enum linux_storage storage = linux_storage_of(descriptor);
+  if (descriptor >= 0) close(descriptor);
+  return storage;
+}
+
+enum linux_storage linux_storage_of(int descriptor) {
+  struct statfs status;
+  if (fstatfs(descriptor, &status) != 0) return linux_storage_other;
+  switch ((uint32_t)status.f_type) {
+  case TMPFS_MAGIC: return linux_storage_memory;
+  case EXT4_SUPER_MAGIC: case XFS_SUPER_MAGIC: case BTRFS_SUPER_MAGIC: case F2FS_SUPER_MAGIC:
+  case OVERLAYFS_SUPER_MAGIC: return linux_storage_local;
+  default: return linux_storage_other;
+  }
 }
 
 int linux_adopt_orphans(void) { return prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0); }

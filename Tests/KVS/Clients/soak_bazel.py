@@ -2,8 +2,10 @@
 
 import itertools
 import os
+import time
 
 from bazel import Workspace
+from fault_proxy import FaultProxy
 from s3_server import MinIO
 from servers import ServerTest
 
@@ -32,6 +34,18 @@ class Bazel(ServerTest):
             self.assertEqual(self.workspace.build(f"{server.url}/bazel")[0], hits)
             self.assertEqual(self.build_with_a_new_last_source(server), 3)
         self.assertGreater(server.metric("kvs_evictions_total"), 80)
+
+    def test_a_bucket_that_hangs_delays_a_build_by_less_than_a_minute(self):
+        store = self.enterContext(MinIO())
+        proxy = self.enterContext(FaultProxy(store.port))
+        server = self.start("--store", f"s3://{store.bucket}", "--build-cache-prefix", "bazel/",
+                            environment=store.environment | {"S3_ENDPOINT_URL": f"http://{proxy.address}"})
+        workspace = self.enterContext(Workspace(1))
+        proxy.partition()
+        start = time.monotonic()
+        self.assertEqual(workspace.build(f"{server.url}/bazel", retries=1)[0], 0)
+        print(f"the build took {time.monotonic() - start:.0f} s")
+        self.assertLess(time.monotonic() - start, 60)
 
     def test_a_build_succeeds_after_the_blobs_have_been_removed_from_the_bucket(self):
         store = self.enterContext(MinIO())

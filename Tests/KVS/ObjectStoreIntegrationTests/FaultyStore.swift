@@ -27,7 +27,7 @@ extension ScriptedServer {
 ///
 /// Neither probes the server, so the proxy sees exactly the requests that Amazon S3 would get.
 func withFaultyStore<Result: Sendable>(
-  partBytes: Int? = nil, bodyIdleTimeout: Duration? = nil,
+  partBytes: Int? = nil, silenceTimeout: Duration? = nil,
   _ plan: @escaping FaultProxy.Plan,
   _ body: (S3ObjectStore, S3ObjectStore, ScriptedServer) async throws -> Result
 ) async throws -> Result {
@@ -39,7 +39,7 @@ func withFaultyStore<Result: Sendable>(
       try s3Store(proxy.endpoint, bucket: bucket) { configuration in
         configuration.capabilities = .standard
         if let partBytes { configuration.partBytes = partBytes }
-        if let bodyIdleTimeout { configuration.bodyIdleTimeout = bodyIdleTimeout }
+        if let silenceTimeout { configuration.silenceTimeout = silenceTimeout }
       }, direct, proxy)
   }
 }

@@ -32,6 +32,35 @@ class MovingPrimary(unittest.TestCase):
                         self.assertLess(time.monotonic() - start, 5)
                 self.assertTrue(proxy.is_ready())
 
+    def test_no_connection_stays_with_the_old_server(self):
+        without_info = "--user", "default", "on", "nopass", "~*", "&*", "+@all", "-info"
+        for kind, options in [("frozen", ()), ("demoted", ()), ("running", ()), ("frozen", without_info)]:
+            with self.subTest(kind, options=options), Failover(*options) as service, Proxy(service) as proxy:
+                subscriber, blocked, *others = (self.enterContext(RawClient(proxy.port)) for _ in range(8))
+                self.assertIn(b"subscribe", subscriber("SUBSCRIBE", "news"))
+                blocked.send_command("BLPOP", "never", 0)
+                for words, reply in (["MULTI"], b"+OK\r\n"), (["EXEC"], b"*0\r\n"):
+                    self.assertEqual({client(*words) for client in others}, {reply})
+                service.fail_over(kind)
+                self.assertTrue(subscriber.is_closed())
+                # A demoted server ends blocking commands itself.
+                self.assertTrue(kind == "demoted" or blocked.is_closed())
+                for client in others:
+                    self.assertEqual([client(*words) for words in (["MULTI"], ["INCR", "count"])], [b"+OK\r\n", b"+QUEUED\r\n"])
+                for client in others:
+                    self.assertRegex(client("EXEC"), rb"^\*1")
+                self.assertEqual(run_once(proxy, "INCR", "count"), b":7\r\n")
+                self.assertEqual(service.primary("GET", "count"), "7")
+
+    def test_a_subscriber_stays_with_a_server_that_has_only_paused(self):
+        with Failover() as service, Proxy(service) as proxy, RawClient(proxy.port) as subscriber:
+            self.assertIn(b"subscribe", subscriber("SUBSCRIBE", "news"))
+            service.primary.freeze()
+            proxy.wait_for_log("The primary does not respond")
+            service.primary.resume()
+            self.assertEqual(run_once(proxy, "PUBLISH", "news", "back"), b":1\r\n")
+            self.assertIn(b"back", subscriber.reply())
+
     def test_a_replica_is_not_ready_until_it_is_promoted(self):
         with Failover() as service, Proxy(service.replica) as proxy:
             eventually(lambda: "set --remote-address to the primary" in proxy.readiness(), "the proxy says why")

@@ -144,6 +144,6 @@ class Failover(contextlib.ExitStack):
     def fail_over(self, kind):
         """Promotes the replica and moves the address. `kind` says what becomes of the old primary."""
         {"demoted": lambda: self.primary("REPLICAOF", "127.0.0.1", self.replica.port),
-         "frozen": self.primary.freeze, "killed": self.primary.kill}[kind]()
+         "running": lambda: None, "frozen": self.primary.freeze, "killed": self.primary.kill}[kind]()
         self.replica("REPLICAOF", "NO", "ONE")
         self.primary, self.replica = self.replica, self.primary

@@ -147,7 +147,9 @@ final class Browser: Sendable {
     let directories: ChromiumCommand.Directories
     let output: (descriptor: Int32, channel: any Channel)
     do {
-      directories = try launch.directory.make(name)
+      directories = try await NIOThreadPool.singleton.runIfActive { [name] in
+        try launch.directory.make(name)
+      }
       output = try await BrowserStderrHandler.open(
         on: launch.eventLoopGroup.next(),
         .init(

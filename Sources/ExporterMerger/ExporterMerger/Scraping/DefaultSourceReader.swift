@@ -29,7 +29,7 @@ struct DefaultSourceReader: SourceReader {
       headers.add(name: "Authorization", value: try BearerToken.authorization(fromFile: path))
     }
     switch source.address {
-    case .file(let path): return try FileSourceReader.read(path, request)
+    case .file(let path): return try await FileSourceReader.read(path, request)
     case .unix(let socket, let target):
       return try await Self.get(
         "http://localhost\(target)", socket: socket, source.tls, headers, request)

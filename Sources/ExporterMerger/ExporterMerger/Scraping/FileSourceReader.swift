@@ -1,10 +1,42 @@
+import Core
+import Dispatch
 import ExpositionFormats
 import Glibc
 import ServiceKit
+import Synchronization
 
 /// Reads Prometheus metrics from a local file, for a scrape target (source) with a `file:` URL.
 enum FileSourceReader {
-  static func read(
+  /// The number of reads of each path that outlast their scrapes.
+  private static let hangs = Mutex<[String: Int]>([:])
+
+  /// Reads on a thread of its own, because the disk may hang. A cancelled caller leaves that thread
+  /// behind, and the path fails at once until it ends.
+  static func read(_ path: String, _ request: SourceRequest) async throws(ScrapeFailure)
+    -> SourceResponse
+  {
+    let hung = ScrapeFailure(.timeout, "the disk of the file does not respond")
+    guard hangs.withLock({ $0[path, default: 0] == 0 }) else { throw hung }
+    let result = Observed<Result<SourceResponse, ScrapeFailure>?>(nil)
+    let isAbandoned = Atomic(false)
+    DispatchQueue(label: "file").async {
+      let read = Result { () throws(ScrapeFailure) in try readBlocking(path, request) }
+      hangs.withLock { hangs in
+        result.update { $0 = read }
+        if isAbandoned.load(ordering: .relaxed) { hangs[path, default: 0] -= 1 }
+      }
+    }
+    let read = try? await result.first { $0 }
+    if let read { return try read.get() }
+    hangs.withLock { hangs in
+      guard result.current == nil else { return }
+      isAbandoned.store(true, ordering: .relaxed)
+      hangs[path, default: 0] += 1
+    }
+    throw hung
+  }
+
+  private static func readBlocking(
     _ path: String, _ request: SourceRequest
   ) throws(ScrapeFailure) -> SourceResponse {
     // Non-blocking, so that a FIFO at this path cannot hang the merger.

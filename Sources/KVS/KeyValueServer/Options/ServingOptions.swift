@@ -20,7 +20,7 @@ package struct ServingOptions: ParsableArguments, Sendable {
 
   @Option(
     "idle-timeout", .duration(in: .milliseconds(100)...(.seconds(86_400))),
-    help: "How long a connection may be idle, or a body may stall.")
+    help: "How long a connection may be idle between requests.")
   var idleTimeout = Duration.seconds(120)
 
   @Option(

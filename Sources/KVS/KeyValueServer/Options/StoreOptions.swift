@@ -60,7 +60,9 @@ struct StoreOptions: ParsableArguments {
 
   @Option(
     "part-memory", .bytes(in: (5 << 20)...(64 << 30)),
-    help: "The total memory for buffering uploads to S3. Allow the process 64MiB more than this.")
+    help:
+      "The total memory for buffering uploads to S3. Further uploads use files in TMPDIR. Allow the process 64MiB more than this."
+  )
   private var partMemory = 64 << 20
 
   @Option(

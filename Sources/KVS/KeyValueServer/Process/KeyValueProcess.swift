@@ -88,6 +88,7 @@ package struct KeyValueProcess: Sendable {
   private static func limits(_ options: ServingOptions) -> HTTPServerLimits {
     var limits = HTTPServerLimits()
     limits.idleTimeout = TimeAmount(options.idleTimeout)
+    limits.progressTimeout = TimeAmount(Timeouts.request)
     limits.allowedMethods = KeyValueService.keyMethods
     // Most connections are idle, so allow for one open file per two connections. The store gets the
     // remaining 512 descriptors.

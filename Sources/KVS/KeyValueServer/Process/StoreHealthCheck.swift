@@ -1,3 +1,4 @@
+import Core
 import Logging
 import ObjectStore
 import ServiceKit
@@ -23,13 +24,13 @@ final class StoreHealthCheck: Sendable {
       logIfChanged(nil, "the store is available again")
       return .healthy
     } catch {
-      // A full store stays ready: clients can still read, and free space by deleting.
-      let isFull = error.kind == .full
+      // Clients can still read a full or frozen disk, and free space by deleting.
+      let isReadable = error.kind == .full || error.cause is DeadlineExceededError
       if error.kind != .cancelled {
         logIfChanged(
-          error.message, isFull ? "the store is full" : "the store is unavailable")
+          error.message, error.kind == .full ? "the store is full" : "the store is unavailable")
       }
-      return isFull ? .healthy : .unhealthy("\(error.kind)")
+      return isReadable ? .healthy : .unhealthy("\(error.kind)")
     }
   }
 

@@ -137,6 +137,8 @@ final class KeyValueService: Sendable {
     if case .sourceFailed = error.kind, let cause = error.cause as? HTTPServerError {
       return try await handle(cause, &context)
     }
+    let isExpired = error.kind == .cancelled && ProgressTracker.current?.isExpired == true
+    let error = isExpired ? .noProgress(mayHaveRun: error.mayHaveRun) : error
     metrics.count(error.kind)
     accessLog.log(error, context)
     guard context.exchange.discardUnsentResponse() else { throw error }

@@ -29,6 +29,7 @@ final class CacheDirectory: Sendable {
     var configuration = configuration
     // Checksums detect what a power failure leaves behind.
     configuration.isDurable = false
+    configuration.timeout = Timeouts.cacheOutage
     self.configuration = configuration
     self.clock = clock
     self.logger = logger
@@ -102,7 +103,8 @@ final class CacheDirectory: Sendable {
     var nextSweep = clock.now
     repeat {
       if !acceptsCopies {
-        await FileThreadPool.scans.runForResult { self.reopen(isStarting: false) }
+        // If the disk hangs, the directory is open once this has ended.
+        try? await FileThreadPool.checks.run { self.reopen(isStarting: false) }
       }
       if clock.now >= nextSweep {
         await state.withLock { $0.files }?.maintain()

@@ -1,3 +1,4 @@
+import Core
 import NIOCore
 
 /// Streams a cached copy. If that fails, it continues with the same version from the origin.
@@ -24,6 +25,8 @@ final class CachedContent: ObjectContent {
     self.directory = directory
     self.origin = origin
   }
+
+  var location: FileLocation? { copy?.location }
 
   func next() async throws(ObjectStoreError) -> ByteBuffer? {
     if remaining.isEmpty { return nil }

@@ -83,7 +83,7 @@ package final class CachingObjectStore: ObjectStore {
   ) async throws(ObjectStoreError) -> ReadResult? {
     guard let copy = await openCopy(key), try await validate(copy, for: request) == copy.info
     else { return nil }
-    let result = ReadResult(of: copy, request)
+    let result = ReadResult(of: copy, request, timeout: Timeouts.cacheOutage)
     guard case .content(let info, let part, let content) = result else { return result }
     let fallback = CachedContent(
       content, range: part.range(of: info), of: key, etag: info.etag, in: directory, origin: origin)

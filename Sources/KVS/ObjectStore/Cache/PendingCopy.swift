@@ -29,7 +29,9 @@ final class PendingCopy {
     guard let write else { return }
     remainingBytes -= bytes.readableBytes
     do throws(ObjectStoreError) {
-      try await FileThreadPool.io.run { () throws(ObjectStoreError) in try write.append(bytes) }
+      try await FileThreadPool.writes.run(timeout: files.timeout) { () throws(ObjectStoreError) in
+        try write.append(bytes)
+      }
       guard remainingBytes == 0 else { return }
       try await files.commit(write, header, if: .none)
       self.write = nil
@@ -41,8 +43,5 @@ final class PendingCopy {
   }
 
   /// Removes what has been written, unless the copy is complete.
-  func discard() async {
-    guard let write = write.take() else { return }
-    await FileThreadPool.io.runForResult { write.discard() }
-  }
+  func discard() async { await write.take()?.discard() }
 }

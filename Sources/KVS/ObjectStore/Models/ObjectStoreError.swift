@@ -56,6 +56,12 @@ package struct ObjectStoreError: Error, Sendable, CustomStringConvertible {
     ObjectStoreError(.cancelled, "the operation was cancelled")
   }
 
+  /// A request has been cancelled after ``Timeouts/request``.
+  package static func noProgress(mayHaveRun: Bool) -> ObjectStoreError {
+    ObjectStoreError(
+      .unavailable, "the request made no progress for \(Timeouts.request)", mayHaveRun: mayHaveRun)
+  }
+
   static func conditionFailed(_ condition: WriteCondition) -> ObjectStoreError {
     let message =
       switch condition {

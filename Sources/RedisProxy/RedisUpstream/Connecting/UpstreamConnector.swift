@@ -143,9 +143,10 @@ package final class UpstreamConnector {
     let name = manager.endpoints[key.role]?.configuredAddress(of: address)
     // Loading the system's CAs is slow, so it happens before the timeout starts.
     let tls = Result { try self.tls(for: name) }
+    var handshake = handshake(for: key, at: name)
+    handshake.asksForRunID = key.role == .primary && manager.topology?.followsAddress == true
     let opening = RequestConnection(
-      to: NodeAddress(address), key: key, handshake: handshake(for: key, at: name), manager: manager
-    )
+      to: NodeAddress(address), key: key, handshake: handshake, manager: manager)
     let timer = manager.eventLoop.assumeIsolated().scheduleTask(in: timeout) {
       opening.close(.unreachable("no response within \(timeout.nanoseconds / 1_000_000) ms"))
     }

@@ -36,6 +36,8 @@ package final class UpstreamConnection: ChannelDuplexHandler {
   package var serverInfo: ServerInfo
   /// The client that has leased this connection as its dedicated one.
   package var owner: (any UpstreamClient)?
+  /// Whether its server has been silent or demoted, so that the address may lead to another.
+  package var mayBeOutdated = false
   /// Whether a client has sent a command since the pool last cleared this flag.
   var wasUsed = false
   /// When a dedicated connection was last returned to its pool.

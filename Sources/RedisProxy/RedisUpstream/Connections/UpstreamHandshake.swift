@@ -6,6 +6,10 @@ package struct ServerInfo: Sendable {
   package var hello: RESPValue?
   /// Nil if the server does not report its role, for example without a login.
   package var status: ServerStatus?
+  /// `run_id`, which identifies the server's process; nil if it was not asked for or not told.
+  package var runID: String?
+  /// Whether a script or the loading of its data kept the server from telling.
+  package var isBusy = false
   /// The most informative query that the server has not refused on this connection.
   package var statusQuery = StatusQuery.info
   /// The names of the commands that were forbidden or disabled.
@@ -19,7 +23,7 @@ package struct ServerInfo: Sendable {
 /// With RESP2, a missing login does not fail the handshake. The server then replies to each of the
 /// client's commands with `NOAUTH`.
 package struct UpstreamHandshake {
-  private enum Step { case setup, hello, role }
+  private enum Step { case setup, hello, role, runID }
 
   package enum Action {
     case send(RESPCommand)
@@ -27,6 +31,7 @@ package struct UpstreamHandshake {
     case refused(String)
   }
 
+  var asksForRunID = false
   private let version: RESPVersion
   /// The commands before `HELLO` that have no reply yet.
   private var setup: [RESPCommand]
@@ -75,14 +80,23 @@ package struct UpstreamHandshake {
         return queryRole()
       }
       serverInfo.status = ServerStatus(reply) ?? serverInfo.status
+      return queryRunID()
+    case .runID:
+      serverInfo.runID = ServerStatus.fields(of: reply)["run_id"]
+      serverInfo.isBusy = reply.error != nil && !reply.isCommandRefusal
       return .ready(serverInfo)
     }
+  }
+
+  private mutating func queryRunID() -> Action {
+    step = .runID
+    return asksForRunID ? .send(RESPCommand("INFO", "server")) : .ready(serverInfo)
   }
 
   private mutating func queryRole() -> Action {
     let role = serverInfo.status?.role
     let needsMore = role == nil || (checksReplicationLink && role == .replica)
-    guard needsMore, serverInfo.statusQuery != .hello else { return .ready(serverInfo) }
+    guard needsMore, serverInfo.statusQuery != .hello else { return queryRunID() }
     step = .role
     return .send(serverInfo.statusQuery.command)
   }

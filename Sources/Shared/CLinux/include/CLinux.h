@@ -3,6 +3,7 @@
 
 // `mallopt` and its parameters.
 #include <malloc.h>
+#include <stdbool.h>
 #include <stdint.h>
 // `prctl` has a variable number of arguments.
 #include <sys/prctl.h>
@@ -16,8 +17,21 @@
 /// byte is not cached, and with `EOPNOTSUPP` if the file system lacks support.
 ssize_t linux_pread_nowait(int descriptor, void *buffer, size_t count, int64_t offset);
 
-/// Starts writeback of a range without waiting for it (`sync_file_range`).
+/// Starts writeback of a range (`sync_file_range`), after waiting for the one that is 16 times its
+/// length earlier in the file.
 int linux_begin_writing(int descriptor, int64_t offset, int64_t count);
+
+/// Opens a file for reading if its path is cached (`openat2` with `RESOLVE_CACHED`). Fails with
+/// `ENOENT` or `ENOTDIR` if it is known to be missing, and otherwise with `EAGAIN`.
+int linux_open_nowait(int directory, const char *path);
+
+/// What a file system keeps its files on. On `other` ones, such as NFS and FUSE, any call can block.
+enum linux_storage { linux_storage_memory, linux_storage_local, linux_storage_other };
+enum linux_storage linux_storage_of(int descriptor);
+enum linux_storage linux_storage_at(const char *path);
+
+/// Whether the path and the first page of a regular file are cached, or it is known to be unreadable.
+bool linux_is_cached(const char *path);
 
 /// The `stat` fields that identify a version of a file. It is a separate type because the Swift
 /// module that declares `struct stat` depends on what else is imported.

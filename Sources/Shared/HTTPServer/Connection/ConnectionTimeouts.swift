@@ -17,6 +17,10 @@ struct ConnectionTimeouts {
     case write
     /// Close its side after the last response.
     case linger(since: NIODeadline)
+    /// Nothing: the responder is working.
+    case responder(lastProgress: NIODeadline)
+    /// Nothing: the responder has been cancelled, and should end.
+    case cancellation(since: NIODeadline)
   }
 
   enum Action {
@@ -25,6 +29,9 @@ struct ConnectionTimeouts {
     case rejectRequest
     /// Fail the body read, so that the responder can still send an error response.
     case failBodyRead
+    case cancelResponder
+    /// Respond with 503 in place of the responder, or else close.
+    case replaceResponder
     case close
   }
 
@@ -33,20 +40,27 @@ struct ConnectionTimeouts {
 
   private let headTimeout: TimeAmount
   private let idleTimeout: TimeAmount
+  private let progressTimeout: TimeAmount?
   private let opened: NIODeadline
   private var lastRead: NIODeadline
   private var lastWrite: NIODeadline
-  /// The number of unsent bytes when the write timeout last expired.
+  /// The number of unsent bytes at the last look.
   private var lastUnsentBytes: Int?
 
   init(_ limits: HTTPServerLimits, now: NIODeadline) {
     headTimeout = limits.headTimeout
     idleTimeout = limits.idleTimeout
+    progressTimeout = limits.progressTimeout
     (opened, lastRead, lastWrite) = (now, now, now)
   }
 
   /// The longest time between two checks. It is the shortest timeout, so none is noticed late.
-  var checkInterval: TimeAmount { min(headTimeout, idleTimeout) }
+  var checkInterval: TimeAmount { min(headTimeout, stallTimeout) }
+  /// The time between two looks at a client that does not read, if its request has a deadline.
+  var writeCheckInterval: TimeAmount? {
+    progressTimeout.map { _ in .nanoseconds(stallTimeout.nanoseconds / 4) }
+  }
+  private var stallTimeout: TimeAmount { min(idleTimeout, progressTimeout ?? idleTimeout) }
 
   var lastActivity: NIODeadline { max(lastRead, lastWrite) }
   var writeStalledSince: NIODeadline { lastWrite }
@@ -55,32 +69,38 @@ struct ConnectionTimeouts {
   mutating func recordWrite(at now: NIODeadline) { lastWrite = now }
 
   /// - Parameters:
-  ///   - wait: `nil` while the responder is working, which has timeouts of its own.
+  ///   - wait: `nil` while a responder works that has timeouts of its own.
   ///   - unsentBytes: The bytes that the client has not acknowledged, including those in the kernel.
   mutating func check(_ wait: Wait?, now: NIODeadline, unsentBytes: () -> Int) -> Action {
-    let nextCheck = now + checkInterval
+    var nextCheck = now + checkInterval
     guard let wait else { return .checkAgain(at: nextCheck) }
+    if case .write = wait, writeCheckInterval != nil || deadline(for: wait) <= now {
+      // A slow client's progress shows in the kernel's queue long before the channel is writable.
+      let unsent = unsentBytes()
+      if unsent != lastUnsentBytes { (lastUnsentBytes, lastWrite) = (unsent, now) }
+      nextCheck = now + (writeCheckInterval ?? checkInterval)
+    }
     let deadline = deadline(for: wait)
     guard deadline <= now else { return .checkAgain(at: min(deadline, nextCheck)) }
     switch wait {
     case .head: return .rejectRequest
     case .body: return .failBodyRead
-    case .request, .linger: return .close
-    case .write:
-      // A slow client's progress shows in the kernel's queue long before the channel is writable.
-      let unsent = unsentBytes()
-      if unsent == lastUnsentBytes { return .close }
-      (lastUnsentBytes, lastWrite) = (unsent, now)
-      return .checkAgain(at: nextCheck)
+    case .request, .linger, .write: return .close
+    case .responder: return .cancelResponder
+    case .cancellation: return .replaceResponder
     }
   }
 
   private func deadline(for wait: Wait) -> NIODeadline {
     switch wait {
-    case .request(let isFirst): isFirst ? opened + checkInterval : lastActivity + idleTimeout
+    case .request(let isFirst):
+      isFirst ? opened + min(headTimeout, idleTimeout) : lastActivity + idleTimeout
     case .head(let start, let isFirst): (isFirst ? opened : start) + headTimeout
-    case .body: min(lastRead + idleTimeout, bodyDeadline)
-    case .write: lastWrite + idleTimeout
+    case .body: min(lastRead + stallTimeout, bodyDeadline)
+    case .write: lastWrite + stallTimeout
+    case .responder(let progress):
+      progressTimeout.map { max(progress, lastActivity) + $0 } ?? .distantFuture
+    case .cancellation(let start): start + HTTPServerLimits.cancellationTimeout
     case .linger(let start): start + HTTPServerLimits.lingerTimeout
     }
   }

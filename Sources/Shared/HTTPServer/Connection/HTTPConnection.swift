@@ -1,3 +1,4 @@
+import Core
 import Logging
 import NIOCore
 import NIOHTTP1
@@ -15,16 +16,18 @@ struct HTTPConnection: Sendable {
 
   /// Responds to requests until the connection closes. The task must run on the event loop.
   func run(_ respond: HTTPServer.Responder, _ logger: Logger) async {
+    let progress = handler.value.progress
     await withTaskCancellationHandler {
       let handler = handler.value
       // Safe: the handler uses the task only on the event loop, and only within this scope.
       await withUnsafeCurrentTask { task in
         handler.task = task
-        await serve(handler, respond, logger)
+        await ProgressTracker.$current.withValue(progress) { await serve(handler, respond, logger) }
         handler.task = nil
       }
     } onCancel: {
-      channel.close(promise: nil)
+      // A responder that is out of time still sends its error.
+      if progress?.isExpired != true { channel.close(promise: nil) }
     }
   }
 

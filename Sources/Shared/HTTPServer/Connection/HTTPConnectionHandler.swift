@@ -27,6 +27,8 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
   /// The TLS handler's place in the pipeline; `nil` without TLS.
   var tlsContext: ChannelHandlerContext?
   private(set) var state: HTTPConnectionStateMachine
+  /// The progress of the current request; `nil` without ``HTTPServerLimits/progressTimeout``.
+  let progress: ProgressTracker?
 
   private let registry: ConnectionRegistry
   /// Tells the server whether this connection is idle or stalled, and so may be closed to make
@@ -42,6 +44,9 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
   private var client: String?
   private var timeouts: ConnectionTimeouts
   private var timer: Scheduled<Void>?
+  private var nextTimeoutCheck = NIODeadline.distantFuture
+  /// When the responder was cancelled for a lack of progress.
+  private var cancellationTime: NIODeadline?
   private var heartbeat: Heartbeat?
   /// Whether a `read` was held back for backpressure.
   private var hasPendingRead = false
@@ -65,6 +70,7 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
     self.onRefusal = onRefusal
     cancelsOnDisconnect = limits.cancelsOnDisconnect
     state = HTTPConnectionStateMachine(limits: limits)
+    progress = limits.progressTimeout.map { _ in ProgressTracker() }
     timeouts = ConnectionTimeouts(limits, now: .now())
   }
 
@@ -210,6 +216,7 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
     switch action {
     case .handle(let head):
       registryEntry.markBusy()
+      progress?.record()
       resumeInput()
       return head
     case .reject(let status, let includesBody): reject(status, includesBody: includesBody)
@@ -258,6 +265,28 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
   func write(_ chunk: ByteBuffer) async throws {
     try writeWithoutWaiting(chunk)
     try await waitUntilWritable()
+  }
+
+  func write(_ chunk: ByteBuffer, readFrom location: FileLocation) async throws {
+    guard tlsContext == nil, state.passesOn(chunk), let context else {
+      return try await write(chunk)
+    }
+    progress?.record()
+    if case .two(let head, _) = try closingOnLengthMismatch({ try state.write(chunk) }) {
+      writeAndFlush(head)
+    }
+    var rest = chunk
+    rest.moveReaderIndex(forwardBy: channel.sendNow(chunk.readableBytes, from: location))
+    guard rest.readableBytes > 0 else { return }
+    // The next chunk can only bypass the channel once that has nothing left.
+    markWriteStalled()
+    isAwaitingFlush = true
+    defer { isAwaitingFlush = false }
+    defer { registryEntry.clearStalled() }
+    guard (try? await context.writeAndFlush(wrapOutboundOut(rest)).get()) != nil else {
+      throw HTTPServerError.closed
+    }
+    timeouts.recordWrite(at: .now())
   }
 
   func finishResponse() async throws {
@@ -309,6 +338,7 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
 
   func writeWithoutWaiting(_ chunk: ByteBuffer) throws {
     heartbeat?.lastWrite = .now()
+    progress?.record()
     switch try closingOnLengthMismatch({ try state.write(chunk) }) {
     case .none: break
     case .one(let bytes): writeAndFlush(bytes)
@@ -338,6 +368,9 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
     let now = NIODeadline.now()
     timeouts.recordWrite(at: now)
     registryEntry.markStalled(since: now)
+    if let interval = timeouts.writeCheckInterval, now + interval < nextTimeoutCheck {
+      scheduleTimeoutCheck(at: now + interval)
+    }
   }
 
   private func writeAndFlush(_ bytes: ByteBuffer) {
@@ -426,6 +459,10 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
     if let start = state.lingerStart { return .linger(since: start) }
     if writeWaiter != nil || isAwaitingFlush { return .write }
     if bodyWaiter != nil { return .body }
+    if state.isResponding, let progress {
+      return cancellationTime.map { .cancellation(since: $0) }
+        ?? .responder(lastProgress: progress.last)
+    }
     guard requestWaiter != nil else { return state.isClosing ? .write : nil }
     if let start = meter.start { return .head(since: start, isFirst: !state.hasSeenRequest) }
     return isDraining ? .write : .request(isFirst: !state.hasSeenRequest)
@@ -433,9 +470,20 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
 
   private func scheduleTimeoutCheck(at deadline: NIODeadline) {
     timer?.cancel()
+    nextTimeoutCheck = deadline
     timer = channel.eventLoop.assumeIsolated().scheduleTask(deadline: deadline) { [self] in
       checkTimeouts()
     }
+  }
+
+  /// A task stays cancelled, so this is the connection's last request.
+  private func cancelResponder() {
+    let now = NIODeadline.now()
+    cancellationTime = now
+    progress?.isExpired = true
+    state.disableKeepAlive()
+    scheduleTimeoutCheck(at: now + HTTPServerLimits.cancellationTimeout)
+    task?.cancel()
   }
 
   private func checkTimeouts() {
@@ -449,7 +497,10 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
       reject(.requestTimeout, includesBody: true)
       resumeReader()
     case .failBodyRead: bodyWaiter.take()?.resume(throwing: HTTPServerError.timedOut)
-    case .close: close()
+    case .cancelResponder: cancelResponder()
+    case .replaceResponder where state.isResponseUnsent:
+      reject(.serviceUnavailable, includesBody: !state.isHeadRequest)
+    case .replaceResponder, .close: close()
     }
     if timer == nil, !state.isClosed { scheduleTimeoutCheck(at: .now() + timeouts.checkInterval) }
   }

@@ -51,6 +51,7 @@ struct HTTPConnectionStateMachine {
   init(limits: HTTPServerLimits) { self.limits = limits }
 
   var hasSeenRequest: Bool { request != nil }
+  var isHeadRequest: Bool { request?.method == .HEAD }
   var isInputOpen: Bool { if case .open = input { true } else { false } }
 
   /// Whether the whole current request has arrived, consumed or not.
@@ -247,6 +248,9 @@ struct HTTPConnectionStateMachine {
     guard let encoded = encoder.encode(chunk) else { throw .lengthMismatch }
     return encoded
   }
+
+  /// Whether ``write(_:)`` would return this very chunk, after the head if that is unsent.
+  func passesOn(_ chunk: ByteBuffer) -> Bool { encoder.passesOn(chunk) }
 
   enum FinishAction {
     /// Write the bytes and keep the connection.

@@ -94,6 +94,11 @@ struct ResponseEncoder {
     }
   }
 
+  /// Whether a chunk needs no framing, and is not copied behind the head.
+  func passesOn(_ chunk: ByteBuffer) -> Bool {
+    if case .contentLength = framing { chunk.readableBytes > Self.coalescedBytes } else { false }
+  }
+
   /// Whether fewer bytes were written than the head declared.
   var isBodyIncomplete: Bool {
     if case .contentLength(let remaining) = framing { remaining > 0 } else { false }

@@ -34,6 +34,10 @@ package struct HTTPServerLimits: Sendable {
   /// The time between two requests, and the time that a body or response may make no progress. A
   /// slow client that does make progress is not disconnected.
   package var idleTimeout: TimeAmount = .seconds(120)
+  /// If set, a request ends after this long without progress: bytes from or to the client, or what
+  /// the responder reports to `ProgressTracker.current`. The responder is then cancelled, and has
+  /// ``cancellationTimeout`` to send an error, before the server responds with 503 or disconnects.
+  package var progressTimeout: TimeAmount?
   /// Whether a client that closes its side after the request still gets the response (RFC 9112,
   /// section 9.6). If `false`, the responder is cancelled: a half-close is rare, and looks the same
   /// as a client that has left.
@@ -55,6 +59,8 @@ package struct HTTPServerLimits: Sendable {
 
   /// The maximum size of one socket read.
   static let readBytes = 64 * 1024
+  /// How long a responder may go on after it was cancelled for a lack of progress.
+  static let cancellationTimeout: TimeAmount = .seconds(3)
   /// How long a connection with an unread request stays open so that the response arrives.
   static let lingerTimeout: TimeAmount = .seconds(5)
 }

@@ -5,7 +5,7 @@ import CLinux
 package struct FileStamp: Hashable, Sendable {
   private var statFields: [Int64] = []
 
-  /// Returns `nil` if the file does not exist.
+  /// Returns `nil` if the file does not exist. Blocks.
   package init?(_ path: String) {
     var stamp = linux_stamp()
     guard linux_stamp_of(path, &stamp) == 0 else { return nil }

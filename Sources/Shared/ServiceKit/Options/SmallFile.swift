@@ -8,12 +8,22 @@ package enum SmallFile {
     package let reason: String
     /// Whether the file does not exist.
     package var isMissing = false
+    /// Whether the same version of the file may be readable later.
+    var isTemporary = false
 
     package var description: String { reason }
   }
 
-  /// Returns the contents of a file. Throws if it is larger than `limit` bytes.
+  /// Returns the contents of a file. Throws if it is larger than `limit` bytes, or if its disk hangs.
   package static func read(_ path: String, limit: Int) throws(Failure) -> [UInt8] {
+    let result = DiskGuard.run(path) {
+      Result { () throws(Failure) in try readAll(path, limit: limit) }
+    }
+    guard let result else { throw Failure(reason: "its disk does not respond", isTemporary: true) }
+    return try result.get()
+  }
+
+  private static func readAll(_ path: String, limit: Int) throws(Failure) -> [UInt8] {
     var bytes: [UInt8] = []
     try forEachChunk(of: path) { chunk in
       guard bytes.count + chunk.count <= limit else {

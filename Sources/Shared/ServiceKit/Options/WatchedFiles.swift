@@ -6,14 +6,28 @@ package struct WatchedFiles: Sendable {
   private var versions: [(path: String, stamp: FileStamp?)]
 
   /// Records the current versions of files that the caller is about to read.
-  package init(_ paths: [String] = []) { versions = paths.map { ($0, FileStamp($0)) } }
+  package init(_ paths: [String] = []) { versions = paths.map { ($0, Self.stamp(of: $0) ?? nil) } }
 
-  /// Whether one of the files has been changed, created or removed since it was recorded.
-  package var hasChanged: Bool { versions.contains { FileStamp($0.path) != $0.stamp } }
+  /// Whether one of the files has been changed, created or removed since it was recorded. One
+  /// whose disk hangs has not.
+  package var hasChanged: Bool {
+    versions.contains { version in Self.stamp(of: version.path).map { $0 != version.stamp } ?? false
+    }
+  }
 
   /// Records a file's version, even if it cannot be read, and returns its contents.
   package mutating func read(_ path: String, limit: Int) throws(SmallFile.Failure) -> [UInt8] {
-    versions.append((path, FileStamp(path)))
-    return try SmallFile.read(path, limit: limit)
+    versions.append((path, Self.stamp(of: path) ?? nil))
+    do throws(SmallFile.Failure) {
+      return try SmallFile.read(path, limit: limit)
+    } catch {
+      if error.isTemporary { versions[versions.count - 1].stamp = nil }
+      throw error
+    }
+  }
+
+  /// The outer nil means that the disk hangs.
+  private static func stamp(of path: String) -> FileStamp?? {
+    DiskGuard.run(path) { FileStamp(path) }
   }
 }

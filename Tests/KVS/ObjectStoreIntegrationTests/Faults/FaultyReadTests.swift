@@ -60,7 +60,7 @@ struct FaultyReadTests {
 
   @Test("A stalled read resumes at its offset")
   func stalls() async throws {
-    try await withFaultyStore(bodyIdleTimeout: .milliseconds(200)) { request in
+    try await withFaultyStore(silenceTimeout: .milliseconds(200)) { request in
       request.index == 0 ? .stall(100_000) : .none
     } _: { store, direct, proxy in
       try await direct.put("key", Self.value)

@@ -88,10 +88,7 @@ func s3Store(
   configuration.retries.backoff = Backoff(.milliseconds(2) ... .milliseconds(50), jitter: 0.5...1)
   // A timeout fires only in a test that shortens it.
   configuration.connectTimeout = .seconds(120)
-  configuration.responseTimeout = .seconds(120)
-  configuration.bodyIdleTimeout = .seconds(120)
-  configuration.memoryTimeout = .seconds(120)
-  configuration.retries.timeout = .seconds(120)
+  configuration.silenceTimeout = .seconds(120)
   change(&configuration)
   return try S3ObjectStore(
     configuration, eventLoopGroup: MultiThreadedEventLoopGroup.singleton, clock: clock,

@@ -215,6 +215,7 @@ final class InMemoryServer {
       case "INFO" where words.last == "replication":
         isProbe = !hasSentHello
         try? send("-NOPERM no\r\n")
+      case "INFO" where words.last == "server": try? send("$8\r\nrun_id:1\r\n")
       case "HELLO":
         hasSentHello = true
         try? send("*4\r\n$6\r\nserver\r\n$5\r\nredis\r\n$2\r\nid\r\n:7\r\n")

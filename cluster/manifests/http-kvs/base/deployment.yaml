@@ -98,3 +98,10 @@ spec:
             capabilities:
               drop:
                 - ALL
+          volumeMounts:
+            # For the uploads that find PART_MEMORY used up.
+            - name: tmp
+              mountPath: /tmp
+      volumes:
+        - name: tmp
+          emptyDir: {}

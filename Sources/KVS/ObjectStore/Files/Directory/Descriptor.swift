@@ -1,4 +1,5 @@
 import Glibc
+import NIOCore
 import Synchronization
 
 /// An open file descriptor, which is closed when the last reference to it is released.
@@ -7,7 +8,7 @@ final class Descriptor: Sendable {
   private static let largeSize = 8 << 20
 
   let rawValue: CInt
-  private let isLarge = Atomic(false)
+  private let closesInBackground = Atomic(false)
 
   init(
     in directory: CInt = AT_FDCWD, _ path: String, _ flags: CInt, mode: mode_t = 0o600
@@ -15,10 +16,12 @@ final class Descriptor: Sendable {
     rawValue = try retryingInterrupts { openat(directory, path, flags | O_CLOEXEC, mode) }
   }
 
+  init(owning rawValue: CInt) { self.rawValue = rawValue }
+
   deinit {
     let rawValue = rawValue
-    if isLarge.load(ordering: .relaxed) {
-      FileThreadPool.io.submit { _ = close(rawValue) }
+    if closesInBackground.load(ordering: .relaxed) {
+      FileThreadPool.background.submit { _ = close(rawValue) }
     } else {
       close(rawValue)
     }
@@ -27,8 +30,24 @@ final class Descriptor: Sendable {
   func status() throws(FileError) -> stat {
     var status = stat()
     try retryingInterrupts { fstat(rawValue, &status) }
-    if status.st_size >= Self.largeSize { isLarge.store(true, ordering: .relaxed) }
+    if status.st_size >= Self.largeSize { closeInBackground() }
     return status
+  }
+
+  /// Leaves the closing to another thread, when the time comes.
+  func closeInBackground() { closesInBackground.store(true, ordering: .relaxed) }
+
+  /// Writes all readable bytes. Blocks.
+  func write(_ buffer: ByteBuffer, at offset: Int) throws(FileError) {
+    try buffer.withUnsafeReadableBytes { bytes throws(FileError) in
+      var written = 0
+      while written < bytes.count {
+        let rest = UnsafeRawBufferPointer(rebasing: bytes[written...])
+        written += try retryingInterrupts {
+          pwrite(rawValue, rest.baseAddress, rest.count, off_t(offset + written))
+        }
+      }
+    }
   }
 
   /// Blocks until the file's changes are on disk.

@@ -1,72 +1,124 @@
+import Core
 import NIOCore
 import NIOPosix
 import Synchronization
 
 /// A thread pool for blocking file operations, which must not run on an event loop.
 ///
-/// A request submits one operation at a time, so the number of requests bounds the queue.
-struct FileThreadPool: Sendable {
-  /// For reads and writes. NIO's shared pool has one thread per core, which is too few for
-  /// operations that only wait for the disk, and concurrent syncs share their cost.
-  static let io = FileThreadPool(count: 16)
+/// A caller stops waiting for an operation that hangs. Further ones then fail at once until any
+/// operation ends, which bounds the queue.
+final class FileThreadPool: Sendable {
+  /// A frozen disk can still be read, so reads have their own threads. One bad file must not stop them.
+  static let reads = FileThreadPool(count: 16, maximumHangs: 16)
+  /// NIO's shared pool has one thread per core, which is too few for operations that only wait for
+  /// the disk, and concurrent syncs share their cost.
+  static let writes = FileThreadPool(count: 16)
   /// For directory scans, which are slow and need memory, and must not starve reads and writes.
-  static let scans = FileThreadPool(count: 2)
+  static let scans = FileThreadPool(count: 2, maximumHangs: 2)
   /// For evictions, which writes wait for and which must not queue behind listings.
   static let eviction = FileThreadPool(count: 1)
+  /// For the health check or the repair of a directory, whose timeout must not fail other operations.
+  static let checks = FileThreadPool(count: 1)
+  /// For what no request depends on: recording reads, and closing files.
+  static let background = FileThreadPool(count: 2)
+  /// For the temporary files of uploads to S3.
+  static let parts = FileThreadPool(count: 4)
+  /// For the checksums of uploads in memory, which no disk may hold up.
+  static let hashes = FileThreadPool(count: System.coreCount)
+
+  private struct State {
+    var lastEnd = NIODeadline.distantPast
+    /// The operations since then that their callers have given up.
+    var hangs = 0
+  }
 
   // The pool is never shut down.
   private let pool: NIOThreadPool
+  private let maximumHangs: Int
+  private let state = Mutex(State())
 
-  private init(count: Int) {
+  init(count: Int, maximumHangs: Int = 1) {
+    self.maximumHangs = maximumHangs
     pool = NIOThreadPool(numberOfThreads: count)
     pool.start()
   }
 
-  /// Runs a blocking operation. It runs to completion even if the task is cancelled.
+  /// Runs a blocking operation, even if the task is cancelled.
+  ///
+  /// - Throws: The operation's error, or `unavailable` with a `DeadlineExceededError` as its cause.
+  ///   An operation that has begun by then goes on.
   func run<Value: Sendable>(
+    timeout: Duration = Timeouts.outage,
     _ call: @escaping @Sendable () throws(ObjectStoreError) -> Value
   ) async throws(ObjectStoreError) -> Value {
-    try await runForResult(call).get()
+    try await run(CancellationFlag(), timeout: timeout, call).get()
   }
 
-  /// Like ``run(_:)``, but returns the error instead of throwing it.
-  @discardableResult
-  func runForResult<Value: Sendable>(
-    _ call: @escaping @Sendable () throws(ObjectStoreError) -> Value
-  ) async -> Result<Value, ObjectStoreError> {
-    await withCheckedContinuation { continuation in
-      pool.submit { _ in continuation.resume(returning: Result(catching: call)) }
-    }
+  /// Runs a blocking operation that polls a flag to notice the task's cancellation. The timeout
+  /// starts again with each poll.
+  func runCancellable<Value: Sendable>(
+    timeout: Duration = Timeouts.outage,
+    _ call: @escaping @Sendable (CancellationFlag) throws(ObjectStoreError) -> Value
+  ) async throws(ObjectStoreError) -> Value {
+    let flag = CancellationFlag()
+    return try await withTaskCancellationHandler {
+      await run(flag, timeout: timeout) { () throws(ObjectStoreError) in try call(flag) }
+    } onCancel: {
+      flag.cancel()
+    }.get()
+  }
+
+  /// Runs an operation that may be repeated, and must not be left out. If the disk hangs, it runs later.
+  func cleanUp(timeout: Duration, _ call: @escaping @Sendable () -> Void) async {
+    if (try? await run(timeout: timeout, call)) == nil { submit(call) }
   }
 
   /// Runs a blocking operation without waiting for it.
   func submit(_ call: @escaping @Sendable () -> Void) { pool.submit { _ in call() } }
 
-  /// Runs a blocking operation that polls a flag to notice the task's cancellation.
-  func runCancellable<Value: Sendable>(
-    _ call: @escaping @Sendable (CancellationFlag) throws(ObjectStoreError) -> Value
-  ) async throws(ObjectStoreError) -> Value {
-    let cancellation = CancellationFlag()
-    let result: Result<Value, ObjectStoreError> = await withTaskCancellationHandler {
-      await runForResult { () throws(ObjectStoreError) in
-        try cancellation.check()
-        return try call(cancellation)
-      }
-    } onCancel: {
-      cancellation.cancel()
+  private func run<Value: Sendable>(
+    _ flag: CancellationFlag, timeout: Duration,
+    _ call: @escaping @Sendable () throws(ObjectStoreError) -> Value
+  ) async -> Result<Value, ObjectStoreError> {
+    let hung = ObjectStoreError(
+      .unavailable, "the disk does not respond", cause: DeadlineExceededError())
+    guard state.withLock({ $0.hangs < maximumHangs }) else { return .failure(hung) }
+    let eventLoop = MultiThreadedEventLoopGroup.singleton.any()
+    let outcome = eventLoop.makePromise(of: Result<Value, ObjectStoreError>.self)
+    let request = ProgressTracker.current
+    let interval = TimeAmount(timeout / 4)
+    let timer = eventLoop.scheduleRepeatedTask(initialDelay: interval, delay: interval) {
+      [self] _ in
+      let last = flag.progress.last
+      request?.record(at: last)
+      guard last + TimeAmount(timeout) <= .now() else { return }
+      flag.cancel()
+      state.withLock { if $0.lastEnd < last { $0.hangs += 1 } }
+      outcome.succeed(.failure(hung))
     }
-    return try result.get()
+    defer { timer.cancel() }
+    pool.submit { [self] _ in
+      let result = Result { () throws(ObjectStoreError) in
+        try flag.check()
+        return try call()
+      }
+      state.withLock { $0 = State(lastEnd: .now()) }
+      if !flag.progress.isExpired { request?.record() }
+      outcome.succeed(result)
+    }
+    return (try? await outcome.futureResult.get()) ?? .failure(hung)
   }
 }
 
-/// Passes a task's cancellation to code that runs on a pool thread.
+/// Passes a task's cancellation to code that runs on a pool thread, and that code's progress back.
 final class CancellationFlag: Sendable {
-  private let isCancelled = Atomic(false)
+  fileprivate let progress = ProgressTracker()
 
-  func cancel() { isCancelled.store(true, ordering: .relaxed) }
+  func cancel() { progress.isExpired = true }
 
   /// Throws `cancelled` if the flag is set.
   func check() throws(ObjectStoreError) {
-    if isCancelled.load(ordering: .relaxed) { throw .cancelled }
+    if progress.isExpired { throw .cancelled }
+    progress.record()
   }
 }

@@ -129,7 +129,7 @@ final class StoreDirectory: Sendable {
   }
 
   /// Probes whether the file system supports reads with `RWF_NOWAIT`.
-  func supportsNonblockingReads() throws(FileError) -> Bool {
-    FileReader(try Descriptor(in: locks.rawValue, "0", O_RDWR | O_CREAT)).supportsNonblockingReads
+  func access() throws(FileError) -> FileReader.Access {
+    FileReader.access(toFilesLike: try Descriptor(in: locks.rawValue, "0", O_RDWR | O_CREAT))
   }
 }

@@ -8,6 +8,7 @@ import Synchronization
 /// with the total size) is locked, which also keeps an eviction from removing a value that has just
 /// been replaced.
 final class LRUEvictor: Sendable {
+  let reads: ReadLog
   private let limit: SizeLimit
   private let tree: ValueFileTree
   private let ledger: UsageLedger
@@ -18,6 +19,7 @@ final class LRUEvictor: Sendable {
   init(_ limit: SizeLimit, directory: StoreDirectory, timeout: Duration) throws(FileError) {
     self.limit = limit
     tree = ValueFileTree(root: directory.values)
+    reads = ReadLog(root: directory.values)
     ledger = try UsageLedger(in: directory.root, timeout: timeout)
   }
 
@@ -28,6 +30,7 @@ final class LRUEvictor: Sendable {
     if let exempt = limit.exemptDirectory, path.text.hasPrefix("\(exempt)/") {
       return try change()
     }
+    reads.flush()
     try ledger.update { (totals) throws(ObjectStoreError) -> Void in
       let old = FileUsage(path.text, in: tree.root)
       try change()
@@ -38,6 +41,7 @@ final class LRUEvictor: Sendable {
 
   /// Evicts the least recently used values until the rest is within the limit.
   func trim(_ cancellation: CancellationFlag) throws(ObjectStoreError) {
+    reads.flush()
     try candidates.withLock { (candidates) throws(ObjectStoreError) -> Void in
       // The ledger may be out of date after a crash, or after a run without a limit.
       if candidates == nil { candidates = try scan(cancellation) }

@@ -8,28 +8,29 @@ final class BlockingFileStore: Sendable {
   let directory: StoreDirectory
   let locks: KeyFileLocks
   let tree: ValueFileTree
-  let openFiles: OpenFileCache
+  let openFiles = OpenFileCache()
   let clock: any TimeSource
   /// Nil if the store has no size limit.
   let evictor: LRUEvictor?
-  /// Whether the file system supports `RWF_NOWAIT`. If not, a file's first 8 KiB are still read on
-  /// the calling thread, and the rest on the pool.
-  private let supportsNonblockingReads: Bool
+  private let access: FileReader.Access
+  /// How long a caller waits for the disk.
+  let timeout: Duration
   /// Whether changes are synced to the disk.
   let isDurable: Bool
   private let hasExpiringValues: Atomic<Bool>
 
   init(
-    _ directory: StoreDirectory, evictor: LRUEvictor?, isDurable: Bool, clock: any TimeSource
+    _ directory: StoreDirectory, evictor: LRUEvictor?, isDurable: Bool, timeout: Duration,
+    clock: any TimeSource
   ) throws(FileError) {
     self.isDurable = isDurable
+    self.timeout = timeout
     self.evictor = evictor
     self.directory = directory
     self.clock = clock
     locks = try KeyFileLocks(directory.locks)
     tree = ValueFileTree(root: directory.values)
-    openFiles = OpenFileCache(root: directory.values)
-    supportsNonblockingReads = try directory.supportsNonblockingReads()
+    access = try directory.access()
     hasExpiringValues = Atomic(directory.hasExpiryMarker)
   }
 
@@ -37,7 +38,7 @@ final class BlockingFileStore: Sendable {
   ///
   /// - Throws: `corrupt`, or an I/O error.
   func open(_ key: ObjectKey, blocking: Bool) throws(ObjectStoreError) -> ValueFile.OpenResult {
-    try ValueFile.open(key, in: directory.values, blocking: blocking || !supportsNonblockingReads)
+    try ValueFile.open(key, in: directory.values, access: access, blocking: blocking)
   }
 
   /// Returns a value's metadata, or nil if it is missing or has expired.

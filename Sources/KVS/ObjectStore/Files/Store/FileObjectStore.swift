@@ -9,8 +9,7 @@ import ServiceLifecycle
 /// value or the new one, even after a crash. `StoreDirectory` describes the layout, `ValuePath` the
 /// file names, and `ValueFile` the file format.
 ///
-/// Disk I/O runs on a thread pool. The exceptions are opening a file for a read and recording that
-/// use, which block the caller if the file's metadata are not cached.
+/// A caller's thread only reads what the kernel has cached. All else runs on a ``FileThreadPool``.
 package final class FileObjectStore: ObjectStore {
   package struct Configuration: Sendable {
     /// A directory on a local file system. It is created, with its parents, if it does not exist.
@@ -23,6 +22,8 @@ package final class FileObjectStore: ObjectStore {
     package var sizeLimit: SizeLimit?
     /// Whether changes are synced to the disk. If not, a power failure can undo or corrupt them.
     var isDurable = true
+    /// How long a caller waits for the disk.
+    var timeout = Timeouts.outage
 
     package init(
       directory: String, lockTimeout: Duration = .seconds(10),
@@ -38,6 +39,8 @@ package final class FileObjectStore: ObjectStore {
   private let clock: any TimeSource
   private let logger: Logger
   private let files: BlockingFileStore
+
+  var timeout: Duration { configuration.timeout }
 
   /// Opens the directory, and removes the temporary files of dead processes. Blocks.
   ///
@@ -55,7 +58,8 @@ package final class FileObjectStore: ObjectStore {
         evictor = try LRUEvictor(limit, directory: directory, timeout: configuration.lockTimeout)
       }
       files = try BlockingFileStore(
-        directory, evictor: evictor, isDurable: configuration.isDurable, clock: clock)
+        directory, evictor: evictor, isDurable: configuration.isDurable,
+        timeout: configuration.timeout, clock: clock)
     } catch {
       throw error.storeError("cannot use the directory \(configuration.directory)")
     }
@@ -66,7 +70,7 @@ package final class FileObjectStore: ObjectStore {
   package func read<Result: Sendable>(
     _ key: ObjectKey, _ request: ReadRequest, _ use: (ReadResult) async throws -> Result
   ) async throws -> Result {
-    let result = ReadResult(of: try await open(key), request)
+    let result = ReadResult(of: try await open(key), request, timeout: timeout)
     return try await use(result)
   }
 
@@ -87,18 +91,19 @@ package final class FileObjectStore: ObjectStore {
   private func openFile(_ key: ObjectKey) async throws(ObjectStoreError) -> ValueFile? {
     var result = try files.open(key, blocking: false)
     if case .wouldBlock = result {
-      result = try await FileThreadPool.io.run { [files] () throws(ObjectStoreError) in
+      result = try await FileThreadPool.reads.run(timeout: timeout) {
+        [files] () throws(ObjectStoreError) in
         try files.open(key, blocking: true)
       }
     }
     guard case .value(let file) = result else { return nil }
-    if files.evictor != nil { file.reader.touch() }
+    await files.evictor?.reads.add(key)
     files.openFiles.add(file)
     return file
   }
 
   package func list(_ request: ListRequest) async throws(ObjectStoreError) -> ListPage {
-    let (page, corrupt) = try await FileThreadPool.scans.runCancellable {
+    let (page, corrupt) = try await FileThreadPool.scans.runCancellable(timeout: timeout) {
       [files] (cancellation) throws(ObjectStoreError) in
       var listing = FileListing(files, request, cancellation)
       return (try listing.page(), listing.corrupt)
@@ -110,7 +115,9 @@ package final class FileObjectStore: ObjectStore {
   }
 
   package func check() async throws(ObjectStoreError) {
-    try await FileThreadPool.io.runCancellable { [files] (_) throws(ObjectStoreError) in
+    // A probe of Kubernetes waits for one second.
+    try await FileThreadPool.checks.run(timeout: .milliseconds(800)) {
+      [files] () throws(ObjectStoreError) in
       let file = try TemporaryFile(in: files.directory)
       defer { file.discard() }
       try file.write(ByteBuffer(string: "check"), at: 0)
@@ -133,7 +140,8 @@ package final class FileObjectStore: ObjectStore {
     }
     // Fail before the upload if possible. The condition is checked again under the key's lock.
     if request.condition != .none {
-      try await FileThreadPool.io.run { [files, request] () throws(ObjectStoreError) in
+      try await FileThreadPool.reads.run(timeout: timeout) {
+        [files, request] () throws(ObjectStoreError) in
         try files.check(request.condition, for: key)
       }
     }
@@ -143,7 +151,7 @@ package final class FileObjectStore: ObjectStore {
       header.info.modified = clock.objectTime
       try await commit(write, header, if: request.condition)
     } catch {
-      await FileThreadPool.io.runForResult { write.discard() }
+      await write.discard()
       throw error
     }
     return header.info
@@ -169,7 +177,8 @@ package final class FileObjectStore: ObjectStore {
     _ write: FileWrite, _ header: ValueHeader, if condition: WriteCondition
   ) async throws(ObjectStoreError) {
     if Task.isCancelled { throw .cancelled }
-    let file = try await FileThreadPool.io.run { () throws(ObjectStoreError) in
+    let file = try await FileThreadPool.writes.run(timeout: timeout) {
+      () throws(ObjectStoreError) in
       try write.finish(header)
     }
     try await retryWhileLocked { [files] () throws(ObjectStoreError) in
@@ -188,7 +197,7 @@ package final class FileObjectStore: ObjectStore {
     _ change: @escaping @Sendable () throws(ObjectStoreError) -> Bool
   ) async throws(ObjectStoreError) {
     let deadline = ContinuousClock.now + configuration.lockTimeout
-    while try await !FileThreadPool.io.run(change) {
+    while try await !attempt(change) {
       if ContinuousClock.now >= deadline {
         throw ObjectStoreError(
           .busy, "another process kept the key locked for \(configuration.lockTimeout)")
@@ -198,6 +207,17 @@ package final class FileObjectStore: ObjectStore {
       } catch {
         throw .cancelled
       }
+    }
+  }
+
+  private func attempt(
+    _ change: @escaping @Sendable () throws(ObjectStoreError) -> Bool
+  ) async throws(ObjectStoreError) -> Bool {
+    do throws(ObjectStoreError) {
+      return try await FileThreadPool.writes.run(timeout: timeout, change)
+    } catch {
+      guard error.cause is DeadlineExceededError else { throw error }
+      throw ObjectStoreError(error.kind, error.message, mayHaveRun: true, cause: error.cause)
     }
   }
 
@@ -219,7 +239,6 @@ package final class FileObjectStore: ObjectStore {
 
   /// Does the work of ``run()`` once.
   func maintain() async {
-    files.openFiles.removeAll()
     await sweepAndLog()
     await enforceSizeLimit()
   }
@@ -268,7 +287,8 @@ package final class FileObjectStore: ObjectStore {
   private func enforceSizeLimit() async {
     guard let evictor = files.evictor else { return }
     do throws(ObjectStoreError) {
-      try await FileThreadPool.eviction.runCancellable { (cancellation) throws(ObjectStoreError) in
+      try await FileThreadPool.eviction.runCancellable(timeout: timeout) {
+        (cancellation) throws(ObjectStoreError) in
         try evictor.trim(cancellation)
       }
     } catch {

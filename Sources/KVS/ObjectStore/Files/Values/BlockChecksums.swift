@@ -1,4 +1,4 @@
-import CXXHash
+import CXXHashDispatch
 import NIOCore
 
 /// The checksums that follow the content in a value's file: one XXH3 for each block, so that a
@@ -19,7 +19,7 @@ enum BlockChecksums {
     var checksums = ByteBufferAllocator().buffer(capacity: length(forContent: blocks.readableBytes))
     blocks.withUnsafeReadableBytes { bytes in
       for start in stride(from: 0, to: bytes.count, by: blockSize) {
-        let checksum = XXH3_64bits_withSeed(
+        let checksum = xxh3_fastest(
           bytes.baseAddress?.advanced(by: start), min(blockSize, bytes.count - start),
           UInt64(offset + start))
         checksums.writeInteger(checksum, endianness: .little)

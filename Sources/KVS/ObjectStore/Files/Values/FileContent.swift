@@ -1,3 +1,4 @@
+import Core
 import NIOCore
 
 /// Streams a byte range of a value's file.
@@ -11,8 +12,11 @@ final class FileContent: ObjectContent {
   /// Nil after the last read, so that a slow client does not keep a small file open.
   private var file: ValueFile?
   private var remaining: Range<Int>
+  private let timeout: Duration
+  private(set) var location: FileLocation?
 
-  init(_ file: ValueFile, _ range: Range<Int>) {
+  init(_ file: ValueFile, _ range: Range<Int>, timeout: Duration) {
+    self.timeout = timeout
     self.file = range.isEmpty ? nil : file
     remaining = range
     if range.count > Self.chunkSize { file.reader.adviseSequentialAccess() }
@@ -20,12 +24,16 @@ final class FileContent: ObjectContent {
 
   func next() async throws(ObjectStoreError) -> ByteBuffer? {
     if Task.isCancelled { throw .cancelled }
+    location = nil
     guard let file else { return nil }
     let chunk = remaining.prefix(Self.chunkSize - remaining.lowerBound % BlockChecksums.blockSize)
     remaining = chunk.upperBound..<remaining.upperBound
     if remaining.isEmpty { self.file = nil }
-    if let bytes = try file.read(chunk, blocking: false) { return bytes }
-    return try await FileThreadPool.io.run { () throws(ObjectStoreError) in
+    if let bytes = try file.read(chunk, blocking: false) {
+      if !file.isBuffered { location = file.location(of: chunk.lowerBound) }
+      return bytes
+    }
+    return try await FileThreadPool.reads.run(timeout: timeout) { () throws(ObjectStoreError) in
       try file.read(chunk, blocking: true)
     }
   }
@@ -33,10 +41,12 @@ final class FileContent: ObjectContent {
 
 extension ReadResult {
   /// Applies a request to a value's file, which is nil if the key is missing.
-  init(of file: ValueFile?, _ request: ReadRequest) {
+  ///
+  /// - Parameter timeout: How long each read of the content waits for the disk.
+  init(of file: ValueFile?, _ request: ReadRequest, timeout: Duration) {
     let result = request.evaluate(against: file?.info)
     if let file, case .content(let info, let part) = result {
-      self = .content(info, part, FileContent(file, part.range(of: info)))
+      self = .content(info, part, FileContent(file, part.range(of: info), timeout: timeout))
     } else {
       self.init(withoutContent: result)
     }

@@ -1,60 +1,113 @@
 import CLinux
+import Core
 import Glibc
 import NIOCore
+import NIOPosix
 import Synchronization
 
-/// Reads an open file, and reuses a large buffer once the caller has released the previous result.
+/// Reads an open file.
 final class FileReader: Sendable {
+  /// What an event loop may do with a file.
+  enum Access: Sendable {
+    /// Anything, because the file is in memory.
+    case direct
+    /// Calls that fail if they would have to wait for the disk.
+    case nonblocking
+    /// Nothing.
+    case blocking
+  }
+
+  /// The large buffer that an event loop has used last. Once its reader has released it, it is used
+  /// again, while the processor still has it cached.
+  nonisolated(unsafe) private static let lastBuffer = ThreadSpecificVariable<BufferBox>()
+
+  private final class BufferBox { var buffer = ByteBuffer() }
+
+  let access: Access
   private let descriptor: Descriptor
-  private let reusableBuffer = Mutex(ByteBuffer())
+  /// Only a file that is read at once and closed is never asked for its status.
+  private let staysOpen = Atomic(false)
 
-  init(_ descriptor: Descriptor) { self.descriptor = descriptor }
+  init(_ descriptor: Descriptor, access: Access = .blocking) {
+    self.descriptor = descriptor
+    self.access = access
+  }
 
-  func size() throws(FileError) -> Int { Int(try descriptor.status().st_size) }
+  /// Opens a file. If `blocking` is false and that might block, it throws `EAGAIN`.
+  convenience init(_ path: String, in root: Descriptor, access: Access, blocking: Bool)
+    throws(FileError)
+  {
+    if blocking || access == .direct {
+      self.init(try Descriptor(in: root.rawValue, path, O_RDONLY), access: access)
+    } else {
+      guard access == .nonblocking else { throw FileError(code: EAGAIN) }
+      self.init(
+        Descriptor(owning: try retryingInterrupts { linux_open_nowait(root.rawValue, path) }),
+        access: access)
+    }
+  }
 
-  func inode() throws(FileError) -> ino_t { try descriptor.status().st_ino }
+  deinit {
+    // Closing a deleted file frees its blocks.
+    let isDeleted =
+      staysOpen.load(ordering: .relaxed) && access != .blocking && (try? status().st_nlink) == 0
+    guard isDeleted || access == .blocking, MultiThreadedEventLoopGroup.currentEventLoop != nil
+    else { return }
+    descriptor.closeInBackground()
+  }
+
+  func location(at offset: Int) -> FileLocation {
+    FileLocation(descriptor: descriptor.rawValue, offset: offset, owner: self)
+  }
+
+  func status() throws(FileError) -> stat {
+    staysOpen.store(true, ordering: .relaxed)
+    return try descriptor.status()
+  }
 
   /// Tells the kernel to read ahead.
   func adviseSequentialAccess() {
-    _ = posix_fadvise(descriptor.rawValue, 0, 0, POSIX_FADV_SEQUENTIAL)
+    if access == .nonblocking {
+      _ = posix_fadvise(descriptor.rawValue, 0, 0, POSIX_FADV_SEQUENTIAL)
+    }
   }
-
-  /// Sets the modification time to now.
-  func touch() { _ = futimens(descriptor.rawValue, FileUsage.currentTimes) }
 
   /// Reads at most `count` bytes. The result is empty only at the end of the file.
   ///
   /// - Returns: Nil if `blocking` is false and the read might block.
   func read(at offset: Int, count: Int, blocking: Bool) throws(FileError) -> ByteBuffer? {
-    let isLarge = count >= BlockChecksums.blockSize
-    var buffer = isLarge ? reusableBuffer.withLock { exchange(&$0, with: ByteBuffer()) } : .init()
+    if !blocking, access == .blocking { return nil }
+    let isReused = !blocking && count >= BlockChecksums.blockSize
+    if isReused, Self.lastBuffer.currentValue == nil { Self.lastBuffer.currentValue = BufferBox() }
+    let box = isReused ? Self.lastBuffer.currentValue : nil
+    var buffer = box.map { exchange(&$0.buffer, with: ByteBuffer()) } ?? ByteBuffer()
     buffer.clear(minimumCapacity: count)
     let fileDescriptor = descriptor.rawValue
     do throws(FileError) {
       try buffer.writeWithUnsafeMutableBytes(minimumWritableBytes: count) {
         bytes throws(FileError) in
         try retryingInterrupts {
-          blocking
+          blocking || access == .direct
             ? pread(fileDescriptor, bytes.baseAddress, count, off_t(offset))
             : linux_pread_nowait(fileDescriptor, bytes.baseAddress, count, Int64(offset))
         }
       }
     } catch {
-      if !blocking && (error.code == EAGAIN || Self.unsupportedCodes.contains(error.code)) {
-        return nil
-      }
+      if !blocking, error.code == EAGAIN { return nil }
       throw error
     }
-    if isLarge { reusableBuffer.withLock { $0 = buffer } }
+    box?.buffer = buffer
     return buffer
   }
 
-  /// Whether the file system supports `RWF_NOWAIT`. Most that do not are in memory anyway.
-  var supportsNonblockingReads: Bool {
+  /// Returns the access to the files of a file system, given one of them.
+  static func access(toFilesLike file: Descriptor) -> Access {
     var byte: UInt8 = 0
-    return linux_pread_nowait(descriptor.rawValue, &byte, 1, 0) >= 0
-      || !Self.unsupportedCodes.contains(errno)
+    let canRead = { linux_pread_nowait(file.rawValue, &byte, 1, 0) >= 0 || errno == EAGAIN }
+    return switch linux_storage_of(file.rawValue) {
+    case linux_storage_memory: .direct
+    case linux_storage_local where canRead(): .nonblocking
+    default: .blocking
+    }
   }
-
-  private static let unsupportedCodes: Set<CInt> = [EOPNOTSUPP, ENOSYS, EPERM]
 }

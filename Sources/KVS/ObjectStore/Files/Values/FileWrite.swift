@@ -1,3 +1,4 @@
+import Core
 import NIOCore
 import Synchronization
 
@@ -40,11 +41,9 @@ final class FileWrite: Sendable {
     while hasMore {
       size += chunk.readableBytes
       swapChunk(&chunk)
-      async let written = FileThreadPool.io.runForResult { () throws(ObjectStoreError) in
-        try self.state.withLock { (state) throws(ObjectStoreError) in try self.flush(&state) }
-      }
+      async let written = writeChunk()
       hasMore = try await source.fill(&chunk, upTo: Self.chunkSize)
-      _ = try await written.get()
+      try await written.get()
     }
     size += chunk.readableBytes
     swapChunk(&chunk)
@@ -78,8 +77,23 @@ final class FileWrite: Sendable {
     }
   }
 
-  /// Removes the temporary file. Blocks.
-  func discard() { state.withLock { $0.file }?.discard() }
+  /// Removes the temporary file.
+  func discard() async {
+    await FileThreadPool.writes.cleanUp(timeout: files.timeout) {
+      self.state.withLock { $0.file.take() }?.discard()
+    }
+  }
+
+  private func writeChunk() async -> Result<Void, ObjectStoreError> {
+    do throws(ObjectStoreError) {
+      try await FileThreadPool.writes.run(timeout: files.timeout) { () throws(ObjectStoreError) in
+        _ = try self.state.withLock { (state) throws(ObjectStoreError) in try self.flush(&state) }
+      }
+      return .success(())
+    } catch {
+      return .failure(error)
+    }
+  }
 
   /// Takes a filled chunk, and hands back the emptied buffer of the previous one.
   private func swapChunk(_ chunk: inout ByteBuffer) {

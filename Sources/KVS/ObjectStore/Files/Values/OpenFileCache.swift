@@ -1,54 +1,51 @@
 import Core
 import Glibc
+import NIOCore
+import NIOPosix
 import Synchronization
 
-/// Keeps the files of recently read small values open, so that a repeated read takes one system
-/// call.
+/// Keeps the files of recently read values open, so that a repeated read of a small one takes one
+/// system call.
 ///
-/// A value's file never changes, and an open file keeps its inode number from being reused. If the
-/// key's path still leads to that inode, the value is therefore current, whichever process writes.
+/// A value's file never changes, and loses its only link when the key is written or deleted. While
+/// it keeps that link, the value is therefore current, whichever process writes.
 final class OpenFileCache: Sendable {
   private struct Entry {
     let file: ValueFile
-    let path: ValuePath
-    let inode: ino_t
+    /// The file's `st_ctim`, which shows that its link is still the same one.
+    let changeTime: timespec
   }
 
   private static let capacity = 128
-  /// A read empties the cache this often, so that each value's use is recorded for eviction again.
-  private static let intervalMilliseconds = 100
+  /// The cache is emptied this soon, so that each value's use is recorded for eviction again, and
+  /// the space of deleted files is freed.
+  private static let lifetime = TimeAmount.milliseconds(100)
 
-  private let root: Descriptor
-  private let state = Mutex<(interval: Int, entries: [ObjectKey: Entry])>((0, [:]))
-
-  /// - Parameter root: The directory of the values.
-  init(root: Descriptor) { self.root = root }
+  private let entries = Mutex<[ObjectKey: Entry]>([:])
 
   /// Returns a key's file if it is cached and current.
   func file(for key: ObjectKey) -> ValueFile? {
-    let interval = SystemTime().unixMilliseconds / Self.intervalMilliseconds
-    let entry = state.withLock { state in
-      if state.interval != interval {
-        state.interval = interval
-        state.entries = [:]
-      }
-      return state.entries[key]
+    let entry = entries.withLock { $0[key] }
+    guard let entry, let status = try? entry.file.reader.status(), status.st_nlink == 1 else {
+      return nil
     }
-    guard let entry else { return nil }
-    var status = stat()
-    let exists = fstatat(root.rawValue, entry.path.text, &status, 0) == 0
-    return exists && status.st_ino == entry.inode ? entry.file : nil
+    let time = status.st_ctim
+    return time.tv_sec == entry.changeTime.tv_sec && time.tv_nsec == entry.changeTime.tv_nsec
+      ? entry.file : nil
   }
 
-  /// Adds a file that has just been opened, if it is small and there is room.
+  /// Adds a file that has just been opened, if there is room.
   func add(_ file: ValueFile) {
-    guard file.isBuffered, state.withLock({ $0.entries.count < Self.capacity }),
-      let inode = try? file.reader.inode()
+    guard file.reader.access != .blocking, entries.withLock({ $0.count < Self.capacity }),
+      let status = try? file.reader.status()
     else { return }
-    let entry = Entry(file: file, path: ValuePath(file.key), inode: inode)
-    state.withLock { $0.entries[file.key] = entry }
+    let entry = Entry(file: file, changeTime: status.st_ctim)
+    let (wasEmpty, _) = entries.withLock { ($0.isEmpty, $0.updateValue(entry, forKey: file.key)) }
+    guard wasEmpty else { return }
+    MultiThreadedEventLoopGroup.singleton.any().scheduleTask(in: Self.lifetime) { self.removeAll() }
   }
 
-  /// Closes all files, which frees the space of those that were deleted.
-  func removeAll() { state.withLock { $0.entries = [:] } }
+  /// Closes all files, which frees the space of those that were deleted. That can block, and so
+  /// happens outside the lock.
+  func removeAll() { _ = entries.withLock { exchange(&$0, with: [:]) } }
 }

@@ -20,19 +20,11 @@ final class TemporaryFile: Sendable {
 
   func write(_ buffer: ByteBuffer, at offset: Int) throws(ObjectStoreError) {
     try withStoreError("cannot write a value") { () throws(FileError) in
-      try buffer.withUnsafeReadableBytes { bytes throws(FileError) in
-        var written = 0
-        while written < bytes.count {
-          let rest = UnsafeRawBufferPointer(rebasing: bytes[written...])
-          written += try retryingInterrupts {
-            pwrite(descriptor.rawValue, rest.baseAddress, rest.count, off_t(offset + written))
-          }
-        }
-      }
+      try descriptor.write(buffer, at: offset)
     }
   }
 
-  /// Starts writeback of a range, so that ``sync()`` has less to wait for.
+  /// Starts writeback of a range, and waits for much earlier ones, so that ``sync()`` is short.
   func beginSync(of range: Range<Int>) {
     _ = linux_begin_writing(descriptor.rawValue, Int64(range.lowerBound), Int64(range.count))
   }

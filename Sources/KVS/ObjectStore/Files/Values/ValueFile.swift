@@ -1,9 +1,10 @@
+import Core
 import Glibc
 import NIOCore
 
 /// The open file of a value: a ``ValueHeader``, the content, and ``BlockChecksums``. It stays
 /// readable even if the key is overwritten or deleted.
-struct ValueFile: Sendable {
+final class ValueFile: Sendable {
   let key: ObjectKey
   let info: ObjectInfo
   let reader: FileReader
@@ -11,6 +12,16 @@ struct ValueFile: Sendable {
   private let contentStart: Int
   /// The bytes that follow the header and were read together with it.
   private let first: ByteBuffer
+
+  private init(
+    key: ObjectKey, info: ObjectInfo, reader: FileReader, contentStart: Int, first: ByteBuffer
+  ) {
+    self.key = key
+    self.info = info
+    self.reader = reader
+    self.contentStart = contentStart
+    self.first = first
+  }
 
   enum OpenResult: Sendable {
     case missing
@@ -21,15 +32,16 @@ struct ValueFile: Sendable {
 
   /// Opens a key's file and reads its header.
   ///
-  /// - Parameter blocking: Whether the read may block. Opening the file can block regardless.
+  /// - Parameter blocking: Whether the call may wait for the disk.
   /// - Throws: `corrupt` if the file is not a complete value of this key.
   static func open(
-    _ key: ObjectKey, in root: Descriptor, blocking: Bool
+    _ key: ObjectKey, in root: Descriptor, access: FileReader.Access, blocking: Bool
   ) throws(ObjectStoreError) -> OpenResult {
     do throws(FileError) {
-      let descriptor = try Descriptor(in: root.rawValue, ValuePath(key).text, O_RDONLY)
-      return try open(key, FileReader(descriptor), blocking: blocking)
+      let reader = try FileReader(ValuePath(key).text, in: root, access: access, blocking: blocking)
+      return try open(key, reader, blocking: blocking)
     } catch {
+      if error.code == EAGAIN, !blocking { return .wouldBlock }
       if error.isMissing { return .missing }
       throw error.readError(of: key)
     }
@@ -55,7 +67,9 @@ struct ValueFile: Sendable {
     let overhead = start + BlockChecksums.length(forContent: info.size)
     // If the read returned all of a small file, `fstat` is not needed.
     let fileSize =
-      if count - overhead == info.size, count < limit { count } else { try reader.size() }
+      if count - overhead == info.size, count < limit { count } else {
+        Int(try reader.status().st_size)
+      }
     guard fileSize - overhead == info.size else { throw .corrupt }
     return .value(
       ValueFile(key: key, info: info, reader: reader, contentStart: start, first: buffer))
@@ -63,6 +77,8 @@ struct ValueFile: Sendable {
 
   /// Whether the whole content was read when the file was opened.
   var isBuffered: Bool { first.readableBytes > info.size }
+
+  func location(of offset: Int) -> FileLocation { reader.location(at: contentStart + offset) }
 
   /// Reads and verifies the blocks that hold a range of the content, and returns that range.
   ///

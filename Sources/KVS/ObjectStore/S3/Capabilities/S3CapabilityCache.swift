@@ -1,9 +1,10 @@
 import Core
 import Logging
+import NIOCore
 import Synchronization
 
 /// Holds an S3 server's capabilities: the S3 features that it implements. Until they are known, it
-/// runs one probe at a time, which writes test objects. If it may not write, the result is
+/// shares one probe, which writes test objects, for as long as that makes progress. If it may not write, the result is
 /// "unverified": a set of safe assumptions.
 ///
 /// Rights can arrive at any time, as when a bucket is created first and its policy second. So each
@@ -17,6 +18,8 @@ final class S3CapabilityCache: Sendable {
     var storedAt: ContinuousClock.Instant?
     /// The error of the last probe, and when it ended.
     var failure: (error: ObjectStoreError, time: ContinuousClock.Instant)?
+    /// The progress of the probe that began last, while it runs.
+    var running: ProgressTracker?
 
     /// The capabilities, unless a probe that begins after `instant` may find others.
     func capabilities(asOf instant: ContinuousClock.Instant?) -> S3Capabilities? {
@@ -26,23 +29,20 @@ final class S3CapabilityCache: Sendable {
     }
   }
 
-  private let state: Mutex<State>
-  private let lock: KeyedLock
+  /// A probe that gets no answer for this long holds up no other request.
+  private static let stallTimeout = TimeAmount.seconds(2)
 
-  /// - Parameters:
-  ///   - preset: The capabilities, if no probe is needed.
-  ///   - timeout: How long a request waits for a probe that another task runs.
-  init(preset: S3Capabilities?, timeout: Duration) {
-    state = Mutex(State(capabilities: preset))
-    lock = KeyedLock(timeout: timeout)
-  }
+  private let state: Mutex<State>
+
+  /// - Parameter preset: The capabilities, if no probe is needed.
+  init(preset: S3Capabilities?) { state = Mutex(State(capabilities: preset)) }
 
   /// Returns capabilities that are safe to read with. Reads continue on a server that fails writes.
   func forReading(_ bucket: S3Bucket) async -> S3Capabilities {
     let (capabilities, hasFailed) = state.withLock { ($0.capabilities, $0.failure != nil) }
     if let capabilities { return capabilities }
     if hasFailed { return .unverified }
-    return (try? await probe(bucket)) ?? .unverified
+    return (try? await probe(bucket, replacesStalled: false)) ?? .unverified
   }
 
   /// Returns the capabilities, and probes the server unless they are settled.
@@ -71,34 +71,58 @@ final class S3CapabilityCache: Sendable {
     }
   }
 
-  private func probe(_ bucket: S3Bucket) async throws(ObjectStoreError) -> S3Capabilities {
-    guard let key = try? ObjectKey("probe") else { throw .cancelled }
+  /// Returns the result of a probe that begins from now on, or of any that verifies the capabilities.
+  private func probe(
+    _ bucket: S3Bucket, replacesStalled: Bool = true
+  ) async throws(ObjectStoreError) -> S3Capabilities {
     let start = ContinuousClock.now
-    return try await lock.withLock(key, .conditionalWrite) {
-      () async throws(ObjectStoreError) -> S3Capabilities in
+    let progress = ProgressTracker.current ?? ProgressTracker()
+    repeat {
       let before = state.withLock { $0 }
       if let capabilities = before.capabilities(asOf: start) { return capabilities }
       // Requests that waited for a probe share its error.
       if let failure = before.failure, failure.time > start { throw failure.error }
+      if let running = before.running, running.last + Self.stallTimeout > .now() {
+        progress.record(at: running.last)
+        continue
+      }
+      if before.running != nil, !replacesStalled { return .unverified }
+      progress.record()
+      let isNext = state.withLock { state in
+        if state.running === before.running { state.running = progress }
+        return state.running === progress
+      }
+      if isNext { return try await runProbe(bucket, progress).get() }
+    } while (try? await Task.sleep(for: .milliseconds(10))) != nil
+    throw .cancelled
+  }
+
+  private func runProbe(
+    _ bucket: S3Bucket, _ progress: ProgressTracker
+  ) async -> Result<S3Capabilities, ObjectStoreError> {
+    let start = ContinuousClock.now
+    let outcome = await ProgressTracker.$current.withValue(progress) {
+      () async -> Result<S3Capabilities, ObjectStoreError> in
       do throws(ObjectStoreError) {
-        let probedAt = ContinuousClock.now
-        let capabilities = try await S3Probe(bucket).run()
-        state.withLock {
-          $0.capabilities = capabilities
-          $0.probedAt = probedAt
-        }
-        if capabilities.isVerified || before.capabilities == nil {
-          log(capabilities, to: bucket.logger)
-        }
-        return capabilities
+        return .success(try await S3Probe(bucket).run())
       } catch {
-        if error.kind == .cancelled { throw .cancelled }
         // The client's own request has not been sent.
-        let failure = error.withoutEffect
-        state.withLock { $0.failure = (failure, ContinuousClock.now) }
-        throw failure
+        return .failure(error.withoutEffect)
       }
     }
+    state.withLock { state in
+      let isLatest = state.running === progress
+      if isLatest { state.running = nil }
+      switch outcome {
+      case .success(let found) where state.capabilities?.isVerified != true:
+        if found.isVerified || state.capabilities == nil { log(found, to: bucket.logger) }
+        (state.capabilities, state.probedAt) = (found, start)
+      case .failure(let error) where isLatest && error.kind != .cancelled:
+        state.failure = (error, .now)
+      default: break
+      }
+    }
+    return outcome
   }
 
   private func log(_ capabilities: S3Capabilities, to logger: Logger) {

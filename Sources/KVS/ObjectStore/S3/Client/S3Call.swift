@@ -16,7 +16,10 @@ struct S3Call: Sendable {
   var mayFailInBody = false
   /// Overrides the configured number of attempts.
   var attempts: Int?
-  var responseTimeout: Duration?
+  /// For how long the response is still awaited after the task has been cancelled.
+  var cancellationDelay: Duration?
+  /// Tells whether this change has been applied, if its response is lost.
+  var hasTakenEffect: UnansweredChange.Check?
 
   init(_ method: HTTPMethod, _ key: ObjectKey? = nil) {
     self.method = method
@@ -24,17 +27,6 @@ struct S3Call: Sendable {
   }
 
   var isRead: Bool { method == .GET || method == .HEAD }
-
-  /// Whether the HTTP client may silently resend the request after a stale connection. A
-  /// conditional change may not be resent, because its caller needs to know that it may have run.
-  var isIdempotent: Bool {
-    let isConditional = headers.contains { $0.name == "if-match" || $0.name == "if-none-match" }
-    return switch method {
-    case .GET, .HEAD: true
-    case .PUT, .DELETE: !isConditional
-    default: false
-    }
-  }
 
   /// Whether this is `PutObject` or `CreateMultipartUpload`, which set an object's properties.
   var createsObject: Bool { method == .PUT ? query.isEmpty : query.first?.name == "uploads" }

@@ -10,15 +10,12 @@ import Synchronization
 final class S3Client: Sendable {
   private typealias CachedSigner = (time: Int64, credentials: AWSCredentials, signer: SignatureV4)
 
-  /// Becomes true if an attempt at a change has an unknown outcome, and so may still reach the
-  /// server.
-  @TaskLocal static var hasUnconfirmedChange: Observed<Bool>?
-
   let endpoint: S3Endpoint
   private let region: String
   private let configuration: S3Configuration
   private let upstream: HTTPUpstream
   private let credentials: CredentialCache<AWSCredentials>
+  private let outage = OutageDetector()
   private let lastSigner = Mutex<CachedSigner?>(nil)
 
   init(
@@ -45,8 +42,9 @@ final class S3Client: Sendable {
     settings.proxy = proxies?.proxy(forHost: endpoint.origin.host, port: endpoint.origin.port)
     settings.maximumConnections = configuration.maximumConnections
     settings.connectTimeout = configuration.connectTimeout
-    settings.responseTimeout = configuration.responseTimeout
-    settings.bodyIdleTimeout = configuration.bodyIdleTimeout
+    settings.responseTimeout = configuration.silenceTimeout
+    settings.bodyIdleTimeout = configuration.silenceTimeout
+    settings.waitTimeout = configuration.silenceTimeout
     settings.stalledReaderTimeout = configuration.pauseLimit
     do throws(HTTPUpstreamError) {
       upstream = try HTTPUpstream(configuration: settings, eventLoopGroup: eventLoopGroup)
@@ -64,6 +62,12 @@ final class S3Client: Sendable {
 
   func shutDown() { upstream.shutDown() }
 
+  /// Watches for outages, during which requests fail at once, until the task is cancelled.
+  func detectOutages() async {
+    let key = try? ObjectKey(configuration.keyPrefix + S3Bucket.recordsDirectory + "check")
+    await outage.run { _ = try? await self.attemptOnce(S3Call(.HEAD, key)) }
+  }
+
   /// Sends a request, with retries.
   ///
   /// - Returns: The final response, which can be an error such as 403, 404 or 412.
@@ -71,61 +75,86 @@ final class S3Client: Sendable {
   func perform(_ call: S3Call) async throws(ObjectStoreError) -> S3Response {
     let policy = configuration.retries
     let attempts = call.attempts ?? policy.attempts
-    let deadline = NIODeadline.now() + TimeAmount(policy.timeout)
+    let change = unansweredChange(for: call)
+    var call = call
+    // Without its response, the lock would have to stay.
+    if change != nil { call.cancellationDelay = configuration.silenceTimeout }
     var mayHaveRun = false
     var hasNewCredentials = false
     var attempt = 0
     while true {
       if Task.isCancelled { throw cancelled(call, mayHaveRun) }
+      if outage.isDown {
+        throw ObjectStoreError(
+          .unavailable, "\(endpoint.origin) has not answered for \(Timeouts.outage)",
+          mayHaveRun: mayHaveRun && !call.isRead)
+      }
       let failure: S3AttemptError
       do throws(S3AttemptError) {
-        var response = try await attemptOnce(call, deadline: deadline)
+        var response = try await attemptOnce(call)
         response.mayHaveRunBefore = mayHaveRun
+        change?.record(call, isAnswered: true, isFirst: !mayHaveRun)
+        ProgressTracker.current?.record()
         return response
       } catch {
         failure = error
       }
-      mayHaveRun = mayHaveRun || failure.mayHaveRun
-      if failure.mayHaveRun, !failure.isAnswered, !call.isRead {
-        Self.hasUnconfirmedChange?.update { $0 = true }
+      if failure.mayHaveRun, !call.isRead {
+        change?.record(call, isAnswered: failure.isAnswered, isFirst: !mayHaveRun)
       }
+      mayHaveRun = mayHaveRun || failure.mayHaveRun
       if failure.kind == .cancelled { throw cancelled(call, mayHaveRun) }
-      var isLastAttempt =
-        !failure.isTemporary || attempt + 1 >= attempts || NIODeadline.now() >= deadline
+      var isLastAttempt = !failure.isTemporary || attempt + 1 >= attempts
       if failure.needsNewCredentials {
         isLastAttempt = hasNewCredentials
         hasNewCredentials = true
       }
       // This message is for the client, so it does not name the server.
       if failure.kind == .invalidKey { throw ObjectStoreError(.invalidKey, failure.message) }
-      if isLastAttempt {
-        throw ObjectStoreError(
-          failure.kind, "\(call.name) at \(endpoint.origin): \(failure.message)",
-          mayHaveRun: mayHaveRun, cause: failure.cause)
+      let error = ObjectStoreError(
+        failure.kind, "\(call.name) at \(endpoint.origin): \(failure.message)",
+        mayHaveRun: mayHaveRun && !call.isRead, cause: failure.cause)
+      if isLastAttempt { throw error }
+      // After a second attempt, the bucket could no longer show whether the first one has arrived.
+      while true {
+        // The next attempt reports a cancellation.
+        try? await Task.sleep(for: policy.backoff.delay(forRetry: attempt))
+        attempt += 1
+        guard await change?.verify() == false, !Task.isCancelled else { break }
+        if attempt + 1 >= attempts { throw error }
       }
-      // The next iteration reports a cancellation.
-      try? await Task.sleep(for: policy.backoff.delay(forRetry: attempt))
-      attempt += 1
     }
+  }
+
+  /// Returns where to note the attempts at a call, if it changes a value under a lock.
+  private func unansweredChange(for call: S3Call) -> UnansweredChange? {
+    let records = configuration.keyPrefix + S3Bucket.recordsDirectory
+    return call.isRead || call.key?.text.utf8.starts(with: records.utf8) == true ? nil : .current
   }
 
   private func cancelled(_ call: S3Call, _ mayHaveRun: Bool) -> ObjectStoreError {
     ObjectStoreError(
-      .cancelled, "\(call.name) at \(endpoint.origin) was cancelled", mayHaveRun: mayHaveRun)
+      .cancelled, "\(call.name) at \(endpoint.origin) was cancelled",
+      mayHaveRun: mayHaveRun && !call.isRead)
   }
 
   // MARK: One attempt
 
-  private func attemptOnce(
-    _ call: S3Call, deadline: NIODeadline
-  ) async throws(S3AttemptError) -> S3Response {
+  private func attemptOnce(_ call: S3Call) async throws(S3AttemptError) -> S3Response {
     let credentials = try await currentCredentials()
     let response: S3Response
+    let source = call.body.flatMap(S3BodySource.init)
+    outage.expectAnswer()
     do throws(HTTPUpstreamError) {
-      response = try await send(call, credentials, deadline: deadline)
+      response = try await send(call, credentials, from: source)
     } catch {
-      throw S3AttemptError(error)
+      outage.expectAnswer()
+      var failure = S3AttemptError(error)
+      if source?.isExhausted == false { failure.mayHaveRun = false }
+      throw failure
     }
+    // A load balancer answers for a server that is down.
+    if response.status < 500 { outage.recordAnswer() }
     if let failure = S3AttemptError(response, region: region) {
       if failure.needsNewCredentials {
         self.credentials.discard(credentials, reason: CredentialError(failure.message))
@@ -136,9 +165,9 @@ final class S3Client: Sendable {
   }
 
   private func send(
-    _ call: S3Call, _ credentials: AWSCredentials, deadline: NIODeadline
+    _ call: S3Call, _ credentials: AWSCredentials, from source: S3BodySource? = nil
   ) async throws(HTTPUpstreamError) -> S3Response {
-    let stream = try await upstream.send(request(for: call, credentials, deadline: deadline))
+    let stream = try await upstream.send(request(for: call, credentials), from: source)
     let isSuccess = (200..<300).contains(stream.status)
     var response = S3Response(
       status: stream.status, headers: stream.headers, body: [], error: S3ErrorDocument(),
@@ -147,12 +176,19 @@ final class S3Client: Sendable {
       response.stream = stream
       return response
     }
+    if call.mayFailInBody {
+      // Amazon S3 sends white space while it completes an upload.
+      _ = try await stream.peek(upTo: Self.maximumBufferedBodyBytes) { _ in
+        ProgressTracker.current?.record()
+        return true
+      }
+    }
     response.body = Array(
       try await stream.collect(upTo: Self.maximumBufferedBodyBytes).readableBytesView)
     if !isSuccess || call.mayFailInBody { response.error = S3ErrorDocument(response.body) }
     if call.method == .HEAD, [400, 403].contains(response.status) {
       response.error = try await errorDocument(
-        of: call, response.status, credentials, deadline: deadline)
+        of: call, response.status, credentials)
     }
     if isSuccess, !response.error.code.isEmpty { response.status = response.error.equivalentStatus }
     return response
@@ -161,14 +197,14 @@ final class S3Client: Sendable {
   /// Repeats a rejected `HEAD` as a one-byte `GET` to obtain its error document, which
   /// distinguishes expired credentials from a missing permission.
   private func errorDocument(
-    of call: S3Call, _ status: Int, _ credentials: AWSCredentials, deadline: NIODeadline
+    of call: S3Call, _ status: Int, _ credentials: AWSCredentials
   ) async throws(HTTPUpstreamError) -> S3ErrorDocument {
     var call = call
     call.method = .GET
     call.headers.append(("range", "bytes=0-0"))
     // If the `GET` succeeds after all, its body is discarded.
     call.streamsResponse = true
-    let response = try await send(call, credentials, deadline: deadline)
+    let response = try await send(call, credentials)
     response.stream?.close()
     return response.status == status ? response.error : S3ErrorDocument()
   }
@@ -199,7 +235,7 @@ final class S3Client: Sendable {
   }
 
   private func request(
-    for call: S3Call, _ credentials: AWSCredentials, deadline: NIODeadline
+    for call: S3Call, _ credentials: AWSCredentials
   ) -> HTTPUpstreamRequest {
     let signature = signer(for: credentials)
     let payloadHash =
@@ -220,11 +256,11 @@ final class S3Client: Sendable {
         method: call.method.rawValue, path: path, query: query, headers: headers,
         payloadHash: payloadHash))
     headers.append(("authorization", authorization))
-    return HTTPUpstreamRequest(
+    var request = HTTPUpstreamRequest(
       call.method, query.isEmpty ? path : "\(path)?\(query)", headers: HTTPHeaders(headers),
-      body: call.body.map { .bytes([$0.bytes]) } ?? .none,
-      isIdempotent: call.isRead || (call.isIdempotent && Self.hasUnconfirmedChange == nil),
-      // An upload has no overall deadline as long as it makes progress.
-      deadline: call.body == nil ? deadline : nil, responseTimeout: call.responseTimeout)
+      // The HTTP client would repeat a change without telling that the first attempt may have run.
+      body: call.body?.requestBody ?? .none, isIdempotent: call.isRead)
+    request.cancellationDelay = call.cancellationDelay
+    return request
   }
 }

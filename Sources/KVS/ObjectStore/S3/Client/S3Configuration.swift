@@ -29,10 +29,8 @@ package struct S3Configuration: Sendable {
   package var rebuildableKeys = KeyPrefixes([])
 
   /// The bytes that all uploads together may buffer so that requests can be retried. Further
-  /// uploads wait. The first 64 KiB of each upload are not counted.
+  /// parts go to files in ``temporaryDirectory``. The first 64 KiB of each upload are not counted.
   package var partMemory = 64 << 20
-  /// How long an upload waits for memory before it fails with `busy`.
-  package var memoryTimeout = Duration.seconds(30)
   /// The part size of multipart uploads, from S3's minimum of 5 MiB to ``partMemory``. Values up to
   /// this size are uploaded in one request.
   package var partBytes = 8 << 20
@@ -43,12 +41,9 @@ package struct S3Configuration: Sendable {
   /// The limit per event loop.
   package var maximumConnections = 128
   package var connectTimeout = Duration.seconds(3)
-  /// The time from the end of a request to the response head. Completing a multipart upload can
-  /// take longer, and uses ``completionTimeout`` instead.
-  package var responseTimeout = Duration.seconds(15)
-  package var completionTimeout = Duration.seconds(120)
-  /// How long a request or response body may stall because of the server.
-  package var bodyIdleTimeout = Duration.seconds(15)
+  /// How long the server may be silent on one attempt. It ends the background work, which has no
+  /// deadline, and the wait for a change whose request has been cancelled.
+  package var silenceTimeout = Timeouts.request
   /// How long a slow reader may hold a connection that other requests wait for. After that, the
   /// connection is closed, and the read later resumes with a range request.
   package var pauseLimit = Duration.seconds(5)
@@ -62,6 +57,8 @@ package struct S3Configuration: Sendable {
   package var sweepDelay: Int64 = 300
 
   package init(bucket: String) { self.bucket = bucket }
+
+  var temporaryDirectory: String { environment["TMPDIR"] ?? "/tmp" }
 
   /// See https://docs.aws.amazon.com/AmazonS3/latest/userguide/specifying-kms-encryption.html.
   var encryptionHeaders: [(name: String, value: String)] {
@@ -77,6 +74,4 @@ package struct S3RetryPolicy: Sendable {
   /// The maximum number of attempts, including the first.
   package var attempts = 6
   package var backoff = Backoff(.milliseconds(50) ... .seconds(3), jitter: 0.5...1)
-  /// No attempt starts after this much time.
-  package var timeout = Duration.seconds(45)
 }

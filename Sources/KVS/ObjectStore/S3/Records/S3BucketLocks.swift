@@ -1,5 +1,6 @@
 import Core
 import Logging
+import Synchronization
 
 /// Locks on keys that all replicas respect, for servers whose own preconditions do not make
 /// concurrent changes safe. See ``S3Capabilities/needsLocks``.
@@ -12,21 +13,24 @@ import Logging
 /// priority.
 ///
 /// A record expires, so that a crash blocks its key only for a while. The holder stops well before
-/// that, which allows for clock skew and for requests in flight.
-struct S3BucketLocks: Sendable {
+/// that, which allows for clock skew and for requests in flight. A living replica frees its own
+/// abandoned records sooner, unless their change is unanswered and may still take effect.
+final class S3BucketLocks: Sendable {
   private typealias Record = S3RecordDirectory.Record
 
   /// How long a record is valid.
   private static let lifetimeSeconds: Int64 = 60
   /// How long after writing its record a replica may wait, and may work.
   private static let waitLimit = Duration.seconds(5)
-  private static let workLimit = Duration.seconds(45)
+  private static let workLimit = Duration.seconds(30)
   private static let backoff = Backoff(.milliseconds(4) ... .milliseconds(250), jitter: 0.5...1)
 
   private let bucket: S3Bucket
   private let records: S3RecordDirectory
   /// Bounds the records of this process, and with them the size of each listing.
   private let permits = AsyncSemaphore(concurrency: 64)
+  /// The records of ended requests that may be in the bucket, or may still arrive there.
+  private let abandoned = Mutex<[Record: UnansweredChange]>([:])
 
   init(_ bucket: S3Bucket) {
     self.bucket = bucket
@@ -35,8 +39,6 @@ struct S3BucketLocks: Sendable {
 
   /// Runs `body`, which changes `key`, under the lock if the server needs one. On servers that
   /// cannot hold both `a` and `a/b`, the lock also covers the keys above and below it.
-  ///
-  /// Under a lock, `body` is not cancelled with the caller.
   ///
   /// - Parameters:
   ///   - key: The key to lock.
@@ -47,7 +49,8 @@ struct S3BucketLocks: Sendable {
   ///   - onEveryServer: Whether to lock even if the server checks all preconditions. Those compare
   ///     only ETags, which a write of the same content does not change.
   ///   - body: The change.
-  /// - Throws: `busy` if the lock stays taken, `unsupported`, or the error of `body`.
+  /// - Throws: `unavailable` while an earlier change of this replica is unanswered, `unsupported`,
+  ///   `cancelled`, or the error of `body`.
   func withLock<Value: Sendable>(
     _ key: ObjectKey, _ capabilities: S3Capabilities, isDelete: Bool, isRequired: Bool,
     onEveryServer: Bool = false,
@@ -63,23 +66,37 @@ struct S3BucketLocks: Sendable {
       capabilities.nestedKeys
       ? subject + "_" : S3RecordDirectory.subject(of: key.segments.prefix(1))
     let ticket = UInt64(SystemTime().unixMilliseconds).hexString
-    let limit =
-      ContinuousClock.now + bucket.configuration.retries.timeout + .seconds(Self.lifetimeSeconds)
     var backoff = Self.backoff
-    while ContinuousClock.now < limit, (try? await permits.acquire(until: limit)) != nil {
+    defer { ProgressTracker.current?.isPaused = false }
+    while (try? await permits.acquire()) != nil {
       let record = Record(
         subject: subject, time: bucket.clock.objectTime + Self.lifetimeSeconds,
         rest: ticket + ETag.random().text)
-      // A cancelled attempt would leave its record behind and block the key.
-      let outcome = await withoutCancellation { () async throws(ObjectStoreError) in
-        try await attempt(record, scope: scope, isDelete: isDelete, body)
-      }
+      let outcome = await attempt(record, scope: scope, isDelete: isDelete, body)
       permits.release()
       if let value = try outcome.get() { return value }
-      guard (try? await Task.sleep(for: backoff.next())) != nil else { break }
+      try? await Task.sleep(for: backoff.next())
     }
-    if Task.isCancelled { throw .cancelled }
-    throw ObjectStoreError(.busy, "another change of the key has not ended")
+    throw .cancelled
+  }
+
+  /// Deletes this replica's abandoned records, which block other replicas, until the task is cancelled.
+  func freeAbandonedRecords() async {
+    while (try? await Task.sleep(for: .seconds(1))) != nil {
+      let now = bucket.clock.objectTime
+      let own = abandoned.withLock { abandoned in
+        abandoned = abandoned.filter { $0.key.time > now }
+        return abandoned
+      }
+      guard !own.isEmpty else { continue }
+      // After a failure, the next round tries again.
+      try? await withDeadline(.now + Self.waitLimit) { [records] in
+        for record in try await records.unexpired(prefix: "", at: now) {
+          await own[record]?.verify()
+          if own[record]?.isPending == false { try await records.delete(record) }
+        }
+      }
+    }
   }
 
   func deleteExpiredRecords() async throws(ObjectStoreError) {
@@ -90,39 +107,35 @@ struct S3BucketLocks: Sendable {
   private func attempt<Value: Sendable>(
     _ record: Record, scope: String, isDelete: Bool,
     _ body: @escaping @Sendable () async throws(ObjectStoreError) -> Value
-  ) async throws(ObjectStoreError) -> Value? {
+  ) async -> Result<Value?, ObjectStoreError> {
     let start = ContinuousClock.now
-    var version: String?
-    var isStored = true
-    var outcome = Result<Value?, ObjectStoreError>.success(nil)
-    let hasUnconfirmedChange = Observed(false)
+    let change = UnansweredChange()
+    var stored: S3Response?
     do throws(ObjectStoreError) {
-      do throws(ObjectStoreError) {
-        version = try await repeatingRefusal { () async throws(ObjectStoreError) in
-          try await records.put(record)
-        }
-      } catch {
-        // A full server must accept deletes, and refuses the records of the writes that would
-        // conflict.
-        guard error.kind == .full, isDelete else { throw error.withoutEffect }
-        isStored = false
+      stored = try await repeatingRefusal { () async throws(ObjectStoreError) in
+        try await records.put(record)
       }
+    } catch {
+      if error.mayHaveRun { abandoned.withLock { $0[record] = change } }
+      // A full server must accept deletes, and refuses the records of the writes that would conflict.
+      guard error.kind == .full, isDelete else { return .failure(error.withoutEffect) }
+    }
+    var outcome = Result<Value?, ObjectStoreError>.success(nil)
+    do throws(ObjectStoreError) {
+      let progress = ProgressTracker.current
+      progress?.isPaused = true
       if try await waitUntilAlone(
-        record, isStored: isStored, scope: scope, until: start + Self.waitLimit)
+        record, isStored: stored != nil, scope: scope, until: start + Self.waitLimit)
       {
-        outcome = .success(
-          try await Self.run(body, until: start + Self.workLimit, hasUnconfirmedChange))
+        progress?.isPaused = false
+        progress?.record()
+        outcome = .success(try await Self.run(body, until: start + Self.workLimit, change))
       }
     } catch {
       outcome = .failure(error)
     }
-    // A request that may still reach the server must not overlap the next holder's.
-    if hasUnconfirmedChange.current {
-      bucket.logger.warning("a request to S3 got no response; its key stays locked for a minute")
-    } else if isStored {
-      await release(record, version: version)
-    }
-    return try outcome.get()
+    if let stored { await release(record, stored, after: change) }
+    return outcome
   }
 
   private func waitUntilAlone(
@@ -138,9 +151,14 @@ struct S3BucketLocks: Sendable {
       } catch {
         throw error.withoutEffect
       }
-      let rivals = all.filter {
-        $0 != record
-          && ($0.subject.hasPrefix(record.subject) || record.subject.hasPrefix($0.subject))
+      var rivals: [Record] = []
+      for other in all where other != record {
+        guard other.subject.hasPrefix(record.subject) || record.subject.hasPrefix(other.subject)
+        else { continue }
+        let change = abandoned.withLock { $0[other] }
+        await change?.verify()
+        if change == nil { rivals.append(other) }
+        if change?.isPending == true { throw Self.unanswered }
       }
       // A listing that is cut off, or lacks this record, proves nothing.
       if rivals.isEmpty {
@@ -169,16 +187,14 @@ struct S3BucketLocks: Sendable {
 
   private static func run<Value: Sendable>(
     _ body: @escaping @Sendable () async throws(ObjectStoreError) -> Value,
-    until limit: ContinuousClock.Instant, _ hasUnconfirmedChange: Observed<Bool>
+    until limit: ContinuousClock.Instant, _ change: UnansweredChange
   ) async throws(ObjectStoreError) -> Value {
     guard ContinuousClock.now < limit else {
       throw ObjectStoreError(.unavailable, "the S3 server was too slow to lock the key")
     }
     do {
       return try await withDeadline(limit) {
-        try await S3Client.$hasUnconfirmedChange.withValue(hasUnconfirmedChange) {
-          try await body()
-        }
+        try await UnansweredChange.$current.withValue(change) { try await body() }
       }
     } catch let error as ObjectStoreError {
       throw error
@@ -188,14 +204,24 @@ struct S3BucketLocks: Sendable {
     }
   }
 
-  private func release(_ record: Record, version: String?) async {
-    do throws(ObjectStoreError) {
-      try await records.delete(record, version: version)
-    } catch {
+  /// - Parameter stored: The response to the record's write.
+  private func release(_ record: Record, _ stored: S3Response, after change: UnansweredChange) async
+  {
+    // A request that may still reach the server must not overlap the next holder's.
+    if change.isPending {
       bucket.logger.warning(
-        "cannot release the lock of a key; it expires within a minute",
-        metadata: ["reason": "\(error)"])
+        "a change got no response from S3; its key is locked for up to a minute")
+    } else if case .success = await cleanUp({ [records] in
+      try await records.delete(record, version: stored.header("x-amz-version-id"))
+    }), !stored.mayHaveRunBefore {
+      return
     }
+    abandoned.withLock { $0[record] = change }
+  }
+
+  private static var unanswered: ObjectStoreError {
+    ObjectStoreError(
+      .busy, "an earlier change of the key got no response from S3, and may still arrive")
   }
 
   private static var notPermitted: ObjectStoreError {

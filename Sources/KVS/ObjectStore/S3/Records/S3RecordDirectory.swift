@@ -7,7 +7,7 @@ import NIOHTTP1
 /// A record's name is `<subject>_<time>_<rest>`, so one listing shows all that a reader needs. The
 /// time is in seconds since 1970, and has a fixed width.
 struct S3RecordDirectory: Sendable {
-  struct Record: Sendable, Equatable {
+  struct Record: Sendable, Hashable {
     var subject = ""
     var time: Int64
     var rest = ""
@@ -32,15 +32,15 @@ struct S3RecordDirectory: Sendable {
   }
 
   /// Stores a record.
-  ///
-  /// - Returns: Its version, if the bucket keeps versions.
   @discardableResult
-  func put(_ record: Record, content: String = "") async throws(ObjectStoreError) -> String? {
+  func put(_ record: Record, content: String = "") async throws(ObjectStoreError) -> S3Response {
     var call = S3Call(.PUT, try key(of: record))
     call.body = S3Body(content)
+    // The delete that follows a cancellation should not overtake it.
+    call.cancellationDelay = Timeouts.cleanup
     let response = try await bucket.client.perform(call)
     guard response.isSuccess else { throw bucket.storeError(for: call, response) }
-    return response.header("x-amz-version-id")
+    return response
   }
 
   /// Returns a record's content, or nil if the record is gone.

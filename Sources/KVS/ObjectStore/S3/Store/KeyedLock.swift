@@ -1,3 +1,4 @@
+import Core
 import Synchronization
 
 /// Coordinates this process's changes to each key. Across processes, S3's preconditions or
@@ -16,7 +17,7 @@ final class KeyedLock: Sendable {
     var writes = 0
     var hasConditionalWrite = false
     var isBeingSwept = false
-    var waiters: [(mode: Mode, wakeup: OneShotSignal)] = []
+    var waiters: [(mode: Mode, isGranted: Observed<Bool>)] = []
 
     var isIdle: Bool { writes == 0 && !hasConditionalWrite && !isBeingSwept && waiters.isEmpty }
 
@@ -35,7 +36,11 @@ final class KeyedLock: Sendable {
       let queued = waiters
       waiters = []
       for waiter in queued {
-        if tryAcquire(waiter.mode) { waiter.wakeup.signal() } else { waiters.append(waiter) }
+        if tryAcquire(waiter.mode) {
+          waiter.isGranted.update { $0 = true }
+        } else {
+          waiters.append(waiter)
+        }
       }
     }
   }
@@ -43,15 +48,11 @@ final class KeyedLock: Sendable {
   private static let maximumWaiters = 1024
   private static let busy = ObjectStoreError(.busy, "too many concurrent writes of the same key")
 
-  private let timeout: Duration
   private let entries = Mutex<[ObjectKey: Entry]>([:])
-
-  /// - Parameter timeout: How long a write waits for the lock.
-  init(timeout: Duration) { self.timeout = timeout }
 
   /// Runs `body` while holding the key's lock.
   ///
-  /// - Throws: `busy` if the wait queue is full or the wait times out, `cancelled`, or the error of
+  /// - Throws: `busy` if the wait queue is full, `cancelled`, or the error of
   ///   `body`.
   func withLock<Value>(
     _ key: ObjectKey, _ mode: Mode, _ body: () async throws(ObjectStoreError) -> Value
@@ -74,22 +75,17 @@ final class KeyedLock: Sendable {
   }
 
   private func acquire(_ key: ObjectKey, _ mode: Mode) async throws(ObjectStoreError) {
-    let wakeup = try entries.withLock { entries throws(ObjectStoreError) -> OneShotSignal? in
+    let isGranted = try entries.withLock { entries throws(ObjectStoreError) -> Observed<Bool>? in
       if entries[key, default: Entry()].tryAcquire(mode) { return nil }
       guard entries[key]?.waiters.count != Self.maximumWaiters else { throw Self.busy }
-      let wakeup = OneShotSignal()
-      entries[key]?.waiters.append((mode, wakeup))
-      return wakeup
+      let isGranted = Observed(false)
+      entries[key]?.waiters.append((mode, isGranted))
+      return isGranted
     }
-    guard let wakeup else { return }
-    await wakeup.wait(timeout: timeout)
-    let isGranted = entries.withLock { entries in
-      guard let index = entries[key]?.waiters.firstIndex(where: { $0.wakeup === wakeup })
-      else { return true }
-      entries[key]?.waiters.remove(at: index)
-      return false
-    }
-    if !isGranted { throw Task.isCancelled ? .cancelled : Self.busy }
+    guard let isGranted, (try? await isGranted.first { $0 ? true : nil }) == nil else { return }
+    entries.withLock { $0[key]?.waiters.removeAll { $0.isGranted === isGranted } }
+    // The lock can be granted at the moment of the cancellation.
+    if !isGranted.current { throw .cancelled }
   }
 
   private func release(_ key: ObjectKey, _ change: (inout sending Entry) -> Void) {

@@ -38,8 +38,7 @@ final class S3Bucket: Sendable {
     let isAmazon = client.endpoint.origin.host.hasSuffix(".amazonaws.com")
     let isStandard = configuration.endpoint == nil || isAmazon
     capabilityCache = S3CapabilityCache(
-      preset: configuration.capabilities ?? (isStandard ? .standard : nil),
-      timeout: configuration.retries.timeout)
+      preset: configuration.capabilities ?? (isStandard ? .standard : nil))
   }
 
   /// The beginning of the names of all shared records.

@@ -86,6 +86,9 @@ struct S3Committer: Sendable {
     for _ in 0..<Self.maximumAttempts {
       var conditionalCall = call
       conditionalCall.headers += precondition.headers
+      conditionalCall.hasTakenEffect = {
+        try await metadata.lookUp(write.key, attempts: 1).record?.info.writeID == write.id
+      }
       let response = try await bucket.client.perform(conditionalCall)
       if response.isSuccess { return .response(response) }
       guard response.status == 412 || response.status == 404 else {

@@ -1,3 +1,4 @@
+import Core
 import HTTPClient
 import NIOCore
 
@@ -53,6 +54,7 @@ final class S3Content: ObjectContent {
       }
       remaining = (remaining.lowerBound + chunk.readableBytes)..<remaining.upperBound
       received += chunk.readableBytes
+      ProgressTracker.current?.record()
       if let expectedCRC32 {
         crc32 = chunk.crc32(continuing: crc32)
         guard !remaining.isEmpty || crc32 == expectedCRC32 else {

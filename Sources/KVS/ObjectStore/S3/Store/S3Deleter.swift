@@ -61,6 +61,11 @@ struct S3Deleter: Sendable {
     }
     var call = S3Call(.DELETE, key)
     call.attempts = attempts
+    // A caller that holds a lock has found the object under it, with the same lookup.
+    call.hasTakenEffect = {
+      guard case .missing = try await metadata.lookUp(key, attempts: 1) else { return false }
+      return true
+    }
     let precondition = capabilities.conditionalDeletes ? etag : nil
     if let precondition { call.headers = S3Precondition.version(precondition).headers }
     let response = try await bucket.client.perform(call)

@@ -23,16 +23,11 @@ struct S3MultipartUpload {
 
   private var bucket: S3Bucket { uploader.bucket }
 
-  /// Throws `tooLarge` if the value needs parts that are larger than `--part-memory`.
-  init(_ write: S3Write, uploader: S3Uploader) throws(ObjectStoreError) {
+  init(_ write: S3Write, uploader: S3Uploader) {
     self.write = write
     self.uploader = uploader
     let needed = ((write.request.length ?? 0) + Self.maximumParts - 1) / Self.maximumParts
     partBytes = max(uploader.bucket.configuration.partBytes, needed)
-    guard partBytes <= bucket.configuration.partMemory else {
-      throw ObjectStoreError(
-        .tooLarge, "the value needs parts of \(partBytes) bytes: increase --part-memory")
-    }
   }
 
   /// Uploads the already buffered `first` part, which this method closes, and the rest of the
@@ -55,7 +50,7 @@ struct S3MultipartUpload {
     let uploadID = try await begin()
     do throws(ObjectStoreError) {
       let part = try await send(uploadID, 1, value)
-      return try await complete(uploadID, [part], value.bytes.readableBytes)
+      return try await complete(uploadID, [part], value.count)
     } catch {
       await abort(uploadID)
       throw error
@@ -64,32 +59,13 @@ struct S3MultipartUpload {
 
   // MARK: Requests
 
-  /// Starts the upload and returns its ID. After a cancellation, it still waits briefly for the ID,
-  /// without which the upload could not be aborted.
+  /// Starts the upload and returns its ID.
   private func begin() async throws(ObjectStoreError) -> String {
-    if Task.isCancelled { throw .cancelled }
-    // Unstructured tasks do not inherit the cancellation. Both end within a bounded time.
-    let beginning = Task { () async -> Result<String, ObjectStoreError> in
-      do throws(ObjectStoreError) {
-        return .success(try await createUpload())
-      } catch {
-        return .failure(error)
-      }
-    }
-    return try await withTaskCancellationHandler {
-      await beginning.value
-    } onCancel: {
-      Task {
-        try? await Task.sleep(for: .seconds(5))
-        beginning.cancel()
-      }
-    }.get()
-  }
-
-  private func createUpload() async throws(ObjectStoreError) -> String {
     var call = S3Call(.POST, write.key)
     call.query = [("uploads", "")]
     call.headers = write.headers
+    // Without its ID, the upload could not be aborted.
+    call.cancellationDelay = Timeouts.cleanup
     let response = try await bucket.client.perform(call)
     guard response.isSuccess else { throw bucket.storeError(for: call, response) }
     guard let uploadID = (try? XMLFields(response.body))?["UploadId"], !uploadID.isEmpty else {
@@ -131,8 +107,7 @@ struct S3MultipartUpload {
   private func complete(
     _ uploadID: String, _ parts: [Part], _ size: Int
   ) async throws(ObjectStoreError) -> ObjectInfo {
-    var call = Self.completion(of: write.key, uploadID, parts)
-    call.responseTimeout = bucket.configuration.completionTimeout
+    let call = Self.completion(of: write.key, uploadID, parts)
     let stored = try await uploader.committer.commit(write, by: call)
     var etag: ETag?
     if case .response(let response) = stored {
@@ -147,13 +122,11 @@ struct S3MultipartUpload {
     return try write.info(of: stored, size: size, etag: etag, at: bucket.clock.objectTime)
   }
 
-  /// Aborts the upload with short timeouts, and only logs a failure.
+  /// Aborts the upload, and only logs a failure.
   private func abort(_ uploadID: String) async {
     var call = S3Call(.DELETE, write.key)
     call.query = [("uploadId", uploadID)]
-    call.attempts = 3
-    call.responseTimeout = .seconds(5)
-    let outcome = await withoutCancellation { [bucket, call] () async throws(ObjectStoreError) in
+    let outcome = await cleanUp { [bucket, call] in
       let response = try await bucket.client.perform(call)
       guard response.isSuccess || response.status == 404 else {
         throw bucket.storeError(for: call, response)
@@ -180,26 +153,29 @@ struct S3MultipartUpload {
       of: Result<Part, ObjectStoreError>.self
     ) { group in
       do throws(ObjectStoreError) {
-        while next.bytes.readableBytes > 0 || number == 0 {
+        while next.count > 0 || number == 0 {
           number += 1
-          size += next.bytes.readableBytes
+          size += next.count
           guard number <= Self.maximumParts else {
             throw ObjectStoreError(.tooLarge, "the value has more than \(Self.maximumParts) parts")
           }
           group.addTask { [next, number] in
             defer { next.close() }
             do throws(ObjectStoreError) {
-              return .success(try await send(uploadID, number, S3Body(next.bytes)))
+              return .success(try await send(uploadID, number, S3Body(next.content)))
             } catch {
               return .failure(error)
             }
           }
-          while number - parts.count >= bucket.configuration.maximumConcurrentParts {
+          // Waiting for its own parts keeps a fast upload from needing a file.
+          while number - parts.count >= bucket.configuration.maximumConcurrentParts
+            || uploader.memory.free < partBytes
+          {
             guard let part = try await group.next()?.get() else { break }
             parts.append(part)
           }
           if !hasMore { break }
-          next = uploader.memory.makeBuffer()
+          next = uploader.makeBuffer()
           hasMore = try await next.fill(upTo: partBytes, from: &source)
         }
         while let part = try await group.next()?.get() { parts.append(part) }

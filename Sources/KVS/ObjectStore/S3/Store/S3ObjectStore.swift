@@ -29,6 +29,8 @@ package final class S3ObjectStore: ObjectStore {
   private let uploader: S3Uploader
   private let deleter: S3Deleter
   private let lister: S3Lister
+  /// The number of writes in progress, which need the client to abort their uploads.
+  private let writes = Observed(0)
 
   /// Creates the store without connecting to the server.
   ///
@@ -46,7 +48,7 @@ package final class S3ObjectStore: ObjectStore {
     let expired = AsyncStream.makeStream(
       of: ObjectKey.self, bufferingPolicy: .bufferingNewest(256))
     let metadata = S3MetadataReader(bucket: bucket, expiredKeys: expired.continuation)
-    let locks = KeyedLock(timeout: configuration.retries.timeout)
+    let locks = KeyedLock()
     reader = S3Reader(bucket: bucket, metadata: metadata)
     lister = S3Lister(bucket: bucket, metadata: metadata)
     let bucketLocks = S3BucketLocks(bucket)
@@ -60,9 +62,7 @@ package final class S3ObjectStore: ObjectStore {
     let committer = S3Committer(
       bucket: bucket, metadata: metadata, locks: locks, bucketLocks: bucketLocks,
       paths: S3PathGuard(deleter: deleter), index: index)
-    let memory = PartMemoryPool(
-      size: configuration.partMemory, partBytes: configuration.partBytes,
-      timeout: configuration.memoryTimeout)
+    let memory = PartMemory(bytes: configuration.partMemory)
     uploader = S3Uploader(bucket: bucket, metadata: metadata, committer: committer, memory: memory)
   }
 
@@ -81,7 +81,9 @@ package final class S3ObjectStore: ObjectStore {
   package func write(
     _ key: ObjectKey, _ request: WriteRequest, from source: any ObjectSource
   ) async throws(ObjectStoreError) -> ObjectInfo {
-    try await uploader.write(key, request, from: source)
+    writes.update { $0 += 1 }
+    defer { writes.update { $0 -= 1 } }
+    return try await uploader.write(key, request, from: source)
   }
 
   package func delete(
@@ -108,8 +110,11 @@ package final class S3ObjectStore: ObjectStore {
       await withDiscardingTaskGroup { group in
         group.addTask { await self.bucket.verifyCapabilities() }
         group.addTask { await self.sweeper.run() }
+        group.addTask { await self.bucket.client.detectOutages() }
+        group.addTask { await self.deleter.bucketLocks.freeAbandonedRecords() }
       }
     }
+    _ = await cleanUp { _ = try await self.writes.first { $0 == 0 ? true : nil } }
     bucket.client.shutDown()
   }
 }

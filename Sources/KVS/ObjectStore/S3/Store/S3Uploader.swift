@@ -6,12 +6,14 @@ import NIOHTTP1
 /// Uploads a value to S3: with one `PutObject` request if it is no larger than one part of a
 /// multipart upload, or else as a multipart upload. `source` is the client's streamed request body.
 struct S3Uploader: Sendable {
-  private static let blockBytes = 64 << 10
-
   let bucket: S3Bucket
   let metadata: S3MetadataReader
   let committer: S3Committer
-  let memory: PartMemoryPool
+  let memory: PartMemory
+
+  func makeBuffer() -> PartBuffer {
+    PartBuffer(memory, directory: bucket.configuration.temporaryDirectory)
+  }
 
   func write(
     _ key: ObjectKey, _ request: WriteRequest, from source: any ObjectSource
@@ -19,27 +21,21 @@ struct S3Uploader: Sendable {
     var source = LengthCheckedSource(source, request)
     let write = S3Write(key, request)
     try await bucket.writeCapabilities().checkWrite(of: key)
-    let upload = try S3MultipartUpload(write, uploader: self)
-    let size = min(request.length ?? upload.partBytes, upload.partBytes)
-    // The first block needs no reservation, so small values never wait for memory.
-    let block = min(size, Self.blockBytes)
-    var first = ByteBuffer()
-    first.reserveCapacity(block)
-    var hasMore = try await source.fill(&first, upTo: block)
-    let part = memory.makeBuffer(first)
-    first = ByteBuffer()
+    let upload = S3MultipartUpload(write, uploader: self)
+    let part = makeBuffer()
     defer { part.close() }
-    if hasMore, block < size { hasMore = try await part.fill(upTo: size, from: &source) }
-    if hasMore, part.bytes.readableBytes == request.length {
+    var hasMore = try await part.fill(
+      upTo: min(request.length ?? .max, upload.partBytes), from: &source)
+    if hasMore, part.count == request.length {
       // Read the end of the source, which throws if it is longer than declared.
       hasMore = try await source.next() != nil
     }
-    if !hasMore { return try await put(write, part.bytes) }
+    if !hasMore { return try await put(write, part.content) }
     return try await upload.run(part, &source)
   }
 
   private func put(
-    _ write: S3Write, _ value: ByteBuffer
+    _ write: S3Write, _ value: S3Body.Content
   ) async throws(ObjectStoreError) -> ObjectInfo {
     let body = try await S3Body(value)
     var write = write
@@ -53,7 +49,7 @@ struct S3Uploader: Sendable {
       return try await S3MultipartUpload(write, uploader: self).run(body)
     }
     return try write.info(
-      of: stored, size: value.readableBytes, etag: nil, at: bucket.clock.objectTime)
+      of: stored, size: body.count, etag: nil, at: bucket.clock.objectTime)
   }
 }
 
