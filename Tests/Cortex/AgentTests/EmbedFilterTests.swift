@@ -36,6 +36,10 @@ import Testing
     ("1. a\n\n\t```py\n\tx\n\t```\n", "1. a\n\n```py\nx\n```\n"),
     ("1.  a\n\n\tb\n\n        x", "1.  a\n\n\tb\n\n```\nx\n```\n"),
     ("> 10. a\n>\n>     ```\n>     x\n>     ```\n", "> 10. a\n>\n\n```\nx\n```\n"),
+    (
+      "> -   ```\n>     x\n>     ```\n>     a\n>       # b\n>       c",
+      "> -\n\n```\nx\n```\n> a\n>   # b\n>   c"
+    ),
     ("- - ```\n    x\n- b\n", "- -\n\n```\nx\n```\n- b\n"),
     (" ```\n x\n    ```\n ```\n", "````\nx\n   ```\n```````\n"),
     ("a\n---\n    a<b c", "a\n---\n\n```\na<b c\n```\n"),

@@ -22,8 +22,8 @@ struct EmbedFilter: Sendable {
   private var isInParagraph = false
   /// The open quotations and list items of the input, outermost first.
   private var containers: [MarkdownLine.Container] = []
-  /// The indentation that prose loses, because a block at the top level has ended its list.
-  private var lostIndentation = 0
+  /// How many of those have ended in the output, where a code block is at the top level.
+  private var endedContainers = 0
   /// Whether the text before the answer may have left a block open, so that code is taken for prose.
   private var distrustsFences = false
   private var hasChangedCodeSpan = false
@@ -83,18 +83,28 @@ struct EmbedFilter: Sendable {
     }
     let continuesParagraph = isInParagraph && open.count == continued
     block = CodeBlock(line, isInParagraph: continuesParagraph)
-    isInParagraph = block == nil && !line.isBlank && !line.isBreak && !line.endsHeading
+    let endsParagraph = line.indentation < 4 && (line.isBreak || line.endsHeading)
+    isInParagraph = block == nil && !line.isBlank && !endsParagraph
     // A paragraph goes on without the markers of its containers.
     if !(continuesParagraph && isInParagraph) { containers = open }
 
-    var text = MarkdownLine(bytes)
-    if !text.isBlank { lostIndentation = min(lostIndentation, text.indentation) }
-    text.skip(columns: lostIndentation)
-    guard block != nil else { return ended + prose(String(decoding: text.rest, as: UTF8.self)) }
-    let markers = text.rest.dropLast(line.text.count).reversed().drop { $0 <= UInt8(ascii: " ") }
+    endedContainers = min(endedContainers, continued)
+    let text = withoutEndedItems(bytes)
+    guard block != nil else { return ended + prose(String(decoding: text, as: UTF8.self)) }
+    let markers = text.dropLast(line.text.count).reversed().drop { $0 <= UInt8(ascii: " ") }
     let beginsItem = open[continued...].contains { $0 != .quotation }
     return ended
       + (beginsItem ? prose(String(decoding: markers.reversed(), as: UTF8.self) + "\n") : "")
+  }
+
+  /// Removes the indentation of list items that have ended in the output, where it would make code.
+  private func withoutEndedItems(_ bytes: [UInt8]) -> [UInt8] {
+    guard endedContainers > 0 else { return bytes }
+    var line = MarkdownLine(bytes)
+    let quotations = containers.prefix(endedContainers).count { line.skip($0) && $0 == .quotation }
+    let start =
+      String(repeating: "> ", count: quotations) + String(repeating: " ", count: line.indentation)
+    return Array(start.utf8) + line.text
   }
 
   private mutating func prose(_ line: String) -> String {
@@ -117,9 +127,7 @@ struct EmbedFilter: Sendable {
     let isChanged = fenced.isChanged || !code.utf8.elementsEqual(block.text.utf8)
     let start = (followsBlankLine ? "" : "\n") + hazards.terminator(before: fenced.text)
     followsBlankLine = isChanged
-    lostIndentation = containers.reduce(0) {
-      if case .item(let width) = $1 { $0 + width } else { $0 }
-    }
+    endedContainers = containers.count
     return start + fenced.text + (isChanged ? "\n" + Self.notice : "")
   }
 }
