@@ -1,4 +1,3 @@
-package import Core
 package import NIOCore
 package import ServiceLifecycle
 
@@ -72,14 +71,9 @@ package protocol ObjectContent: AnyObject {
   ///
   /// - Throws: If the remaining bytes of this version cannot be read.
   func next() async throws(ObjectStoreError) -> ByteBuffer?
-
-  /// Where the latest chunk has just been read from, if that was the page cache.
-  var location: FileLocation? { get }
 }
 
 extension ObjectContent {
-  package var location: FileLocation? { nil }
-
   /// The remaining bytes as the source of a write. An error of the read becomes that write's
   /// `cause`.
   package var source: any ObjectSource { ContentSource(self) }

@@ -310,7 +310,7 @@ package final class ServerMonitor: UpstreamTopology {
       manager.pool(UpstreamKey(role: .primary)).shared.connect()
     }
     guard followsAddress, addressCheckedAt + Self.addressCheckInterval <= manager.now,
-      let key = allPrimaryConnections.first(where: { $0.serverInfo.runID != nil })?.key
+      let key = allPrimaryConnections.filter({ $0.serverInfo.runID != nil }).randomElement()?.key
     else { return }
     addressCheckedAt = manager.now
     manager.connector.open(key) { try? $0.get().close() }
@@ -326,7 +326,6 @@ package final class ServerMonitor: UpstreamTopology {
         isKnown ? upstream.serverInfo.runID != new.runID : upstream.mayBeOutdated && isLeased
       upstream.mayBeOutdated = false
       guard isOther else { continue }
-      // A subscriber or a blocked client would never finish. It connects again.
       if isLeased || upstream.isSilent { upstream.abort() } else { upstream.retire() }
     }
   }

@@ -7,6 +7,7 @@ import pathlib
 import shutil
 from concurrent.futures import ThreadPoolExecutor
 
+from http_client import RawConnection
 from local_process import Process
 from s3_server import ACCESS_KEY, SECRET_KEY, MinIO
 from servers import ServerTest
@@ -15,6 +16,21 @@ from testbed import free_port, size
 
 def digest(algorithm, body):
     return base64.b64encode(hashlib.new(algorithm, body).digest()).decode()
+
+
+class ChangedFiles(ServerTest):
+    def test_a_file_that_is_damaged_during_a_download_is_never_served_wrong(self):
+        store, value = self.folder(), os.urandom(100_000)
+        server = self.start("--store", store)
+        self.assertEqual(server.status("PUT", "/key", value), 200)
+        with RawConnection(server.port) as client:
+            client.send(b"GET /key HTTP/1.1\r\nHost: kvs\r\n\r\n")
+            server.wait_until(lambda: server.metric("kvs_sent_bytes_total") >= len(value), "the socket has the value")
+            with open(store / "values/key=", "r+b") as file:
+                file.seek(60_000)
+                file.write(b"damaged")
+            self.assertEqual(client.read_response().body, value)
+        self.assertEqual(server.status("GET", "/key"), 500)
 
 
 class Digests(ServerTest):

@@ -166,6 +166,28 @@ struct BucketLockTests {
     }
   }
 
+  @Test(
+    "The responses of a MinIO that is shutting down leave the key writable",
+    arguments: [
+      Fault.refuseAfter(499, "ClientDisconnected"),
+      .respond(.init(status: 503, body: "http: Server closed")),
+    ], ["/locks/", "/key"])
+  func shutdown(_ fault: Fault, at target: String) async throws {
+    let server = try await SharedS3Server.server()
+    let bucket = try await server.newBucket()
+    let capabilities = try await SharedS3Server.capabilities(.minio)
+    let isDown = Observed(true)
+    try await FaultProxy.with(server.port) { request in
+      isDown.current && request.method == .PUT && request.target.contains(target) ? fault : .none
+    } _: { proxy in
+      let store = try s3Store(proxy.endpoint, bucket: bucket) { $0.capabilities = capabilities }
+      #expect(try await failure { try await store.put("key", "first") } == .unavailable)
+      isDown.update { $0 = false }
+      try await withDeadline(.now + .seconds(30)) { _ = try await store.put("key", "second") }
+      #expect(try await store.text("key") == "second")
+    }
+  }
+
   @Test("On a server that checks preconditions, only copies and changes of one version take locks")
   func standardServer() async throws {
     try await withFaultyStore { _ in

@@ -41,6 +41,8 @@ struct DefaultSourceReader: SourceReader {
 
   /// Loads a source's TLS files as a scrape would, without connecting.
   static func checkTLSFiles(of source: Source) throws(ScrapeFailure) {
+    // Only the first read of a file waits for its disk without a limit. The token may come later.
+    _ = try? source.bearerTokenFile.map(BearerToken.authorization(fromFile:))
     guard case .http(let url, _) = source.address, let location = Location(url) else { return }
     try makeClient(location.origin, socket: nil, source.tls, timeout: .seconds(1)).abort()
   }
@@ -98,6 +100,7 @@ struct DefaultSourceReader: SourceReader {
     _ origin: HTTPOrigin, socket: String?, _ tls: SourceTLS, timeout: Duration
   ) throws(ScrapeFailure) -> HTTPUpstream {
     var configuration = HTTPUpstreamConfiguration(origin: origin, caFile: tls.caFile)
+    try tls.checkAuthorities()
     configuration.identity = try tls.identity()
     configuration.unixSocketPath = socket
     configuration.connectTimeout = .seconds(10)

@@ -20,6 +20,9 @@ struct SourceTLS: Hashable, Sendable {
     return HTTPClientIdentity(certificates: certificates, key: key)
   }
 
+  /// Throws unless the CA file can be read now. The TLS library would wait for a disk that hangs.
+  func checkAuthorities() throws(ScrapeFailure) { if let caFile { _ = try Self.read(caFile) } }
+
   /// Describes an error from loading the files. It names the files and never their contents.
   func failure(_ error: HTTPUpstreamError) -> ScrapeFailure {
     guard let certificateFile, let keyFile else { return ScrapeFailure(.file, error.message) }

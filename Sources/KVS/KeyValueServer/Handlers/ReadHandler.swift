@@ -23,7 +23,7 @@ struct ReadHandler {
       try context.exchange.begin(head, length: range.count)
       while let bytes = try await content.next() {
         context.bytesSent += bytes.readableBytes
-        try await context.exchange.write(bytes, readFrom: content.location)
+        try await context.exchange.write(bytes)
       }
       try await context.exchange.finish()
     }

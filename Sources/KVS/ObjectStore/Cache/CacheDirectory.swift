@@ -64,15 +64,14 @@ final class CacheDirectory: Sendable {
   /// Removes a key's copy, even if the task is cancelled.
   func remove(_ key: ObjectKey) async {
     guard let files = state.withLock({ $0.files }) else { return }
-    let outcome = await withoutCancellation { () async throws(ObjectStoreError) in
+    await Task {
       do throws(ObjectStoreError) {
         try await files.delete(key, if: .none)
       } catch {
-        if await Self.mayHaveCopy(of: key, in: files) { self.close() }
-        throw error
+        if await Self.mayHaveCopy(of: key, in: files) { close() }
+        report(error)
       }
-    }
-    if case .failure(let error) = outcome { report(error) }
+    }.value
   }
 
   /// Removes the copies whose keys have a prefix. If they cannot be listed, no copy is served again.

@@ -1,4 +1,3 @@
-import Core
 import NIOCore
 
 /// Streams a cached copy. If that fails, it continues with the same version from the origin.
@@ -25,8 +24,6 @@ final class CachedContent: ObjectContent {
     self.directory = directory
     self.origin = origin
   }
-
-  var location: FileLocation? { copy?.location }
 
   func next() async throws(ObjectStoreError) -> ByteBuffer? {
     if remaining.isEmpty { return nil }

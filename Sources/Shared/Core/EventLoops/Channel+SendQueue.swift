@@ -18,19 +18,4 @@ extension Channel {
     }
     return result == 0 ? bufferedBytes + Int(queued) : nil
   }
-
-  /// Hands the socket as many bytes of a file as it takes at once, bypassing the pipeline
-  /// (`sendfile(2)`). Call it on the channel's event loop.
-  ///
-  /// - Returns: Their number, which is 0 after an error or while earlier writes are buffered.
-  package func sendNow(_ count: Int, from location: FileLocation) -> Int {
-    guard bufferedBytes == 0 else { return 0 }
-    var offset = off_t(location.offset)
-    let sent = try? pipeline.syncOperations.withUnsafeTransportIfAvailable(
-      of: NIOBSDSocket.Handle.self
-    ) {
-      sendfile($0, location.descriptor, &offset, count)
-    }
-    return withExtendedLifetime(location) { max(0, sent ?? 0) }
-  }
 }

@@ -17,9 +17,9 @@ struct ConnectionTimeouts {
     case write
     /// Close its side after the last response.
     case linger(since: NIODeadline)
-    /// Nothing: the responder is working.
+    /// The responder is working, and the client has nothing to do.
     case responder(lastProgress: NIODeadline)
-    /// Nothing: the responder has been cancelled, and should end.
+    /// The responder has been cancelled, and should end.
     case cancellation(since: NIODeadline)
   }
 

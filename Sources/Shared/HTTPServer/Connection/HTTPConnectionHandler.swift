@@ -267,28 +267,6 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
     try await waitUntilWritable()
   }
 
-  func write(_ chunk: ByteBuffer, readFrom location: FileLocation) async throws {
-    guard tlsContext == nil, state.passesOn(chunk), let context else {
-      return try await write(chunk)
-    }
-    progress?.record()
-    if case .two(let head, _) = try closingOnLengthMismatch({ try state.write(chunk) }) {
-      writeAndFlush(head)
-    }
-    var rest = chunk
-    rest.moveReaderIndex(forwardBy: channel.sendNow(chunk.readableBytes, from: location))
-    guard rest.readableBytes > 0 else { return }
-    // The next chunk can only bypass the channel once that has nothing left.
-    markWriteStalled()
-    isAwaitingFlush = true
-    defer { isAwaitingFlush = false }
-    defer { registryEntry.clearStalled() }
-    guard (try? await context.writeAndFlush(wrapOutboundOut(rest)).get()) != nil else {
-      throw HTTPServerError.closed
-    }
-    timeouts.recordWrite(at: .now())
-  }
-
   func finishResponse() async throws {
     stopHeartbeat()
     switch try closingOnLengthMismatch({ try state.finishResponse() }) {
@@ -435,11 +413,13 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
     writeAndFlush(nil) { [self] in close() }
   }
 
-  private func reject(_ status: HTTPResponseStatus, includesBody: Bool) {
+  private func reject(_ status: HTTPResponseStatus, message: String? = nil, includesBody: Bool) {
     if state.isClosed { return }
     onRefusal(status)
     markWriteStalled()
-    writeAndFlush(state.reject(status, includesBody: includesBody)) { [self] in linger() }
+    writeAndFlush(state.reject(status, message: message, includesBody: includesBody)) { [self] in
+      linger()
+    }
   }
 
   /// Closes the output and keeps reading for a while. A full close while the client is still
@@ -499,7 +479,9 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
     case .failBodyRead: bodyWaiter.take()?.resume(throwing: HTTPServerError.timedOut)
     case .cancelResponder: cancelResponder()
     case .replaceResponder where state.isResponseUnsent:
-      reject(.serviceUnavailable, includesBody: !state.isHeadRequest)
+      let message =
+        "the request made no progress; the change may have been applied, or may still be"
+      reject(.serviceUnavailable, message: message, includesBody: !state.isHeadRequest)
     case .replaceResponder, .close: close()
     }
     if timer == nil, !state.isClosed { scheduleTimeoutCheck(at: .now() + timeouts.checkInterval) }

@@ -249,9 +249,6 @@ struct HTTPConnectionStateMachine {
     return encoded
   }
 
-  /// Whether ``write(_:)`` would return this very chunk, after the head if that is unsent.
-  func passesOn(_ chunk: ByteBuffer) -> Bool { encoder.passesOn(chunk) }
-
   enum FinishAction {
     /// Write the bytes and keep the connection.
     case write(ByteBuffer?)
@@ -280,10 +277,12 @@ struct HTTPConnectionStateMachine {
   }
 
   /// Returns the bytes of an error response, which is the last on this connection.
-  mutating func reject(_ status: HTTPResponseStatus, includesBody: Bool) -> ByteBuffer {
+  mutating func reject(_ status: HTTPResponseStatus, message: String? = nil, includesBody: Bool)
+    -> ByteBuffer
+  {
     beginClosing()
     return encoder.errorResponse(
-      status, allowedMethods: limits.allowedMethods, includesBody: includesBody)
+      status, message: message, allowedMethods: limits.allowedMethods, includesBody: includesBody)
   }
 
   /// Returns the bytes of the 101 response, after which the connection no longer carries HTTP.

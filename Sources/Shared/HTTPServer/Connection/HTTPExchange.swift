@@ -1,4 +1,3 @@
-package import Core
 package import NIOCore
 package import NIOHTTP1
 
@@ -69,13 +68,6 @@ package struct HTTPExchange {
   ///
   /// - Throws: `HTTPServerError` if the connection is closed or the body exceeds its length.
   package func write(_ chunk: ByteBuffer) async throws { try await connection.write(chunk) }
-
-  /// Like ``write(_:)``, for a chunk that has just been read from a file. Whatever the socket takes at
-  /// once is sent from there, which saves a copy. The rest is sent from `chunk`, so no disk is waited for.
-  package func write(_ chunk: ByteBuffer, readFrom location: FileLocation?) async throws {
-    guard let location else { return try await connection.write(chunk) }
-    try await connection.write(chunk, readFrom: location)
-  }
 
   /// Whether the client is keeping up, so that ``write(_:)`` would probably not suspend.
   package var isWritable: Bool { connection.channel.isWritable }

@@ -94,11 +94,6 @@ struct ResponseEncoder {
     }
   }
 
-  /// Whether a chunk needs no framing, and is not copied behind the head.
-  func passesOn(_ chunk: ByteBuffer) -> Bool {
-    if case .contentLength = framing { chunk.readableBytes > Self.coalescedBytes } else { false }
-  }
-
   /// Whether fewer bytes were written than the head declared.
   var isBodyIncomplete: Bool {
     if case .contentLength(let remaining) = framing { remaining > 0 } else { false }
@@ -114,9 +109,10 @@ struct ResponseEncoder {
 
   /// Returns a complete plain-text error response that closes the connection.
   mutating func errorResponse(
-    _ status: HTTPResponseStatus, allowedMethods: String?, includesBody: Bool
+    _ status: HTTPResponseStatus, message: String? = nil, allowedMethods: String?,
+    includesBody: Bool
   ) -> ByteBuffer {
-    let body = status.reasonPhrase + "\n"
+    let body = (message ?? status.reasonPhrase) + "\n"
     var head = HTTPServerResponseHead(status)
     head.add("content-type", "text/plain; charset=utf-8")
     head.add("content-length", body.utf8.count)

@@ -14,9 +14,11 @@ package enum SmallFile {
     package var description: String { reason }
   }
 
+  private static let diskGuard = DiskGuard()
+
   /// Returns the contents of a file. Throws if it is larger than `limit` bytes, or if its disk hangs.
   package static func read(_ path: String, limit: Int) throws(Failure) -> [UInt8] {
-    let result = DiskGuard.run(path) {
+    let result = diskGuard.run(path) {
       Result { () throws(Failure) in try readAll(path, limit: limit) }
     }
     guard let result else { throw Failure(reason: "its disk does not respond", isTemporary: true) }

@@ -2,6 +2,8 @@
 ///
 /// A version is recorded before its file is read, so that a concurrent change is not missed.
 package struct WatchedFiles: Sendable {
+  private static let diskGuard = DiskGuard()
+
   /// The stamp is `nil` for a file that did not exist.
   private var versions: [(path: String, stamp: FileStamp?)]
 
@@ -11,7 +13,9 @@ package struct WatchedFiles: Sendable {
   /// Whether one of the files has been changed, created or removed since it was recorded. One
   /// whose disk hangs has not.
   package var hasChanged: Bool {
-    versions.contains { version in Self.stamp(of: version.path).map { $0 != version.stamp } ?? false
+    versions.contains { version in
+      guard let stamp = Self.stamp(of: version.path) else { return false }
+      return stamp != version.stamp
     }
   }
 
@@ -28,6 +32,6 @@ package struct WatchedFiles: Sendable {
 
   /// The outer nil means that the disk hangs.
   private static func stamp(of path: String) -> FileStamp?? {
-    DiskGuard.run(path) { FileStamp(path) }
+    diskGuard.run(path) { FileStamp(path) }
   }
 }

@@ -4,11 +4,8 @@ import Synchronization
 
 /// An open file descriptor, which is closed when the last reference to it is released.
 final class Descriptor: Sendable {
-  /// Files of this size are closed on a thread, because freeing an unlinked file's blocks is slow.
-  private static let largeSize = 8 << 20
-
   let rawValue: CInt
-  private let closesInBackground = Atomic(false)
+  private let closingPool = Mutex<FileThreadPool?>(nil)
 
   init(
     in directory: CInt = AT_FDCWD, _ path: String, _ flags: CInt, mode: mode_t = 0o600
@@ -20,8 +17,8 @@ final class Descriptor: Sendable {
 
   deinit {
     let rawValue = rawValue
-    if closesInBackground.load(ordering: .relaxed) {
-      FileThreadPool.background.submit { _ = close(rawValue) }
+    if let pool = closingPool.withLock({ $0 }) {
+      pool.submit { _ = close(rawValue) }
     } else {
       close(rawValue)
     }
@@ -30,12 +27,11 @@ final class Descriptor: Sendable {
   func status() throws(FileError) -> stat {
     var status = stat()
     try retryingInterrupts { fstat(rawValue, &status) }
-    if status.st_size >= Self.largeSize { closeInBackground() }
     return status
   }
 
-  /// Leaves the closing to another thread, when the time comes.
-  func closeInBackground() { closesInBackground.store(true, ordering: .relaxed) }
+  /// Leaves the closing to a pool, when the time comes.
+  func closeLater(on pool: FileThreadPool) { closingPool.withLock { $0 = pool } }
 
   /// Writes all readable bytes. Blocks.
   func write(_ buffer: ByteBuffer, at offset: Int) throws(FileError) {

@@ -19,8 +19,10 @@ final class FileThreadPool: Sendable {
   static let eviction = FileThreadPool(count: 1)
   /// For the health check or the repair of a directory, whose timeout must not fail other operations.
   static let checks = FileThreadPool(count: 1)
-  /// For what no request depends on: recording reads, and closing files.
-  static let background = FileThreadPool(count: 2)
+  /// For the ``ReadLog``.
+  static let readTimes = FileThreadPool(count: 2)
+  /// For closing deleted files, which frees their blocks.
+  static let deletions = FileThreadPool(count: 1)
   /// For the temporary files of uploads to S3.
   static let parts = FileThreadPool(count: 4)
   /// For the checksums of uploads in memory, which no disk may hold up.
@@ -42,6 +44,9 @@ final class FileThreadPool: Sendable {
     pool = NIOThreadPool(numberOfThreads: count)
     pool.start()
   }
+
+  /// Whether an operation has timed out since the last one ended.
+  var hasHung: Bool { state.withLock { $0.hangs > 0 } }
 
   /// Runs a blocking operation, even if the task is cancelled.
   ///
@@ -69,7 +74,7 @@ final class FileThreadPool: Sendable {
   }
 
   /// Runs an operation that may be repeated, and must not be left out. If the disk hangs, it runs later.
-  func cleanUp(timeout: Duration, _ call: @escaping @Sendable () -> Void) async {
+  func runEventually(timeout: Duration, _ call: @escaping @Sendable () -> Void) async {
     if (try? await run(timeout: timeout, call)) == nil { submit(call) }
   }
 
@@ -107,18 +112,5 @@ final class FileThreadPool: Sendable {
       outcome.succeed(result)
     }
     return (try? await outcome.futureResult.get()) ?? .failure(hung)
-  }
-}
-
-/// Passes a task's cancellation to code that runs on a pool thread, and that code's progress back.
-final class CancellationFlag: Sendable {
-  fileprivate let progress = ProgressTracker()
-
-  func cancel() { progress.isExpired = true }
-
-  /// Throws `cancelled` if the flag is set.
-  func check() throws(ObjectStoreError) {
-    if progress.isExpired { throw .cancelled }
-    progress.record()
   }
 }

@@ -128,7 +128,7 @@ final class StoreDirectory: Sendable {
     try root.sync()
   }
 
-  /// Probes whether the file system supports reads with `RWF_NOWAIT`.
+  /// Returns what an event loop may do with the files.
   func access() throws(FileError) -> FileReader.Access {
     FileReader.access(toFilesLike: try Descriptor(in: locks.rawValue, "0", O_RDWR | O_CREAT))
   }

@@ -26,8 +26,8 @@ final class ReadLog: Sendable {
       return exchange(&pending.isScheduled, with: true)
     }
     if wasScheduled { return }
-    try? await FileThreadPool.background.run(timeout: .milliseconds(200)) { self.flush() }
-    FileThreadPool.background.submit { [self] in
+    try? await FileThreadPool.readTimes.run(timeout: .milliseconds(200)) { self.flush() }
+    FileThreadPool.readTimes.submit { [self] in
       repeat {
         usleep(Self.delayMicroseconds)
         flush()

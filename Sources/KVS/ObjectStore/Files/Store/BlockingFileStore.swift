@@ -57,9 +57,10 @@ final class BlockingFileStore: Sendable {
   ///
   /// - Returns: False, without any change, if another process holds the key's lock.
   func publish(
-    _ file: TemporaryFile, as key: ObjectKey, if condition: WriteCondition
+    _ file: TemporaryFile, as key: ObjectKey, if condition: WriteCondition,
+    _ cancellation: CancellationFlag
   ) throws(ObjectStoreError) -> Bool {
-    try withLockedKey(key, "cannot commit a value") {
+    try withLockedKey(key, "cannot commit a value", cancellation) {
       path throws(ObjectStoreError) in
       try check(condition, for: key)
       try changeFile(at: path, "cannot commit a value") { () throws(FileError) in
@@ -69,8 +70,10 @@ final class BlockingFileStore: Sendable {
   }
 
   /// Deletes a value if the condition holds. Returns false if another process holds the key's lock.
-  func remove(_ key: ObjectKey, if condition: WriteCondition) throws(ObjectStoreError) -> Bool {
-    try withLockedKey(key, "cannot delete a value") { path throws(ObjectStoreError) in
+  func remove(_ key: ObjectKey, if condition: WriteCondition, _ cancellation: CancellationFlag)
+    throws(ObjectStoreError) -> Bool
+  {
+    try withLockedKey(key, "cannot delete a value", cancellation) { path throws(ObjectStoreError) in
       try check(condition, for: key)
       try changeFile(at: path, "cannot delete a value") { () throws(FileError) in
         try tree.remove(path)
@@ -139,15 +142,17 @@ final class BlockingFileStore: Sendable {
   }
 
   private func withLockedKey(
-    _ key: ObjectKey, _ operation: String,
+    _ key: ObjectKey, _ operation: String, _ cancellation: CancellationFlag,
     _ body: (ValuePath) throws(ObjectStoreError) -> Void
   ) throws(ObjectStoreError) -> Bool {
     let path = ValuePath(key)
     // Keeping the old file open defers the slow freeing of its blocks until the lock is released.
     let previous = try? Descriptor(in: directory.values.rawValue, path.text, O_RDONLY)
-    _ = try? previous?.status()
+    if (try? previous?.status().st_size) ?? 0 >= 8 << 20 { previous?.closeLater(on: .deletions) }
     defer { withExtendedLifetime(previous) {} }
     let done = try locks.tryWithLock(key) { () throws(ObjectStoreError) in
+      // A change that its caller has given up could undo a later one.
+      try cancellation.check()
       try body(path)
       return true
     }

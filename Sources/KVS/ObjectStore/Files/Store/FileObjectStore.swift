@@ -115,6 +115,9 @@ package final class FileObjectStore: ObjectStore {
   }
 
   package func check() async throws(ObjectStoreError) {
+    if FileThreadPool.reads.hasHung {
+      throw ObjectStoreError(.unavailable, "reads from the disk hang")
+    }
     // A probe of Kubernetes waits for one second.
     try await FileThreadPool.checks.run(timeout: .milliseconds(800)) {
       [files] () throws(ObjectStoreError) in
@@ -166,9 +169,8 @@ package final class FileObjectStore: ObjectStore {
   package func delete(
     _ key: ObjectKey, if condition: WriteCondition
   ) async throws(ObjectStoreError) {
-    if Task.isCancelled { throw .cancelled }
-    try await retryWhileLocked { [files] () throws(ObjectStoreError) in
-      try files.remove(key, if: condition)
+    try await retryWhileLocked { [files] (cancellation) throws(ObjectStoreError) in
+      try files.remove(key, if: condition, cancellation)
     }
   }
 
@@ -181,10 +183,10 @@ package final class FileObjectStore: ObjectStore {
       () throws(ObjectStoreError) in
       try write.finish(header)
     }
-    try await retryWhileLocked { [files] () throws(ObjectStoreError) in
+    try await retryWhileLocked { [files] (cancellation) throws(ObjectStoreError) in
       try files.makingRoom { () throws(ObjectStoreError) in
         if header.info.expires != nil { try files.markExpiring() }
-        return try files.publish(file, as: header.key, if: condition)
+        return try files.publish(file, as: header.key, if: condition, cancellation)
       }
     }
     await enforceSizeLimit()
@@ -194,7 +196,7 @@ package final class FileObjectStore: ObjectStore {
   ///
   /// - Throws: `busy` after the lock timeout, or the error of `change`.
   private func retryWhileLocked(
-    _ change: @escaping @Sendable () throws(ObjectStoreError) -> Bool
+    _ change: @escaping @Sendable (CancellationFlag) throws(ObjectStoreError) -> Bool
   ) async throws(ObjectStoreError) {
     let deadline = ContinuousClock.now + configuration.lockTimeout
     while try await !attempt(change) {
@@ -211,10 +213,10 @@ package final class FileObjectStore: ObjectStore {
   }
 
   private func attempt(
-    _ change: @escaping @Sendable () throws(ObjectStoreError) -> Bool
+    _ change: @escaping @Sendable (CancellationFlag) throws(ObjectStoreError) -> Bool
   ) async throws(ObjectStoreError) -> Bool {
     do throws(ObjectStoreError) {
-      return try await FileThreadPool.writes.run(timeout: timeout, change)
+      return try await FileThreadPool.writes.runCancellable(timeout: timeout, change)
     } catch {
       guard error.cause is DeadlineExceededError else { throw error }
       throw ObjectStoreError(error.kind, error.message, mayHaveRun: true, cause: error.cause)

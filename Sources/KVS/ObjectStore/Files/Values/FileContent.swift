@@ -1,10 +1,10 @@
-import Core
 import NIOCore
 
 /// Streams a byte range of a value's file.
 ///
 /// Data in the page cache is read on the calling thread, and other data on the thread pool.
-/// Read-ahead is left to the kernel.
+/// Read-ahead is left to the kernel. `sendfile` is not used, because it sends pages that can still
+/// change after their checksum has been verified.
 final class FileContent: ObjectContent {
   /// The maximum size of one read, in bytes.
   private static let chunkSize = 4 * BlockChecksums.blockSize
@@ -13,7 +13,6 @@ final class FileContent: ObjectContent {
   private var file: ValueFile?
   private var remaining: Range<Int>
   private let timeout: Duration
-  private(set) var location: FileLocation?
 
   init(_ file: ValueFile, _ range: Range<Int>, timeout: Duration) {
     self.timeout = timeout
@@ -24,15 +23,11 @@ final class FileContent: ObjectContent {
 
   func next() async throws(ObjectStoreError) -> ByteBuffer? {
     if Task.isCancelled { throw .cancelled }
-    location = nil
     guard let file else { return nil }
     let chunk = remaining.prefix(Self.chunkSize - remaining.lowerBound % BlockChecksums.blockSize)
     remaining = chunk.upperBound..<remaining.upperBound
     if remaining.isEmpty { self.file = nil }
-    if let bytes = try file.read(chunk, blocking: false) {
-      if !file.isBuffered { location = file.location(of: chunk.lowerBound) }
-      return bytes
-    }
+    if let bytes = try file.read(chunk, blocking: false) { return bytes }
     return try await FileThreadPool.reads.run(timeout: timeout) { () throws(ObjectStoreError) in
       try file.read(chunk, blocking: true)
     }

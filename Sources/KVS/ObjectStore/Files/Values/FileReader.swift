@@ -9,11 +9,11 @@ import Synchronization
 final class FileReader: Sendable {
   /// What an event loop may do with a file.
   enum Access: Sendable {
-    /// Anything, because the file is in memory.
+    /// Every call is allowed, because the file is in memory.
     case direct
-    /// Calls that fail if they would have to wait for the disk.
+    /// Only calls are allowed that fail if they would have to wait for the disk.
     case nonblocking
-    /// Nothing.
+    /// No call is allowed, as on NFS.
     case blocking
   }
 
@@ -48,16 +48,12 @@ final class FileReader: Sendable {
   }
 
   deinit {
-    // Closing a deleted file frees its blocks.
-    let isDeleted =
-      staysOpen.load(ordering: .relaxed) && access != .blocking && (try? status().st_nlink) == 0
-    guard isDeleted || access == .blocking, MultiThreadedEventLoopGroup.currentEventLoop != nil
-    else { return }
-    descriptor.closeInBackground()
-  }
-
-  func location(at offset: Int) -> FileLocation {
-    FileLocation(descriptor: descriptor.rawValue, offset: offset, owner: self)
+    guard MultiThreadedEventLoopGroup.currentEventLoop != nil else { return }
+    if access == .blocking {
+      descriptor.closeLater(on: .reads)
+    } else if staysOpen.load(ordering: .relaxed), (try? status().st_nlink) == 0 {
+      descriptor.closeLater(on: .deletions)
+    }
   }
 
   func status() throws(FileError) -> stat {

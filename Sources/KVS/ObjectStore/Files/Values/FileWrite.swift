@@ -79,7 +79,7 @@ final class FileWrite: Sendable {
 
   /// Removes the temporary file.
   func discard() async {
-    await FileThreadPool.writes.cleanUp(timeout: files.timeout) {
+    await FileThreadPool.writes.runEventually(timeout: files.timeout) {
       self.state.withLock { $0.file.take() }?.discard()
     }
   }

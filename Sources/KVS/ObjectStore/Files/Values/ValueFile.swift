@@ -1,4 +1,3 @@
-import Core
 import Glibc
 import NIOCore
 
@@ -77,8 +76,6 @@ final class ValueFile: Sendable {
 
   /// Whether the whole content was read when the file was opened.
   var isBuffered: Bool { first.readableBytes > info.size }
-
-  func location(of offset: Int) -> FileLocation { reader.location(at: contentStart + offset) }
 
   /// Reads and verifies the blocks that hold a range of the content, and returns that range.
   ///

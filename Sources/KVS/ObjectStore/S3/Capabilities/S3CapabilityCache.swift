@@ -20,6 +20,7 @@ final class S3CapabilityCache: Sendable {
     var failure: (error: ObjectStoreError, time: ContinuousClock.Instant)?
     /// The progress of the probe that began last, while it runs.
     var running: ProgressTracker?
+    var runningSince = NIODeadline.distantPast
 
     /// The capabilities, unless a probe that begins after `instant` may find others.
     func capabilities(asOf instant: ContinuousClock.Instant?) -> S3Capabilities? {
@@ -82,15 +83,18 @@ final class S3CapabilityCache: Sendable {
       if let capabilities = before.capabilities(asOf: start) { return capabilities }
       // Requests that waited for a probe share its error.
       if let failure = before.failure, failure.time > start { throw failure.error }
-      if let running = before.running, running.last + Self.stallTimeout > .now() {
+      if let running = before.running,
+        max(running.last, before.runningSince) + Self.stallTimeout > .now()
+      {
         progress.record(at: running.last)
         continue
       }
       if before.running != nil, !replacesStalled { return .unverified }
-      progress.record()
       let isNext = state.withLock { state in
-        if state.running === before.running { state.running = progress }
-        return state.running === progress
+        guard state.running === before.running else { return false }
+        state.running = progress
+        state.runningSince = .now()
+        return true
       }
       if isNext { return try await runProbe(bucket, progress).get() }
     } while (try? await Task.sleep(for: .milliseconds(10))) != nil
@@ -116,7 +120,8 @@ final class S3CapabilityCache: Sendable {
       switch outcome {
       case .success(let found) where state.capabilities?.isVerified != true:
         if found.isVerified || state.capabilities == nil { log(found, to: bucket.logger) }
-        (state.capabilities, state.probedAt) = (found, start)
+        state.capabilities = found
+        state.probedAt = start
       case .failure(let error) where isLatest && error.kind != .cancelled:
         state.failure = (error, .now)
       default: break

@@ -46,13 +46,17 @@ struct S3AttemptError: Error {
     case (503, _) where response.error.message.contains("MDB_BAD_VALSIZE"):
       // Garage's default database limits the length of a key.
       self.init(.invalidKey, "this S3 server does not support keys of more than 479 bytes")
+    case (503, "") where response.body.elementsEqual("http: Server closed".utf8):
+      self.init(.unavailable, "MinIO is shutting down")
+      isTemporary = true
     case (503, _), (429, _), (_, "SlowDown"), (_, "ServiceUnavailable"), (_, "Throttling"):
       self.init(.busy, "the server is throttling requests (\(text))")
       isTemporary = true
       // A load balancer may send this after a server has failed in the middle of the request.
       mayHaveRun = !Self.notStartedCodes.contains(code)
     case (501, _), (507, _): return nil
-    case (500..., _), (408, _), (_, "RequestTimeout"), (_, "InternalError"):
+    // MinIO sends 499 for the requests that its shutdown interrupts, even if they were executed.
+    case (499..., _), (408, _), (_, "RequestTimeout"), (_, "InternalError"):
       self.init(.unavailable, "the server failed (\(text))")
       isTemporary = true
       mayHaveRun = response.status != 408

@@ -86,7 +86,10 @@ struct S3Body: Sendable {
       crc32 = chunk.crc32(continuing: crc32)
       offset += chunk.readableBytes
     }
-    (self.content, self.count, md5, self.crc32) = (content, count, Array(hasher.finalize()), crc32)
+    self.content = content
+    self.count = count
+    md5 = Array(hasher.finalize())
+    self.crc32 = crc32
   }
 }
 

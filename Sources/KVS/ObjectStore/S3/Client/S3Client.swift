@@ -79,6 +79,7 @@ final class S3Client: Sendable {
     var call = call
     // Without its response, the lock would have to stay.
     if change != nil { call.cancellationDelay = configuration.silenceTimeout }
+    let source = call.body.flatMap(S3BodySource.init)
     var mayHaveRun = false
     var hasNewCredentials = false
     var attempt = 0
@@ -91,7 +92,7 @@ final class S3Client: Sendable {
       }
       let failure: S3AttemptError
       do throws(S3AttemptError) {
-        var response = try await attemptOnce(call)
+        var response = try await attemptOnce(call, from: source)
         response.mayHaveRunBefore = mayHaveRun
         change?.record(call, isAnswered: true, isFirst: !mayHaveRun)
         ProgressTracker.current?.record()
@@ -140,10 +141,12 @@ final class S3Client: Sendable {
 
   // MARK: One attempt
 
-  private func attemptOnce(_ call: S3Call) async throws(S3AttemptError) -> S3Response {
+  private func attemptOnce(_ call: S3Call, from source: S3BodySource? = nil)
+    async throws(S3AttemptError) -> S3Response
+  {
     let credentials = try await currentCredentials()
     let response: S3Response
-    let source = call.body.flatMap(S3BodySource.init)
+    source?.rewind()
     outage.expectAnswer()
     do throws(HTTPUpstreamError) {
       response = try await send(call, credentials, from: source)

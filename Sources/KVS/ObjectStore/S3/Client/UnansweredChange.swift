@@ -13,7 +13,7 @@ final class UnansweredChange: Sendable {
     case unverifiable
   }
 
-  /// That of the lock which the current task holds.
+  /// The change under the lock that the current task holds.
   @TaskLocal static var current: UnansweredChange?
 
   private let state = Mutex(State.none)

@@ -13,7 +13,7 @@ import Synchronization
 /// priority.
 ///
 /// A record expires, so that a crash blocks its key only for a while. The holder stops well before
-/// that, which allows for clock skew and for requests in flight. A living replica frees its own
+/// that, which allows for clock skew and for requests in flight. A living replica releases its own
 /// abandoned records sooner, unless their change is unanswered and may still take effect.
 final class S3BucketLocks: Sendable {
   private typealias Record = S3RecordDirectory.Record
@@ -81,7 +81,7 @@ final class S3BucketLocks: Sendable {
   }
 
   /// Deletes this replica's abandoned records, which block other replicas, until the task is cancelled.
-  func freeAbandonedRecords() async {
+  func releaseAbandonedRecords() async {
     while (try? await Task.sleep(for: .seconds(1))) != nil {
       let now = bucket.clock.objectTime
       let own = abandoned.withLock { abandoned in
@@ -192,15 +192,24 @@ final class S3BucketLocks: Sendable {
     guard ContinuousClock.now < limit else {
       throw ObjectStoreError(.unavailable, "the S3 server was too slow to lock the key")
     }
-    do {
-      return try await withDeadline(limit) {
-        try await UnansweredChange.$current.withValue(change) { try await body() }
+    // After a cancellation, only the body knows whether its change was sent.
+    let outcome = Observed<Result<Value, any Error>>(.failure(ObjectStoreError.cancelled))
+    try? await withDeadline(limit) {
+      do {
+        let value = try await UnansweredChange.$current.withValue(change) { try await body() }
+        outcome.update { $0 = .success(value) }
+      } catch {
+        outcome.update { $0 = .failure(error) }
       }
-    } catch let error as ObjectStoreError {
-      throw error
+    }
+    do {
+      return try outcome.current.get()
     } catch {
+      let error = error as? ObjectStoreError ?? .cancelled
+      guard error.kind == .cancelled, !Task.isCancelled else { throw error }
       throw ObjectStoreError(
-        .unavailable, "the S3 server took more than \(workLimit) for a change", mayHaveRun: true)
+        .unavailable, "the S3 server took more than \(workLimit) for a change",
+        mayHaveRun: error.mayHaveRun)
     }
   }
 

@@ -45,15 +45,11 @@ final class KeyedLock: Sendable {
     }
   }
 
-  private static let maximumWaiters = 1024
-  private static let busy = ObjectStoreError(.busy, "too many concurrent writes of the same key")
-
   private let entries = Mutex<[ObjectKey: Entry]>([:])
 
   /// Runs `body` while holding the key's lock.
   ///
-  /// - Throws: `busy` if the wait queue is full, `cancelled`, or the error of
-  ///   `body`.
+  /// - Throws: `cancelled`, or the error of `body`.
   func withLock<Value>(
     _ key: ObjectKey, _ mode: Mode, _ body: () async throws(ObjectStoreError) -> Value
   ) async throws(ObjectStoreError) -> Value {
@@ -75,9 +71,8 @@ final class KeyedLock: Sendable {
   }
 
   private func acquire(_ key: ObjectKey, _ mode: Mode) async throws(ObjectStoreError) {
-    let isGranted = try entries.withLock { entries throws(ObjectStoreError) -> Observed<Bool>? in
+    let isGranted = entries.withLock { entries -> Observed<Bool>? in
       if entries[key, default: Entry()].tryAcquire(mode) { return nil }
-      guard entries[key]?.waiters.count != Self.maximumWaiters else { throw Self.busy }
       let isGranted = Observed(false)
       entries[key]?.waiters.append((mode, isGranted))
       return isGranted

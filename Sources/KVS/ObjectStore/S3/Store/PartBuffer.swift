@@ -3,26 +3,6 @@ import Glibc
 import NIOCore
 import Synchronization
 
-/// The memory that all uploads to S3 may use together. Nobody waits for it.
-final class PartMemory: Sendable {
-  private let freeBytes: Mutex<Int>
-
-  init(bytes: Int) { freeBytes = Mutex(bytes) }
-
-  var free: Int { freeBytes.withLock { $0 } }
-
-  /// Returns false, and reserves nothing, if fewer bytes are free.
-  fileprivate func reserve(_ bytes: Int) -> Bool {
-    freeBytes.withLock { free in
-      guard bytes <= free else { return false }
-      free -= bytes
-      return true
-    }
-  }
-
-  fileprivate func release(_ bytes: Int) { freeBytes.withLock { $0 += bytes } }
-}
-
 /// Holds one part of an upload, so that its request can be retried. One task uses it at a time.
 ///
 /// It reserves ``PartMemory`` as its bytes arrive. If none is left, it moves to a temporary file, so
@@ -54,7 +34,8 @@ final class PartBuffer: Sendable {
 
   var content: S3Body.Content {
     state.withLock { state in
-      state.file.map { .file(FileReader($0), count: state.fileBytes) } ?? .memory(state.bytes)
+      state.file.map { .file(FileReader($0, access: .nonblocking), count: state.fileBytes) }
+        ?? .memory(state.bytes)
     }
   }
 
@@ -112,6 +93,7 @@ final class PartBuffer: Sendable {
         let path = "\(directory)/http-kvs-\(ETag.random().text)"
         file = try Descriptor(path, O_RDWR | O_CREAT | O_EXCL)
         unlink(path)
+        file.closeLater(on: .deletions)
       }
       try file.write(part.bytes, at: part.fileBytes)
       return file

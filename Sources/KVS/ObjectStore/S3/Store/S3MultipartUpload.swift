@@ -1,3 +1,4 @@
+import Core
 import Logging
 import NIOCore
 import NIOHTTP1
@@ -133,6 +134,7 @@ struct S3MultipartUpload {
       }
     }
     if case .failure(let error) = outcome {
+      let error = error is DeadlineExceededError ? "no response in time" : "\(error)"
       bucket.logger.warning(
         "cannot abort an upload to S3; its parts remain", metadata: ["error": "\(error)"])
     }

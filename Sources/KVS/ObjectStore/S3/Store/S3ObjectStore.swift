@@ -111,7 +111,7 @@ package final class S3ObjectStore: ObjectStore {
         group.addTask { await self.bucket.verifyCapabilities() }
         group.addTask { await self.sweeper.run() }
         group.addTask { await self.bucket.client.detectOutages() }
-        group.addTask { await self.deleter.bucketLocks.freeAbandonedRecords() }
+        group.addTask { await self.deleter.bucketLocks.releaseAbandonedRecords() }
       }
     }
     _ = await cleanUp { _ = try await self.writes.first { $0 == 0 ? true : nil } }
