@@ -18,7 +18,10 @@ enum RefusalMessage {
     } else {
       text += " by an unknown holder"
     }
-    if let timeLeft = grant.timeLeft {
+    if let ttl = grant.witnessedTTL {
+      let expiration = brief(seconds: Int(ttl.components.seconds))
+      details.append("expires \(expiration) after its last renewal, unless its witness fails too")
+    } else if let timeLeft = grant.timeLeft {
       details.append(
         "expires in \(brief(seconds: Int(timeLeft.components.seconds))) unless renewed")
     }

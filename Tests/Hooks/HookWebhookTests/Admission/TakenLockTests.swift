@@ -25,6 +25,16 @@ import Testing
       try await webhookFixture.store.owner(Example.key)?.record.holder?.pod == "other-1")
   }
 
+  @Test func aLockWithAWitnessIsDescribedByItsExpiration() {
+    var grant = KeyRecord.Grant(token: Token("a"), holder: nil)
+    grant.timeLeft = .seconds(14 * 60)
+    grant.witnessedTTL = .seconds(12)
+    let record = KeyRecord(grants: [grant], waiters: [])
+    #expect(
+      RefusalMessage.lockTaken(record, podOwner: nil, now: 0)
+        .hasSuffix("(expires 12 s after its last renewal, unless its witness fails too)"))
+  }
+
   @Test func aHolderThatHasOnlyBeenAdmittedIsStarting() async throws {
     let webhookFixture = AdmissionFixture()
     _ = try await webhookFixture.admit(Pods.pod(name: nil, owner: "app-7d4b9c"))

@@ -18,6 +18,8 @@ package struct KeyRecord: Sendable {
     package let holder: Holder?
     /// The time until it expires unless it is renewed. Nil if it never does, and zero if the reader cannot tell.
     package var timeLeft: Duration?
+    /// Set if a witness decides when the lock ends, so that ``timeLeft`` is only an upper bound.
+    package var witnessedTTL: Duration?
     /// The time since a permit was last renewed. Nil for a lock.
     package var renewalAge: Duration?
 
@@ -29,6 +31,7 @@ package struct KeyRecord: Sendable {
     init(_ owner: LockOwnership) {
       self.init(token: owner.record.token, holder: owner.record.holder)
       timeLeft = owner.timeLeft
+      witnessedTTL = owner.witnessedTTL
     }
 
     init(_ permit: Permit, staleAfter: Duration) {

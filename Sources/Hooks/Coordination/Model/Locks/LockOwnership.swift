@@ -6,6 +6,8 @@ package struct LockOwnership: Sendable, Hashable {
   package let record: LockRecord
   /// The remaining TTL, or nil if the lock has none. Zero if the reader cannot tell how much is left.
   package let timeLeft: Duration?
+  /// Set if a witness decides when the lock ends, so that ``timeLeft`` is only an upper bound.
+  var witnessedTTL: Duration?
   /// Whether the lock is free and `record` describes the first waiter instead of an owner.
   package let isWaiting: Bool
   /// The caller's position in the wait queue, or nil if it is not queued.

@@ -32,9 +32,14 @@ package struct LockState: KeyState {
     /// Nil unless there is one for the last renewal.
     var currentForecast: FailoverForecast? { forecast?.renewalID == renewal.at.id ? forecast : nil }
 
-    /// The time until the lock is expected to be free, for messages.
-    func timeLeft(now: Duration, unixMilliseconds: Int) -> Duration {
-      currentForecast?.timeLeft(at: unixMilliseconds) ?? max(expiresAt - now, .zero)
+    /// Describes the owner with the time until the lock is expected to be free, for messages.
+    func ownership(now: Duration, unixMilliseconds: Int, position: QueuePosition? = nil)
+      -> LockOwnership
+    {
+      let timeLeft = currentForecast?.timeLeft(at: unixMilliseconds) ?? max(expiresAt - now, .zero)
+      var ownership = LockOwnership(record: record, timeLeft: timeLeft, position: position)
+      if currentForecast == nil, timeLeft > renewal.ttl { ownership.witnessedTTL = renewal.ttl }
+      return ownership
     }
 
     /// Changes the witness. That counts as a renewal, because no other process knows what the
@@ -78,8 +83,8 @@ package struct LockState: KeyState {
       if let id = holder.firstGrantID, id != lastHolderID { return .outdated }
       let position = waiter.map { waitQueue.join($0, holder, context) }
       if let owner {
-        let timeLeft = owner.timeLeft(now: now, unixMilliseconds: context.unixMilliseconds)
-        return .taken(LockOwnership(record: owner.record, timeLeft: timeLeft, position: position))
+        return .taken(
+          owner.ownership(now: now, unixMilliseconds: context.unixMilliseconds, position: position))
       }
       if let first = waitQueue.waitingPods(now: now).first, position?.ahead != 0 {
         return .taken(.waiting(first, position: position))

@@ -114,8 +114,7 @@ package struct StateLockStore<Storage: StateStorage<LockState>>: StateStore, Loc
     let now = time.now
     let owner = state.owner.flatMap { owner -> LockOwnership? in
       guard now < owner.expiresAt || !storage.observesRenewals else { return nil }
-      let timeLeft = owner.timeLeft(now: now, unixMilliseconds: time.unixMilliseconds)
-      return LockOwnership(record: owner.record, timeLeft: timeLeft)
+      return owner.ownership(now: now, unixMilliseconds: time.unixMilliseconds)
     }
     return LockSnapshot(
       owner: owner, fencingToken: state.fencingToken,
