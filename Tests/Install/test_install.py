@@ -19,7 +19,7 @@ from testbed import ROOT
 
 sys.path.insert(0, str(ROOT / "scripts/lib"))
 
-from installer import chart, cluster, readiness, tools
+from installer import chart, readiness, tools
 
 HOOK, SEMAPHORE = HOOKS
 CHART = "cluster/charts/hippocampus"
@@ -103,8 +103,7 @@ class Installation(unittest.TestCase):
     def test_checks_before_the_build(self):
         # Without programs, a build would fail with another message.
         install = ("env", "REGISTRY=registry.example/a", "PROGRAMS=/nonexistent", "scripts/deploy/hooks", "install")
-        self.refuse(r"\Aerror: your Kubernetes user lacks these rights.*"
-                    r"create, get, list, patch mutatingwebhookconfigurations.*create tokenreviews",
+        self.refuse(r"\Aerror: your Kubernetes user is no cluster administrator",
                     *install, KUBECONFIG=self.cluster.kubeconfig("default", "default"))
         self.refuse(r"\Aerror: .*cert-manager is not installed", *install, SET="certificates=cert-manager")
         self.refuse(r"\Aerror: .*Prometheus Operator is not installed", *install, SET="podMonitor.enabled=true")
@@ -142,14 +141,17 @@ class Installation(unittest.TestCase):
         self.assertEqual(self.endpoint(), endpoint)
         self.refuse("KEY_PREFIX .* while the guarded Pod default/writer exists", *upgrade, "--set=exactlyOne.env.KEY_PREFIX=a")
         self.refuse("CERTIFICATE_MODE .* while the guarded Pod default/writer", *upgrade, "--set=certificates=cert-manager")
-        self.refuse("use `helm upgrade hooks", "make", "install", "REGISTRY=registry.example/a", "BUILD=0")
+        # `make install` upgrades the same release, whatever its name.
+        self.assertIn("replicas returns to its default", self.succeed(
+            "make", "install", "REGISTRY=registry.example/a", "BUILD=0", "SET=semaphore.enabled=false"))
+        self.assertEqual(self.succeed("helm", "list", "--all-namespaces", "--short"), "hooks\n")
 
         self.refuse(f"{HOOK}-pre-delete", "helm", "uninstall", "hooks")
         self.assertIn("Pod default/writer", json.dumps([
             pod["status"].get("containerStatuses") for pod in self.read(f"/api/v1/namespaces/{HOOK}/pods")["items"]]))
         self.assertEqual(self.endpoint(), endpoint)
-        # Helm leaves the release in the status `uninstalling`. The current revision is 2.
-        self.succeed("helm", "rollback", "hooks", "2")
+        # Helm leaves the release in the status `uninstalling`. The current revision is 3.
+        self.succeed("helm", "rollback", "hooks", "3")
         self.succeed(*upgrade)
 
         self.force_uninstall(HOOK)
@@ -272,14 +274,20 @@ class Installation(unittest.TestCase):
 
     def test_make_install(self):
         install = ("make", "install", "REGISTRY=registry.example/a", "BUILD=0")
-        manifest = self.succeed("scripts/deploy/hooks", "render", REGISTRY="registry.example/a", TAG="missing", SET="replicas=1")
+        earlier = "replicas=1 networkPolicy.enabled=true exactlyOne.env.LOG_LEVEL=debug"
+        manifest = self.succeed("scripts/deploy/hooks", "render", REGISTRY="registry.example/a", TAG="missing", SET=earlier)
         self.succeed("kubectl", "apply", "-f", "-", stdin=manifest)
         self.check_pull_error()
         status, refusal = self.api.request("POST", PODS, POD)
         self.assertRegex(f"{status} {refusal['message']}", "500 .*failed calling webhook")
         self.assertNotIn("/mutate/", refusal["message"])
 
+        # Helm takes over, and removes the objects and fields that the chart no longer has.
+        address = self.endpoint()[0]
         self.assertIn(f"{SEMAPHORE} admits guarded Pods", self.succeed(*install, "SET=replicas=1"))
+        self.assertEqual(self.endpoint()[0], address)
+        self.assertEqual(self.read("/apis/networking.k8s.io/v1/networkpolicies")["items"], [])
+        self.assertNotIn("LOG_LEVEL", json.dumps(self.read(f"/apis/apps/v1/namespaces/{HOOK}/deployments/{HOOK}")["spec"]))
         self.api.create(PODS, POD)
         self.assertIn("lock already taken", self.api.request("POST", PODS, POD)[1]["message"])
         self.check_old_replicas()
@@ -288,7 +296,7 @@ class Installation(unittest.TestCase):
         HostileClients(self).check(ROTATE_PATH)
 
         endpoint = self.endpoint()
-        self.refuse("Pod default/writer.*LOCK_MODE would change from 'kubernetes' to 'etcd'",
+        self.refuse(f'LOCK_MODE of ({HOOK}|{SEMAPHORE}) would change from "kubernetes" to "etcd" .*Pod default/writer',
                     *install, "SET=store.type=etcd store.addresses={a:1} store.queueAddress=b:2")
         self.check_the_certificate_mode_stays(*install, "SET=replicas=1")
         self.api.create(f"/api/v1/namespaces/{SEMAPHORE}/secrets", {"metadata": {"name": "pull"}})
@@ -309,7 +317,7 @@ class Installation(unittest.TestCase):
         deployment = (f"deployment/{HOOK}", f"--namespace={HOOK}")
         self.succeed("kubectl", "rollout", "pause", *deployment)
         set_mode("files")
-        self.refuse("Pod default/writer.*CERTIFICATE_MODE would change from 'files' to 'self-managed'", *upgrade)
+        self.refuse(f'CERTIFICATE_MODE of {HOOK} would change from "files" to "self-managed" .*Pod default/writer', *upgrade)
         set_mode("self-managed")
         self.succeed("kubectl", "rollout", "resume", *deployment)
 
@@ -399,16 +407,7 @@ class Installation(unittest.TestCase):
             "schedule": "@daily", "jobTemplate": {"spec": {"template": template}}}})
         self.refuse("nothing was removed.*\n  Pod default/writer\n  CronJob default/report\n", "make", "uninstall")
 
-        # This user can manage the chart's objects, but cannot list Pods.
-        self.api.create("/api/v1/namespaces/default/serviceaccounts", {"metadata": {"name": "partial"}})
-        self.api.create(f"{RBAC}/clusterroles", {"metadata": {"name": "partial"}, "rules": [
-            {"verbs": ["*"], "apiGroups": ["*"],
-             "resources": ["leases", *(cluster.resource(kind).partition(".")[0] for kind in chart.KINDS)]}]})
-        self.api.create(f"{RBAC}/clusterrolebindings", {
-            "metadata": {"name": "partial"}, "roleRef": {"kind": "ClusterRole", "name": "partial"},
-            "subjects": [{"kind": "ServiceAccount", "name": "partial", "namespace": "default"}]})
-        self.refuse("cannot list guarded Pods and workloads, so nothing was removed", "make", "uninstall",
-                    KUBECONFIG=self.cluster.kubeconfig("default", "partial"))
+        self.refuse("no cluster administrator", "make", "uninstall", KUBECONFIG=self.cluster.kubeconfig("default", "default"))
 
         # A replica on a dead node, where no kubelet confirms its deletion.
         self.add_pod(HOOK, {"name": "stranded", "labels": {chart.LABEL: HOOK}}, nodeName="dead")

@@ -37,7 +37,7 @@ class ReleaseTests(unittest.TestCase):
         output("cosign", "generate-key-pair", "--output-key-prefix", cls.folder / "cosign", COSIGN_PASSWORD="")
         cls.commit = output("git", "rev-parse", "HEAD").strip()
         output("scripts/release/run", REGISTRY=cls.registry, GIT_TAG=f"v{VERSION}", OUTPUT=str(cls.folder),
-               COSIGN_KEY=str(cls.folder / "cosign.key"), COSIGN_PASSWORD="",
+               INSECURE="1", COSIGN_KEY=str(cls.folder / "cosign.key"), COSIGN_PASSWORD="",
                MAKEFLAGS="PRODUCTS=" + "\\ ".join(cls.products))
         cls.images = dict(zip(cls.products, (cls.files / "images.txt").read_text().split(), strict=True))
 
@@ -65,6 +65,12 @@ class ReleaseTests(unittest.TestCase):
         self.assertIn(self.commit, printed)
         self.assertRegex(printed, r"\nllhttp \d+\.\d+\.\d+\n")
         self.assertRegex(printed, r"\nboringssl [0-9a-f]{40}\n")
+
+    def test_the_registry_has_the_signed_chart(self):
+        chart = f"{self.registry}/charts/hippocampus"
+        shown = output("helm", "show", "chart", f"oci://{chart}", f"--version={VERSION}", "--plain-http")
+        self.assertIn(f"appVersion: {VERSION}", shown)
+        output("cosign", "verify", "--key", self.folder / "cosign.pub", "--insecure-ignore-tlog", f"{chart}:{VERSION}")
 
     def test_a_changed_file_is_refused(self):
         self.assert_refused("echo >>install.yaml", "install.yaml: FAILED")

@@ -70,12 +70,13 @@ class ControlPlane:
             status, pods = cluster.request("GET", "/api/v1/pods")
 
     `controllers` are names for kube-controller-manager's `--controllers`; without any, it is not started.
-    `arguments` are further flags for kube-apiserver.
+    `arguments` are further flags for kube-apiserver. `version` selects an older Kubernetes, such as "1.30".
     """
 
     USER = "administrator"
 
-    def __init__(self, controllers=(), arguments=()):
+    def __init__(self, controllers=(), arguments=(), version=None):
+        self._suffix = f"-{version}" if version else ""
         with contextlib.ExitStack() as self._stack:
             self.folder = pathlib.Path(self._stack.enter_context(tempfile.TemporaryDirectory(prefix="kubernetes-")))
             self.kubeconfig, self.port, self.token = self.folder / "kubeconfig", free_port(), secrets.token_hex()
@@ -180,7 +181,8 @@ class ControlPlane:
         certificate, key, tokens = (self.folder / name for name in ("tls.crt", "tls.key", "tokens.csv"))
         tokens.write_text(f"{self.token},{self.USER},1,system:masters\n")
         self.api_server = server = self._start(
-            "kube-apiserver", "--etcd-servers", etcd, "--bind-address=127.0.0.1", "--secure-port", self.port,
+            f"kube-apiserver{self._suffix}",
+            "--etcd-servers", etcd, "--bind-address=127.0.0.1", "--secure-port", self.port,
             # The endpoints of the `kubernetes` Service must not be loopback addresses, and no Pod needs them.
             "--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none",
             "--service-cluster-ip-range=10.96.0.0/16", "--tls-cert-file", certificate, "--tls-private-key-file", key,
@@ -192,7 +194,8 @@ class ControlPlane:
 
     def _start_controllers(self, controllers):
         manager = self._start(
-            "kube-controller-manager", "--kubeconfig", self.kubeconfig, "--secure-port=0", "--leader-elect=false",
+            f"kube-controller-manager{self._suffix}",
+            "--kubeconfig", self.kubeconfig, "--secure-port=0", "--leader-elect=false",
             "--kube-api-qps=500", "--kube-api-burst=500", "--root-ca-file", self.folder / "tls.crt",
             f"--controllers=serviceaccount,{','.join(controllers)}")
         self._wait_for(manager, "/api/v1/namespaces/default/serviceaccounts/default")

@@ -12,7 +12,7 @@ CHART = ROOT / "cluster/charts/hippocampus"
 HOOKS = {"exactly-one-pod-hook": "exactlyOne", "at-least-semaphore-pod-hook": "semaphore"}
 # The label on all objects of the chart. Its value is the hook's name.
 LABEL = "hippocampus.kaidotio.github.io/installation"
-# The order of creation, which differs from Helm's. From the first object on, guarded Pods are refused
+# The order of install.yaml, which differs from Helm's. From the first object on, guarded Pods are refused
 # until the webhook responds. The policies that limit the webhook's rights precede those rights.
 KINDS = ("MutatingWebhookConfiguration", "ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding",
          "Namespace", "CustomResourceDefinition", "PriorityClass", "PriorityLevelConfiguration", "FlowSchema",
@@ -20,25 +20,31 @@ KINDS = ("MutatingWebhookConfiguration", "ValidatingAdmissionPolicy", "Validatin
          "PodDisruptionBudget", "NetworkPolicy", "PodMonitor", "PrometheusRule", "ConfigMap", "Deployment")
 
 
-def render(registry: str, overrides: list = (), folder: os.PathLike = CHART) -> str:
-    """Returns install.yaml. VALUES overrides `registry` and TAG, SET overrides VALUES, and `overrides` come last."""
+def values(registry: str, overrides: list = ()) -> tuple:
+    """Returns Helm's options and its input. VALUES overrides `registry` and TAG, then come SET and `overrides`."""
     try:
         settings = shlex.split(os.environ.get("SET", ""))
     except ValueError as error:
         raise Failure(f"SET must be 'key=value key=value': {error}") from None
-    arguments = [f"--values={file}" for file in ("-", os.environ.get("VALUES")) if file]
-    arguments += [f"--set={setting}" for setting in (*settings, *overrides)]
-    image = _image(registry)
+    options = [f"--values={file}" for file in ("-", os.environ.get("VALUES")) if file]
+    return options + [f"--set={setting}" for setting in (*settings, *overrides)], json.dumps({"image": _image(registry)})
+
+
+def reason(failure: Failure) -> str:
+    """Returns an error of Helm without its location in the chart."""
+    text = re.sub(r"execution error at \(.*?\): |\nUse --debug.*|values don't meet .*\nhippocampus:", "", str(failure))
+    return re.sub(r"(?<=/image/registry': )(\S+) does not match pattern .*",
+                  r"\1 must be host[:port][/path][:tag], such as registry.example.com/hippocampus", text)
+
+
+def render(registry: str, overrides: list = (), folder: os.PathLike = CHART) -> str:
+    """Returns install.yaml."""
+    options, image = values(registry, overrides)
     find("helm")  # A missing program is not an error in the values.
     try:
-        text = output("helm", "template", "hippocampus", folder, "--kube-version=1.30.0", "--no-hooks", *arguments,
-                      stdin=json.dumps({"image": image}))
+        text = output("helm", "template", "hippocampus", folder, "--kube-version=1.30.0", "--no-hooks", *options, stdin=image)
     except Failure as failure:
-        reason = re.sub(r"execution error at \(.*?\): |\nUse --debug.*|values don't meet .*\nhippocampus:", "",
-                        str(failure))
-        reason = re.sub(r"(?<=/image/registry': )(\S+) does not match pattern .*",
-                        r"\1 must be host[:port][/path][:tag], such as registry.example.com/hippocampus", reason)
-        raise Failure(f"invalid values (see {CHART.relative_to(ROOT)}/values.yaml): {reason}") from None
+        raise Failure(f"invalid values (see {CHART.relative_to(ROOT)}/values.yaml): {reason(failure)}") from None
     documents = [(KINDS.index(kind[1]), document.strip()) for document in re.split(r"(?m)^---$", text)
                  if (kind := re.search(r"(?m)^kind: (\w+)$", document))]
     return "".join(f"---\n{document}\n" for _, document in sorted(documents, key=lambda entry: entry[0]))

@@ -1,30 +1,13 @@
 """Reads the state of the cluster in the current kubectl context."""
 
-import functools
 import json
 import re
 
-from .chart import HOOKS, KINDS, LABEL
-from .tools import Failure, bullets, describe, get, kubectl, parse
+from .chart import LABEL
+from .tools import Failure, describe, get, kubectl
 
 WORKLOADS = ("deployments.apps", "statefulsets.apps", "daemonsets.apps", "replicasets.apps", "jobs.batch",
              "cronjobs.batch", "replicationcontrollers")
-GROUPS = {
-    "admissionregistration.k8s.io": KINDS[:3],
-    "apiextensions.k8s.io": ("CustomResourceDefinition",),
-    "apps": ("Deployment",),
-    "cert-manager.io": ("Issuer", "Certificate"),
-    "flowcontrol.apiserver.k8s.io": ("PriorityLevelConfiguration", "FlowSchema"),
-    "monitoring.coreos.com": ("PodMonitor", "PrometheusRule"),
-    "networking.k8s.io": ("NetworkPolicy",),
-    "policy": ("PodDisruptionBudget",),
-    "rbac.authorization.k8s.io": ("ClusterRole", "ClusterRoleBinding", "Role", "RoleBinding"),
-    "scheduling.k8s.io": ("PriorityClass",),
-}
-# The API groups that a cluster may lack, with the software that provides them and how to do without.
-ADD_ONS = {"cert-manager.io": ("cert-manager", "certificates to self-managed"),
-           "monitoring.coreos.com": ("the Prometheus Operator",
-                                     "podMonitor.enabled and prometheusRule.enabled to false")}
 
 
 def connect() -> str:
@@ -45,84 +28,17 @@ def connect() -> str:
     return context
 
 
-@functools.cache
-def _missing_kinds() -> dict:
-    """Returns the add-ons' kinds that the cluster lacks, each with its group. Some clusters have part of a group."""
-    served = {group["name"] for group in json.loads(kubectl("get", "--raw=/apis"))["groups"]}
-    kinds = {entry["kind"] for group in served & ADD_ONS.keys()
-             for entry in json.loads(kubectl("get", f"--raw=/apis/{group}/v1"))["resources"]}
-    return {kind: group for group in ADD_ONS for kind in GROUPS[group] if kind not in kinds}
-
-
-def require_kinds(objects: list):
-    """Raises a Failure if the cluster lacks the kind of an object."""
-    for item in objects:
-        if group := _missing_kinds().get(item["kind"]):
-            software, alternative = ADD_ONS[group]
-            raise Failure(f"the cluster has no kind {item['kind']}, because {software} is not installed: "
-                          f"install it, or set {alternative}")
-
-
-def resource(kind: str) -> str:
-    """Returns a kind's resource with its group, such as deployments.apps."""
-    plural = re.sub("ys$", "ies", kind.lower() + ("es" if kind.endswith("s") else "s"))
-    return ".".join([plural, *(group for group, kinds in GROUPS.items() if kind in kinds)])
-
-
-def resources() -> list:
-    """Returns the resources that the chart can create in this cluster."""
-    return [resource(kind) for kind in KINDS if kind not in _missing_kinds()]
-
-
-def missing_rights(rights: list) -> list:
-    """Returns those of the (verb, resource, namespace) that the user lacks. "" stands for all namespaces."""
-    return [] if _is_administrator() else _denied(sorted(set(rights)))
-
-
-@functools.cache
-def _is_administrator() -> bool:
-    return not _denied([("*", "*.*", "")])
-
-
-def _denied(rights: list) -> list:
-    reviews = [{"apiVersion": "authorization.k8s.io/v1", "kind": "SelfSubjectAccessReview", "spec": {
-        "resourceAttributes": {"verb": verb, "resource": name.partition(".")[0], "group": name.partition(".")[2],
-                               "namespace": namespace}}} for verb, name, namespace in rights]
-    results = parse(kubectl("create", "--validate=false", "--output=json", objects=reviews))
-    return [right for right, result in zip(rights, results, strict=True) if not result["status"]["allowed"]]
-
-
-def require_rights(rights: list):
-    """Raises a Failure that names all rights that the user lacks."""
-    verbs = {}
-    for verb, name, namespace in missing_rights(rights):
-        verbs.setdefault(f"{name} in the namespace {namespace}" if namespace else name, []).append(verb)
-    if verbs:
-        raise Failure("your Kubernetes user lacks these rights, so nothing was changed:"
-                      + bullets([f"{', '.join(names)} {target}" for target, names in sorted(verbs.items())], len(verbs)))
-
-
-def installed() -> dict:
-    """Returns the objects that the chart has created for each hook."""
-    found = get(",".join(resources()), "--all-namespaces", f"--selector={LABEL}")
-    return {hook: [item for item in found if item["metadata"]["labels"][LABEL] == hook
-                   and item["metadata"].get("namespace", hook) == hook] for hook in HOOKS}
+def require_administrator():
+    try:
+        kubectl("auth", "can-i", "*", "*", "--all-namespaces", "--quiet")
+    except Failure:
+        raise Failure("your Kubernetes user is no cluster administrator, so nothing was changed") from None
 
 
 def foreign(hook: str) -> list:
     """Returns the hook's webhook configuration and Deployment if they are not from the chart."""
     return get("mutatingwebhookconfigurations,deployments.apps", f"--namespace={hook}", f"--selector=!{LABEL}",
                f"--field-selector=metadata.name={hook}")
-
-
-def refuse_helm_release(objects: list, advice: str):
-    """Raises a Failure if Helm manages the objects. `advice` can contain {release}."""
-    for item in objects:
-        annotations = item["metadata"].get("annotations", {})
-        # Namespaces outlive their release.
-        if item["kind"] != "Namespace" and (name := annotations.get("meta.helm.sh/release-name")):
-            release = f"{name} --namespace {annotations['meta.helm.sh/release-namespace']}"
-            raise Failure(f"{describe(item)} belongs to a Helm release: {advice.format(release=release)}")
 
 
 def has_ended(item: dict) -> bool:

@@ -1,15 +1,18 @@
-"""Installs or upgrades the hooks. Everything that can be checked is checked before the build."""
+"""Installs or upgrades the hooks with Helm. Everything that can be checked is checked before the build."""
 
+import json
 import os
 import platform
+import re
 import subprocess
 import sys
 
-from . import chart, cluster, readiness, uninstall
+from . import chart, cluster, readiness, release, uninstall
 from .tools import ROOT, Failure, bullets, describe, get, kubectl, switch
 
-# The variables that decide where a lock is. templates/checks.yaml has the same list for `helm upgrade`.
-STORE_VARIABLES = ("LOCK_MODE", "KEY_PREFIX", "REDIS_ADDRESSES", "QUEUE_REDIS_ADDRESS", "ETCD_ADDRESSES")
+# The kinds that a cluster may lack, with the software that provides them and how to do without.
+ADD_ONS = {"cert-manager.io": ("cert-manager", "certificates to self-managed"),
+           "monitoring.coreos.com": ("the Prometheus Operator", "podMonitor.enabled and prometheusRule.enabled to false")}
 NEXT_STEPS = """
 To guard a workload, add these annotations to its Pod template:
 
@@ -27,33 +30,34 @@ def run():
                       "make install REGISTRY=registry.example.com/hippocampus")
     if builds:
         _images("--check")
-    objects = chart.objects(registry)
-    hooks = [item["metadata"]["name"] for item in objects if item["kind"] == "Deployment"]
+    manifest = chart.render(registry)
+    hooks = [hook for hook in chart.HOOKS if f"{chart.LABEL}: {hook}" in manifest]
     context = cluster.connect()
-    cluster.require_kinds(objects)
-    _check_rights(objects)
+    cluster.require_administrator()
     overrides = _check_architecture() if builds else []
-    installed = _check_upgrade(objects, hooks)
+    if switch("FORCE"):
+        overrides.append("store.allowChange=true")
+    _check_cluster(manifest, hooks)
+    installed = release.find()
+    removed = [hook for hook in installed.hooks if hook not in hooks]
+    _check_upgrade(installed, hooks, removed)
+    release.adopt(installed, namespaces=hooks if "\nkind: Namespace\n" in manifest else [])
+    planned = _upgrade(installed, registry, overrides, "--dry-run=server")
 
     print(f"Installing {' and '.join(hooks)} into the kubectl context {context}.")
     if builds:
-        objects = chart.objects(registry, [*overrides, *_build(hooks)])
+        overrides += _build(hooks)
         # The build can take minutes.
         if cluster.connect() != context:
             raise Failure(f"the kubectl context is no longer {context}, so nothing was installed")
-        installed = _check_upgrade(objects, hooks)
-    _report_dropped_variables(objects, installed)
-    kubectl("apply", objects=objects)
+    if installed.is_known_to_helm:
+        _report_dropped_values(json.loads(installed.helm("get values", "--output=json")) or {}, planned["config"])
+    # `uninstall` does the work of the chart's Jobs, and needs no image for that.
+    _upgrade(installed, registry, overrides, "--no-hooks")
     readiness.wait(hooks)
+    uninstall.clean_up(removed)
 
-    wanted = set(map(describe, objects))
-    for hook, existing in installed.items():
-        if hook in hooks:
-            uninstall.delete([item for item in existing
-                              if describe(item) not in wanted and item["kind"] != "Namespace"])
-        elif existing:
-            uninstall.remove({hook: existing})
-    if any("imagePullSecrets" in item["spec"]["template"]["spec"] for item in objects if item["kind"] == "Deployment"):
+    if "imagePullSecrets:" in manifest:
         print("Guarded Pods need their own imagePullSecrets for the sidecar's image. See docs/how-to/install.md.")
     hook = next(hook for hook in TUTORIALS if hook in hooks)
     print(NEXT_STEPS.format(tutorial=TUTORIALS[hook], annotations="\n".join(
@@ -79,18 +83,12 @@ def _build(hooks: list) -> list:
     return [f"{chart.HOOKS[hook]}.digest={references[hook].partition('@')[2]}" for hook in hooks]
 
 
-def _check_rights(objects: list):
-    rights = [("list", name, "") for name in (*cluster.resources(), "pods", "nodes", "replicasets.apps")]
-    rights.append(("create", "pods", readiness.check_namespace()))
-    for item in objects:
-        name, namespace = cluster.resource(item["kind"]), item["metadata"].get("namespace", "")
-        rights += [(verb, name, namespace) for verb in ("get", "create", "patch")]
-        # Kubernetes lets users grant only rights that they have, unless they may escalate and bind.
-        if item["kind"].endswith("Role") and cluster.missing_rights(
-                [(verb, name, namespace) for verb in ("escalate", "bind")]):
-            rights += [(verb, f"{target}.{group}".rstrip("."), namespace) for rule in item["rules"]
-                       for verb in rule["verbs"] for target in rule["resources"] for group in rule["apiGroups"]]
-    cluster.require_rights(rights)
+def _upgrade(installed: release.Release, registry: str, overrides: list, option: str) -> dict:
+    options, image = chart.values(registry, overrides)
+    try:
+        return installed.upgrade(chart.CHART, *options, option, stdin=image)
+    except Failure as failure:
+        raise Failure(chart.reason(failure)) from None
 
 
 def _check_architecture() -> list:
@@ -107,43 +105,36 @@ def _check_architecture() -> list:
     return [rf"nodeSelector.kubernetes\.io/arch={built}"]
 
 
-def _check_upgrade(objects: list, hooks: list) -> dict:
-    """Refuses changes that would endanger guarded Pods, and returns what is installed."""
-    installed = cluster.installed()
-    for hook, existing in installed.items():
-        cluster.refuse_helm_release(existing, "use `helm upgrade {release}`")
-        if hook not in hooks:
-            # A namespace that an earlier removal has kept does not count.
-            if all(item["kind"] == "Namespace" for item in existing):
-                existing.clear()
-            else:
-                uninstall.check([hook])
-            continue
-        if any(item["kind"] == "Namespace" and "deletionTimestamp" in item["metadata"] for item in existing):
+def _check_cluster(manifest: str, hooks: list):
+    served = kubectl("api-versions").split()
+    for group, (software, alternative) in ADD_ONS.items():
+        if re.search(f"(?m)^apiVersion: {group}/", manifest) and f"{group}/v1" not in served:
+            raise Failure(f"{software} is not installed: install it, or set {alternative}")
+    for hook in hooks:
+        if any("deletionTimestamp" in item["metadata"] for item in get("namespaces", f"--field-selector=metadata.name={hook}")):
             raise Failure(f"the namespace {hook} is being deleted: run `make uninstall` to finish that")
         if others := cluster.foreign(hook):
             raise Failure(f"{describe(others[0])} was installed in another way, such as Kustomize, and may use another "
                           "store. Upgrade it the same way, or stop all guarded Pods and remove it first.")
-        old, new = _environment(existing, hook), _environment(objects, hook)
-        # With Leases, a sidecar reaches its store through the webhook, and trusts only the CA of its admission.
-        names = (*STORE_VARIABLES, *(["CERTIFICATE_MODE"] if new.get("LOCK_MODE") == "kubernetes" else []))
-        changes = [f"{name} would change from {old.get(name, '')!r} to {new.get(name, '')!r}"
-                   for name in names if old.get(name, "") != new.get(name, "")]
-        if changes and not switch("FORCE") and (pods := cluster.pods_with_sidecar(hook)):
-            reason = bullets(changes) if old else "\n  they are left from an earlier installation with an unknown store"
+
+
+def _check_upgrade(installed: release.Release, hooks: list, removed: list):
+    """Refuses to add or remove a hook while Pods rely on it. The chart itself refuses a change of the store."""
+    if removed:
+        uninstall.check(removed)
+    for hook in removed if switch("FORCE") else ():
+        kubectl("label", "deployment", hook, f"--namespace={hook}", "--overwrite",
+                "hippocampus.kaidotio.github.io/force-uninstall=true")
+    for hook in set(hooks) - set(installed.hooks):
+        if not switch("FORCE") and (pods := cluster.pods_with_sidecar(hook)):
             raise Failure(f"guarded Pods of {hook} exist:{bullets(pods)}\n"
-                          f"This installation could let a second Pod take their keys:{reason}\n"
-                          "Pass the same SET and VALUES as before, or stop these Pods first. FORCE=1 accepts the risk.")
-    return installed
+                          "They are left from an earlier installation with an unknown store, so a second Pod could take "
+                          "their keys. Stop them first. FORCE=1 accepts the risk.")
 
 
-def _report_dropped_variables(objects: list, installed: dict):
-    for hook, existing in installed.items():
-        if (new := _environment(objects, hook)) and (dropped := sorted(set(_environment(existing, hook)) - set(new))):
-            print(f"warning: removing {', '.join(dropped)} from {hook}; to keep a variable, pass it in SET or VALUES",
-                  file=sys.stderr)
-
-
-def _environment(objects: list, hook: str) -> dict:
-    return {entry["name"]: entry.get("value", "") for item in objects if describe(item) == f"Deployment {hook}/{hook}"
-            for entry in item["spec"]["template"]["spec"]["containers"][0]["env"]}
+def _report_dropped_values(old: dict, new: dict, prefix: str = ""):
+    for name, value in old.items():
+        if isinstance(value, dict):
+            _report_dropped_values(value, new.get(name) or {}, f"{prefix}{name}.")
+        elif name not in new and name not in ("digest", "allowChange"):
+            print(f"warning: {prefix}{name} returns to its default; to keep it, pass it in SET or VALUES", file=sys.stderr)

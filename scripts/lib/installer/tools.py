@@ -43,7 +43,7 @@ def output(name: str, *arguments, stdin: str = "") -> str:
         raise Failure(f"{name} {arguments[0]} did not finish within 5 minutes") from None
     if done.returncode:
         # Lines such as "E1226 …" are kubectl's log, which repeats the error.
-        lines = [line for line in done.stderr.splitlines() if line and not (line[0] in "EW" and line[1:5].isdigit())]
+        lines = [line for line in done.stderr.splitlines() if line and not (line[0] in "EWI" and line[1:5].isdigit())]
         raise Failure("\n".join(lines).removeprefix("error: ").removeprefix("Error: ") or done.stderr.strip())
     return done.stdout
 
@@ -59,7 +59,8 @@ def parse(text: str) -> list:
     found, decoder, rest = [], json.JSONDecoder(), text.strip()
     while rest:
         value, end = decoder.raw_decode(rest)
-        found += value.get("items", [value])
+        # Kubernetes 1.30 omits the items of some empty lists.
+        found += value.get("items") or [] if value["kind"].endswith("List") else [value]
         rest = rest[end:].lstrip()
     return found
 

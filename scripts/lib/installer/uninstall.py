@@ -1,41 +1,39 @@
-"""Removes what the chart and its webhooks have created, and nothing else."""
+"""Uninstalls the Helm release, and removes what its webhooks have created."""
 
 import contextlib
 import json
 
-from . import cluster
-from .chart import KINDS, LABEL
+from . import cluster, release
+from .chart import HOOKS, LABEL
 from .tools import Failure, bullets, describe, get, kubectl, switch
 
 STORE_LABEL = "hippocampus.kaidotio.github.io/store"
 FINALIZER = "hippocampus.kaidotio.github.io/held"
+# The webhook or cert-manager creates these, each after the name of the hook.
+SECRETS = ("certificates", "tokens", "ca", "serving-cert")
 # Kubernetes creates these in every namespace.
 AUTOMATIC = (("ServiceAccount", "default"), ("ConfigMap", "kube-root-ca.crt"))
 
 
 def run():
     context = cluster.connect()
-    cluster.require_rights([("list", name, "") for name in cluster.resources()])
-    installed = {}
-    for hook, objects in cluster.installed().items():
+    cluster.require_administrator()
+    installed, hooks = release.find(), []
+    for hook in HOOKS:
         if cluster.foreign(hook):
             print(f"{hook} stays: it was installed in another way, such as Kustomize.")
-        elif objects or _leases(hook):
-            installed[hook] = objects
-    if not installed:
+        elif hook in installed.hooks or _has_namespace(hook) or _leases(hook):
+            hooks.append(hook)
+    if not hooks:
         print(f"There is nothing to remove in the kubectl context {context}.")
         return
-    check(list(installed))
-    objects = [item for group in installed.values() for item in group]
-    cluster.refuse_helm_release(objects, "run `helm uninstall {release}`, then `make uninstall` for what it leaves")
-    cluster.require_rights(
-        [("delete", cluster.resource(item["kind"]), item["metadata"].get("namespace", "")) for item in objects]
-        + [(verb, "leases.coordination.k8s.io", hook) for hook in installed for verb in ("list", "patch", "delete")]
-        + [(verb, "pods", hook) for hook in installed for verb in ("list", "delete")]
-        + [(verb, "configmaps", hook) for hook in installed for verb in ("list", "delete")]
-        + [("delete", "secrets", hook) for hook in installed])
-    print(f"Removing {' and '.join(installed)} from the kubectl context {context}.")
-    remove(installed)
+    check(hooks)
+    print(f"Removing {' and '.join(hooks)} from the kubectl context {context}.")
+    if installed.hooks:
+        release.adopt(installed, namespaces=[])
+    # The chart's Jobs need a working image, and a refusal by them would leave the release unable to upgrade.
+    installed.helm("uninstall", "--no-hooks", "--ignore-not-found")
+    clean_up(hooks)
 
 
 def check(hooks: list):
@@ -56,33 +54,26 @@ def check(hooks: list):
                       "Delete them or remove their annotations, or continue anyway with FORCE=1.")
 
 
-def delete(objects: list):
-    """Deletes objects in the reverse order of their creation."""
-    if objects:
-        kubectl("delete", "--ignore-not-found", "--wait=false",
-                objects=sorted(objects, key=lambda item: -KINDS.index(item["kind"])))
-
-
-def remove(installed: dict):
-    """Removes hooks, given their objects. If it is interrupted, labelled objects remain, so it can be repeated."""
+def clean_up(hooks: list):
+    """Removes what is left of hooks that Helm has removed. If it is interrupted, it can be repeated."""
     namespaces = []
-    for hook, objects in installed.items():
-        admission = [item for item in objects if item["kind"] in KINDS[:3]]
+    for hook in hooks:
         # Without its rights, a webhook that is still stopping cannot recreate Leases or its Secret.
-        delete([item for item in objects if item not in admission and item["kind"] != "Namespace"])
         _delete_leases(hook)
         _delete_saved_images(hook)
-        issued = [item["spec"]["secretName"] for item in objects if item["kind"] == "Certificate"]
-        kubectl("delete", "secrets", f"{hook}-certificates", f"{hook}-tokens", *issued, f"--namespace={hook}",
-                "--ignore-not-found")
-        delete(admission)
+        kubectl("delete", "secrets", *(f"{hook}-{name}" for name in SECRETS), f"--namespace={hook}", "--ignore-not-found")
         print(f"{hook} is removed.")
-        if any(item["kind"] == "Namespace" for item in objects) and _is_empty(hook):
+        if _has_namespace(hook) and _is_empty(hook):
             namespaces.append(hook)
-    _delete_pods(list(installed))
+    _delete_pods(hooks)
     if namespaces:
         # Wait, because nothing can be installed into a namespace that is terminating.
         kubectl("delete", "namespaces", *namespaces, "--ignore-not-found", "--timeout=120s")
+
+
+def _has_namespace(hook: str) -> bool:
+    """Returns whether the chart has created the hook's namespace, which Helm keeps."""
+    return bool(get("namespaces", f"--selector={LABEL}={hook}"))
 
 
 def _delete_pods(hooks: list):

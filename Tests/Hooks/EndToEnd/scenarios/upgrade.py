@@ -1,6 +1,7 @@
 """Guarded Pods live through an upgrade from an earlier revision, which `make e2e FROM=REVISION` selects."""
 
 import copy
+import json
 import pathlib
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -8,9 +9,10 @@ from concurrent.futures import ThreadPoolExecutor
 from case import require, scenario
 from commands import ROOT, run
 from installation import HOOKS
-from workloads import KEY, application, deployment, lock, permit
+from workloads import KEY, application, deployment, lock, permit, shell
 
 from .evictions import EXPIRATION, start
+from .fallback import failures, revision_of
 from .queueing import finish, job_of, lasting_job, named_job, wait_for_completion
 from .witness import wait_for_witnesses
 
@@ -72,6 +74,17 @@ def require_first_runs(case, holders):
         require(ran == sorted(names), f"only the first runs of {names} should exist, found runs of {ran}")
 
 
+def require_fallback(case, name):
+    """Releases a version that crashes, and fails unless a fresh Pod of the old revision runs."""
+    old, = case.history(name).pods
+    case.kubectl("patch", f"deployment/{name}", "--type=json", "--patch=" + json.dumps(
+        [{"op": "add", "path": "/spec/template/spec/containers/0/command", "value": shell("exit 1")}]))
+    case.wait("the old revision to run again", lambda: [
+        pod for pod in case.history(name).pods if pod != old and revision_of(pod) == revision_of(old)], timeout=120)
+    case.wait("the Event", lambda: failures(case))
+    case.history(name).require_no_overlap(pods=2)
+
+
 def upgrade(case, install):
     hooks = case.cluster.hooks
 
@@ -90,7 +103,8 @@ def upgrade(case, install):
     def guard(key, policy=None):
         return lock(key, policy, EXPIRATION)
 
-    start(case, {"writer": (deployment, guard("writer")), "ledger": (None, guard("ledger"))})
+    start(case, {"writer": (deployment, guard("writer")), "ledger": (None, guard("ledger")),
+                 "shop": (deployment, guard("shop"))})
     case.start_standby("standby", application(key="ledger"), annotations=guard("ledger", "wait"))
     for name in ("permit-a", "permit-b"):
         case.create(name, application(key="permits"), annotations=permit(2, "permits"))
@@ -103,8 +117,8 @@ def upgrade(case, install):
     case.apply(lasting)
     case.wait_for_heartbeat()
     standing = queue(case, "standing", 4, 2, guard(KEY), KEY)
-    holders = {key: case.history(key).pods for key in ("writer", "ledger", "permits", KEY)}
-    wait_for_witnesses(case, ["writer", "ledger", KEY])
+    holders = {key: case.history(key).pods for key in ("writer", "ledger", "shop", "permits", KEY)}
+    wait_for_witnesses(case, ["writer", "ledger", "shop", KEY])
     moving = []
 
     def refill():
@@ -129,12 +143,13 @@ def upgrade(case, install):
     require(moved != set(moving), "the queue was empty before the new replicas could admit one of its Pods")
     require_first_runs(case, holders)
 
-    wait_for_witnesses(case, ["writer", "ledger", KEY])
+    wait_for_witnesses(case, ["writer", "ledger", "shop", KEY])
     with case.api_server_killed():
         case.sleep(OUTAGE)
     hooks.wait_for_routing()
     require_first_runs(case, holders)
 
+    require_fallback(case, "shop")
     # Old sidecars hand over to old and to new ones.
     finish(case)
     case.delete("ledger")
@@ -150,7 +165,8 @@ def upgrade(case, install):
     require_jobs_in_order(case, KEY, ["lasting", *standing])
     require_jobs_in_order(case, "moving", moving)
     return (f"the upgrade and {OUTAGE:.0f} s without the API server stopped no holder, overlap 0; "
-            f"{len(standing) + len(moving)} Jobs ran in order, {len(moved)} of them with old sidecars")
+            f"{len(standing) + len(moving)} Jobs ran in order, {len(moved)} of them with old sidecars; "
+            "a release that crashed fell back")
 
 
 @scenario(alone=True, store="leases", limit=LIMIT)

@@ -25,10 +25,10 @@ class LocalCluster(contextlib.ExitStack):
             cluster.install_chart()
             pod = cluster.kubelet.pod(cluster.api.create("/api/v1/namespaces/default/pods", manifest))
 
-    `controllers` and `arguments` are those of `ControlPlane`. `runtime` is `Runtime` or a subclass of it.
+    `controllers`, `arguments` and `version` are those of `ControlPlane`. `runtime` is `Runtime` or a subclass of it.
     """
 
-    def __init__(self, controllers=CONTROLLERS, arguments=(), runtime=Runtime):
+    def __init__(self, controllers=CONTROLLERS, arguments=(), runtime=Runtime, version=None):
         super().__init__()
         with contextlib.ExitStack() as stack:
             self.folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="cluster-")))
@@ -37,7 +37,7 @@ class LocalCluster(contextlib.ExitStack):
                 (self.folder / program).symlink_to(ROOT / ".build/tools" / program)
             self.network = stack.enter_context(Network(self.folder, lambda: self.kubelet.pods))
             self.api = stack.enter_context(ControlPlane(
-                ["root-ca-cert-publisher", *controllers], [*self.network.api_server_arguments, *arguments]))
+                ["root-ca-cert-publisher", *controllers], [*self.network.api_server_arguments, *arguments], version))
             self.kubelet = Kubelet(self.api, self.network, self.folder, runtime(self.folder))
             stack.callback(self.kubelet.stop)
             self.push(stack.pop_all())
