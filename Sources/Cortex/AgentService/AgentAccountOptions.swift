@@ -1,3 +1,4 @@
+import Core
 import ArgumentParser
 import HTTPClient
 import ServiceKit

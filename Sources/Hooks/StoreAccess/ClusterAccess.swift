@@ -1,3 +1,4 @@
+import Core
 package import Kubernetes
 package import NIOCore
 import NIOPosix

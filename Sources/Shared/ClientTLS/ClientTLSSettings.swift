@@ -1,3 +1,4 @@
+import Core
 package import NIOSSL
 
 /// Whom a client trusts, and how it identifies itself. Its connections use TLS 1.2 or later.
@@ -49,10 +50,7 @@ package struct ClientTLSSettings: Sendable {
 
   private static func certificates(in pem: PEM, name: String) throws -> [NIOSSLCertificate] {
     do {
-      switch pem {
-      case .file(let path): return try NIOSSLCertificate.fromPEMFile(path)
-      case .bytes(let bytes): return try NIOSSLCertificate.fromPEMBytes(bytes)
-      }
+      return try NIOSSLCertificate.fromPEMBytes(contents(of: pem))
     } catch {
       throw unreadable(name, pem, cause: error)
     }
@@ -60,12 +58,16 @@ package struct ClientTLSSettings: Sendable {
 
   private static func key(in pem: PEM) throws -> NIOSSLPrivateKey {
     do {
-      switch pem {
-      case .file(let path): return try NIOSSLPrivateKey(file: path, format: .pem)
-      case .bytes(let bytes): return try NIOSSLPrivateKey(bytes: bytes, format: .pem)
-      }
+      return try NIOSSLPrivateKey(bytes: contents(of: pem), format: .pem)
     } catch {
       throw unreadable("client key", pem, cause: error)
+    }
+  }
+
+  private static func contents(of pem: PEM) throws(SmallFile.Failure) -> [UInt8] {
+    switch pem {
+    case .file(let path): try SmallFile.read(path, limit: 4 << 20)
+    case .bytes(let bytes): bytes
     }
   }
 

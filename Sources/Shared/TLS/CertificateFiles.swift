@@ -1,3 +1,4 @@
+import Core
 import NIOSSL
 import ServiceKit
 

@@ -1,3 +1,4 @@
+import Core
 import CLinux
 import Glibc
 import ServiceKit

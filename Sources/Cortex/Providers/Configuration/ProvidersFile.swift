@@ -1,3 +1,4 @@
+import Core
 import HTTPClient
 import LLMProtocols
 import ServiceKit

@@ -1,3 +1,4 @@
+import Core
 import ServiceKit
 
 /// Reads the bearer token with which exporter-merger authenticates to an exporter.

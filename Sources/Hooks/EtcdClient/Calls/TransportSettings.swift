@@ -1,4 +1,4 @@
-import FoundationEssentials
+import Core
 import GRPCCore
 import GRPCNIOTransportHTTP2Posix
 import NIOCore
@@ -37,7 +37,7 @@ struct TransportSettings: Sendable, Equatable {
   ) throws(EtcdError) -> [UInt8]? {
     guard let path else { return nil }
     do {
-      return Array(try Data(contentsOf: URL(filePath: path)))
+      return try SmallFile.read(path, limit: 4 << 20)
     } catch {
       throw EtcdError(.configuration, "cannot read the \(contents) from \(path)")
     }

@@ -1,5 +1,4 @@
 import Core
-import FoundationEssentials
 
 /// The address of a Redis server, with the TLS settings, database and credentials of a URL.
 package struct RedisAddress: Sendable, Hashable {
@@ -85,7 +84,7 @@ package struct RedisAddress: Sendable, Hashable {
     if let credentials { return credentials }
     var password = fallback?.password
     if let passwordFile {
-      password = try? String(contentsOfFile: passwordFile, encoding: .utf8)
+      password = try? SmallFile.text(passwordFile)
       if password?.last?.isNewline == true { password?.removeLast() }
       guard password?.isEmpty == false else {
         throw RedisError(

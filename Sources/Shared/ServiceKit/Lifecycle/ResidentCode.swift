@@ -1,3 +1,4 @@
+import Core
 import Glibc
 
 /// Reduces the resident memory that executable code uses.

@@ -1,3 +1,4 @@
+import Core
 import Glibc
 package import Prometheus
 

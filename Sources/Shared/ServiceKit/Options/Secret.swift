@@ -1,3 +1,4 @@
+package import Core
 import ArgumentParser
 
 /// A string that prints as `<secret>`, also when it is nested in another value.

@@ -1,3 +1,5 @@
+package import Core
+
 /// The versions of the files that a value was made from, which show when to make it again.
 ///
 /// A version is recorded before its file is read, so that a concurrent change is not missed.

@@ -74,9 +74,6 @@ final class ValueFile: Sendable {
       ValueFile(key: key, info: info, reader: reader, contentStart: start, first: buffer))
   }
 
-  /// Whether the whole content was read when the file was opened.
-  var isBuffered: Bool { first.readableBytes > info.size }
-
   /// Reads and verifies the blocks that hold a range of the content, and returns that range.
   ///
   /// - Returns: Nil if `blocking` is false and the read would block.

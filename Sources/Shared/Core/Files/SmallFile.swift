@@ -7,9 +7,15 @@ package enum SmallFile {
     /// A lowercase description, such as "no such file or directory".
     package let reason: String
     /// Whether the file does not exist.
-    package var isMissing = false
+    package let isMissing: Bool
     /// Whether the same version of the file may be readable later.
-    var isTemporary = false
+    package let isTemporary: Bool
+
+    package init(reason: String, isMissing: Bool = false, isTemporary: Bool = false) {
+      self.reason = reason
+      self.isMissing = isMissing
+      self.isTemporary = isTemporary
+    }
 
     package var description: String { reason }
   }
@@ -62,7 +68,8 @@ package enum SmallFile {
     try text(of: try read(path, limit: 1 << 20))
   }
 
-  static func text(of contents: [UInt8]) throws(Failure) -> String {
+  /// Returns the contents of a file as text. Throws if they are not UTF-8.
+  package static func text(of contents: [UInt8]) throws(Failure) -> String {
     guard let text = String(validating: contents, as: UTF8.self) else {
       throw Failure(reason: "it is not UTF-8 text")
     }
@@ -71,16 +78,5 @@ package enum SmallFile {
 
   private static func failure(_ code: Int32) -> Failure {
     Failure(reason: SystemError.text(code), isMissing: code == ENOENT || code == ENOTDIR)
-  }
-}
-
-/// Describes `errno` values.
-package enum SystemError {
-  /// Returns the lowercase description, such as "connection refused".
-  package static func text(_ code: Int32) -> String {
-    var buffer = [CChar](repeating: 0, count: 256)
-    guard strerror_r(code, &buffer, buffer.count) == 0 else { return "error \(code)" }
-    let bytes = buffer.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }
-    return String(decoding: bytes, as: UTF8.self).lowercased()
   }
 }

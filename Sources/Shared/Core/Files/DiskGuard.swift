@@ -7,7 +7,7 @@ import Synchronization
 /// What the kernel has cached is used directly. All else runs on another thread, for which the caller
 /// waits only briefly, and not at all while an earlier call for the path hangs. The first call for a
 /// path, which is normally at startup, waits as long as it takes.
-final class DiskGuard: Sendable {
+package final class DiskGuard: Sendable {
   private struct Path {
     var storage: linux_storage
     var isHanging = false
@@ -19,8 +19,12 @@ final class DiskGuard: Sendable {
 
   private let paths = Mutex<[String: Path]>([:])
 
+  package init() {}
+
   /// Runs `body`, which may block, or returns nil if that takes too long.
-  func run<Value: Sendable>(_ path: String, _ body: @escaping @Sendable () -> Value) -> Value? {
+  package func run<Value: Sendable>(_ path: String, _ body: @escaping @Sendable () -> Value)
+    -> Value?
+  {
     if path.hasPrefix("/proc/") { return body() }
     guard let known = paths.withLock({ $0[path] }) else {
       let storage = linux_storage_at(path)

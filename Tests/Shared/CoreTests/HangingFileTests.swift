@@ -1,9 +1,8 @@
+import Core
 import Glibc
 import LocalServers
 import TestSupport
 import Testing
-
-@testable import ServiceKit
 
 @Suite struct HangingFileTests {
   /// Opening a FIFO without a writer blocks, as a disk that hangs does.
