@@ -106,6 +106,7 @@ nav:
       - Benchmarks/RESULTS.md
       - Benchmarks/CLUSTER.md
       - Benchmarks/PROFILES.md
+      - Benchmarks/SIMULATION.md
   - Project:
       - CONTRIBUTING.md
       - Tests/Hooks/Samples/README.md

@@ -20,6 +20,10 @@ class Readme(unittest.TestCase):
             with self.subTest(page):
                 self.assertLessEqual(len((ROOT / page).read_text(encoding="utf-8").split()), limit)
 
+    def test_the_pages_outside_the_reference_stay_short(self):
+        pages = [page for page in (ROOT / "docs").rglob("*.md") if page.parent.name != "reference"]
+        self.assertLessEqual(sum(len(page.read_text(encoding="utf-8").split()) for page in pages), 42_000)
+
     def test_installation_of_the_guide(self):
         run_pages(self, {"docs/guide.md#Install": "", "docs/guide.md#Uninstall": ""})
 
@@ -37,12 +41,10 @@ class Readme(unittest.TestCase):
 
     def test_load_of_leases(self):
         # A benchmark takes minutes and needs optimised programs, so it only parses its options here.
-        run_pages(self, "docs/design/leases.md", substitutions={"COMMIT DIRECTORY": "COMMIT DIRECTORY --help"})
+        run_pages(self, "Benchmarks/PROFILES.md#Locks in Leases", substitutions={"COMMIT DIRECTORY": "COMMIT DIRECTORY --help"})
 
     def test_controller(self):
-        # The same, so the figures of the page are not compared.
-        run_pages(self, "docs/design/controller.md", substitutions={"--only semaphore": "--only semaphore --help"},
-                  placeholders={r"(?s)\A.+": "<output>"})
+        run_pages(self, "docs/design/controller.md", substitutions={"--only semaphore": "--only semaphore --help"})
 
     def test_a_page_fails_if_its_make_command_is_wrong(self):
         page = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "page.md")

@@ -15,7 +15,7 @@ groups:
           description: >-
             Clients may be unable to get a browser. Check the Pods: kubectl -n {{ $labels.namespace }} get
             pods
-          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#chromiumgone
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#a-program-is-gone
 
       - alert: ChromiumDoesNotStart
         # A failed start counts as a crash and is retried within about a minute.

@@ -15,7 +15,7 @@ groups:
           description: >-
             Clients cannot reach their models. Check the Pods:
             kubectl -n {{ $labels.namespace }} get pods
-          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#cortexgone
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#a-program-is-gone
 
       - alert: CortexErrors
         # Counts failed responses, including mid-stream failures, and requests that never reached a

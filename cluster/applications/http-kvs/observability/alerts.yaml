@@ -15,7 +15,7 @@ groups:
           description: >-
             Clients may be unable to read or write values. Check the Pods: kubectl -n {{ $labels.namespace
             }} get pods
-          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#httpkvsgone
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#a-program-is-gone
 
       - alert: HttpKvsStoreAway
         # Without its store, the Pod is unready and receives no requests, so errors stop but nothing
