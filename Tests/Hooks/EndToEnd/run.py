@@ -137,7 +137,7 @@ class Runner:
             case.set_up()
             figures = scenario.function(case) + case.check_alerts()
         except (Failure, CommandError, TimeoutError, subprocess.TimeoutExpired) as error:
-            self._report_failure(scenario, case, str(error))
+            self._report_failure(scenario, case, f"{error}\n{error.__cause__ or ''}")
         except Exception:
             self._report_failure(scenario, case, traceback.format_exc())
         else:
