@@ -119,7 +119,8 @@ struct RegistryTransport: Sendable {
   }
 
   private static func advice(_ url: String) -> String {
-    "to allow it, add \(url) to --private-registries, which is registries.private in the chart"
+    "to allow it, add \(url) to --private-registries, by installing the hooks again with that in "
+      + "the value registries.private"
   }
 
   private func publicAddresses(of origin: HTTPOrigin) async throws(RegistryError) -> [String] {
@@ -132,7 +133,9 @@ struct RegistryTransport: Sendable {
         return try await addresses.get().map(\.description)
       }
     } catch is AddressGuard.BlockedAddressError {
-      throw RegistryError(.blocked, "\(origin.host) has no public address; \(advice)")
+      throw RegistryError(
+        .blocked,
+        "\(origin.host) has no public address; \(advice), or with http:// if it has no TLS")
     } catch {
       throw RegistryError(
         .unavailable,

@@ -88,7 +88,7 @@ def semaphore_quick_start(case):
 @page_scenario
 def guide(case):
     require_in_order(follow(case, "docs/guide.md#Annotate", "docs/guide.md#Roll out", "docs/guide.md#What can go wrong",
-                            "docs/guide.md#Turn off"))
+                            "docs/guide.md#Turn off", "docs/guide.md#Remove the guard"))
     return "as documented, overlap 0"
 
 

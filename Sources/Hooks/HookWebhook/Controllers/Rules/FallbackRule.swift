@@ -208,15 +208,19 @@ struct FallbackRule: KeyRule {
     var cause =
       pods.contains(where: \.lacksApplication)
       ? "could not get the other hook's key" : "could not start"
+    let namespace = deployment.reference.namespace
     var logs = ""
     if let pod = pods.first(where: \.hasCrashed), let container = pod.crashedContainer {
       cause = "kept crashing before it was available"
-      logs = "See why with: kubectl logs --previous \(pod.reference.name) -c \(container). "
+      logs =
+        "See why with: kubectl logs --previous \(pod.reference.name) -c \(container) -n \(namespace). "
     }
+    let good = rollout.revisions.first?.revision ?? 0
     let note =
-      "Revision \(revision.revision ?? 0) \(cause), so the Deployment falls back to revision "
-      + "\(rollout.revisions.first?.revision ?? 0). \(logs)Correct the release, go back with kubectl rollout "
-      + "undo --to-revision, or give it another try with kubectl rollout restart."
+      "Revision \(revision.revision ?? 0) \(cause), so the Deployment falls back to revision \(good). "
+      + "\(logs)Correct the release, try it again with kubectl rollout restart, or go back with: kubectl "
+      + "rollout undo deployment/\(deployment.reference.name) --to-revision=\(good) -n \(namespace). "
+      + "With Helm, use helm rollback, which has its own numbers."
     failures[rollout.workload] = note
     guard decision.hasReached(attempt.reportAt, now: view.now) else { return }
     attempt.reportAt = view.now + PodEventReporter.repeatInterval

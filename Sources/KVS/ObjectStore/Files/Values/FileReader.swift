@@ -73,9 +73,7 @@ final class FileReader: Sendable {
   /// - Returns: Nil if `blocking` is false and the read might block.
   func read(at offset: Int, count: Int, blocking: Bool) throws(FileError) -> ByteBuffer? {
     if !blocking, access == .blocking { return nil }
-    let isReused = !blocking && count >= BlockChecksums.blockSize
-    if isReused, Self.lastBuffer.currentValue == nil { Self.lastBuffer.currentValue = BufferBox() }
-    let box = isReused ? Self.lastBuffer.currentValue : nil
+    let box = !blocking && count >= BlockChecksums.blockSize ? Self.bufferOfEventLoop() : nil
     var buffer = box.map { exchange(&$0.buffer, with: ByteBuffer()) } ?? ByteBuffer()
     buffer.clear(minimumCapacity: count)
     let fileDescriptor = descriptor.rawValue
@@ -94,6 +92,16 @@ final class FileReader: Sendable {
     }
     box?.buffer = buffer
     return buffer
+  }
+
+  /// Returns the current event loop's ``lastBuffer``. It is dropped soon, because a buffer that stays
+  /// keeps the heap below it from shrinking.
+  private static func bufferOfEventLoop() -> BufferBox? {
+    if let box = lastBuffer.currentValue { return box }
+    guard let eventLoop = MultiThreadedEventLoopGroup.currentEventLoop else { return nil }
+    lastBuffer.currentValue = BufferBox()
+    eventLoop.scheduleTask(in: .milliseconds(100)) { lastBuffer.currentValue = nil }
+    return lastBuffer.currentValue
   }
 
   /// Returns the access to the files of a file system, given one of them.
