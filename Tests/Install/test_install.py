@@ -272,6 +272,34 @@ class Installation(unittest.TestCase):
             for namespace in ("kube-system", hook):
                 self.assertEqual(self.dry_run(hook, namespace)[0], 201)
 
+    def apply_without_helm(self, *options):
+        manifest = self.succeed("scripts/deploy/hooks", "render", REGISTRY="registry.example/a", SET="replicas=1")
+        self.succeed("kubectl", "apply", *options, "-f", "-", stdin=manifest)
+
+    def test_make_uninstall_removes_what_server_side_apply_has_installed(self):
+        self.apply_without_helm("--server-side")
+        self.succeed("make", "uninstall")
+        self.assert_removed()
+
+    def test_a_failed_install_changes_no_deployment_and_force_does_not_last(self):
+        def deployments():
+            return [(item["spec"], {name for name in item["metadata"]["labels"] if "force" in name})
+                    for item in self.read("/apis/apps/v1/deployments")["items"]]
+
+        install = ("make", "install", "REGISTRY=registry.example/a", "BUILD=0")
+        self.apply_without_helm()
+        self.succeed("kubectl", "set", "image", f"deployment/{HOOK}", f"--namespace={HOOK}", f"*=registry.example/a/{HOOK}:2")
+        self.wait_until_both_hooks_admit()
+        before = deployments()
+        self.refuse("Helm takes over.*Building and pushing.*error: ", "scripts/deploy/hooks", "install", FORCE="1",
+                    REGISTRY="registry.example/a", PROGRAMS="/nonexistent", SET="semaphore.enabled=false")
+        self.assertEqual(deployments(), before)
+
+        self.succeed(*install, "FORCE=1", "SET=replicas=1 semaphore.enabled=false")
+        self.assertNotIn("allowChange", self.succeed("helm", "get", "values", "hippocampus"))
+        self.succeed("make", "uninstall")
+        self.assert_removed()
+
     def test_make_install(self):
         install = ("make", "install", "REGISTRY=registry.example/a", "BUILD=0")
         earlier = "replicas=1 networkPolicy.enabled=true exactlyOne.env.LOG_LEVEL=debug"
@@ -284,7 +312,8 @@ class Installation(unittest.TestCase):
 
         # Helm takes over, and removes the objects and fields that the chart no longer has.
         address = self.endpoint()[0]
-        self.assertIn(f"{SEMAPHORE} admits guarded Pods", self.succeed(*install, "SET=replicas=1"))
+        self.assertRegex(self.succeed(*install, "SET=replicas=1"),
+                         f"(?s)warning: removing LOG_LEVEL from {HOOK};.*{SEMAPHORE} admits guarded Pods")
         self.assertEqual(self.endpoint()[0], address)
         self.assertEqual(self.read("/apis/networking.k8s.io/v1/networkpolicies")["items"], [])
         self.assertNotIn("LOG_LEVEL", json.dumps(self.read(f"/apis/apps/v1/namespaces/{HOOK}/deployments/{HOOK}")["spec"]))
@@ -303,7 +332,7 @@ class Installation(unittest.TestCase):
         self.add_pod(SEMAPHORE, {"name": "redis"}, nodeName="", schedulerName="none")
         self.assertRegex(self.succeed(*install, "TAG=2", "SET=replicas=1 semaphore.enabled=false"),
                          f"{SEMAPHORE} is removed.\nThe namespace {SEMAPHORE} stays.*\n"
-                         f"  Pod {SEMAPHORE}/redis\n  Secret {SEMAPHORE}/pull\n\n")
+                         f"  Pod {SEMAPHORE}/redis\n  Secret {SEMAPHORE}/pull\n(?!  )")
         self.api.request("DELETE", f"/api/v1/namespaces/{SEMAPHORE}/pods/redis")
         self.assertEqual(self.endpoint(), endpoint)
         self.api.request("DELETE", f"/api/v1/namespaces/{SEMAPHORE}/secrets/pull")

@@ -69,6 +69,11 @@ def application(options="", name="app", key=KEY, **fields):
     return container(name, command=["/beat", *beat_arguments(name, options, key)], **fields)
 
 
+def mounting(app):
+    """Returns the container with a mount for the volume of `Case.create_disk`."""
+    return app | {"volumeMounts": [*app["volumeMounts"], {"name": "data", "mountPath": "/data"}]}
+
+
 def deployment(template, replicas, **fields):
     return _replicated("Deployment", template, replicas, fields)
 

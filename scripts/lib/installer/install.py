@@ -1,5 +1,6 @@
 """Installs or upgrades the hooks with Helm. Everything that can be checked is checked before the build."""
 
+import contextlib
 import json
 import os
 import platform
@@ -35,14 +36,19 @@ def run():
     context = cluster.connect()
     cluster.require_administrator()
     overrides = _check_architecture() if builds else []
-    if switch("FORCE"):
-        overrides.append("store.allowChange=true")
+    forced = ["store.allowChange=true"] if switch("FORCE") else []
     _check_cluster(manifest, hooks)
     installed = release.find()
     removed = [hook for hook in installed.hooks if hook not in hooks]
     _check_upgrade(installed, hooks, removed)
     release.adopt(installed, namespaces=hooks if "\nkind: Namespace\n" in manifest else [])
-    planned = _upgrade(installed, registry, overrides, "--dry-run=server")
+    with _allowing_removal(removed if forced else []):
+        planned = _upgrade(installed, registry, overrides + forced, "--dry-run=server")
+
+    if installed.is_known_to_helm:
+        _report_dropped_values(json.loads(installed.helm("get values", "--output=json")) or {}, planned["config"])
+    elif installed.hooks:
+        _report_dropped_variables(chart.objects(registry))
 
     print(f"Installing {' and '.join(hooks)} into the kubectl context {context}.")
     if builds:
@@ -50,12 +56,14 @@ def run():
         # The build can take minutes.
         if cluster.connect() != context:
             raise Failure(f"the kubectl context is no longer {context}, so nothing was installed")
-    if installed.is_known_to_helm:
-        _report_dropped_values(json.loads(installed.helm("get values", "--output=json")) or {}, planned["config"])
     # `uninstall` does the work of the chart's Jobs, and needs no image for that.
+    if forced:
+        with _allowing_removal(removed):
+            _upgrade(installed, registry, overrides + forced, "--no-hooks")
+    # The release must not keep the permission to change the store, or `--reuse-values` would skip that check.
     _upgrade(installed, registry, overrides, "--no-hooks")
-    readiness.wait(hooks)
     uninstall.clean_up(removed)
+    readiness.wait(hooks)
 
     if "imagePullSecrets:" in manifest:
         print("Guarded Pods need their own imagePullSecrets for the sidecar's image. See docs/how-to/install.md.")
@@ -68,7 +76,7 @@ def _images(*arguments) -> str:
     done = subprocess.run([ROOT / "scripts/release/images", *arguments], env=os.environ | {"PUSH": "1"},
                           stdout=subprocess.PIPE, text=True)
     if done.returncode:
-        # It has printed the reason.
+        # The script has printed the reason.
         sys.exit(done.returncode)
     return done.stdout
 
@@ -122,14 +130,38 @@ def _check_upgrade(installed: release.Release, hooks: list, removed: list):
     """Refuses to add or remove a hook while Pods rely on it. The chart itself refuses a change of the store."""
     if removed:
         uninstall.check(removed)
-    for hook in removed if switch("FORCE") else ():
-        kubectl("label", "deployment", hook, f"--namespace={hook}", "--overwrite",
-                "hippocampus.kaidotio.github.io/force-uninstall=true")
     for hook in set(hooks) - set(installed.hooks):
         if not switch("FORCE") and (pods := cluster.pods_with_sidecar(hook)):
             raise Failure(f"guarded Pods of {hook} exist:{bullets(pods)}\n"
                           "They are left from an earlier installation with an unknown store, so a second Pod could take "
                           "their keys. Stop them first. FORCE=1 accepts the risk.")
+
+
+@contextlib.contextmanager
+def _allowing_removal(hooks: list):
+    """Turns off the chart's check that no Pod relies on these hooks, during a `with` block."""
+    def label(change: str):
+        for hook in hooks:
+            kubectl("label", "deployments.apps", f"--namespace={hook}", f"--selector={chart.LABEL}={hook}", "--overwrite",
+                    f"hippocampus.kaidotio.github.io/force-uninstall{change}")
+
+    try:
+        label("=true")
+        yield
+    finally:
+        label("-")
+
+
+def _report_dropped_variables(planned: list):
+    """An installation that Helm did not make has no values, so its Deployments are compared."""
+    def variables(deployment: dict) -> set:
+        return {entry["name"] for entry in deployment["spec"]["template"]["spec"]["containers"][0]["env"]}
+
+    wanted = {describe(item): variables(item) for item in planned if item["kind"] == "Deployment"}
+    for item in get("deployments.apps", "--all-namespaces", f"--selector={chart.LABEL}"):
+        if describe(item) in wanted and (dropped := sorted(variables(item) - wanted[describe(item)])):
+            print(f"warning: removing {', '.join(dropped)} from {item['metadata']['name']}; to keep a variable, "
+                  "pass it in SET or VALUES", file=sys.stderr)
 
 
 def _report_dropped_values(old: dict, new: dict, prefix: str = ""):

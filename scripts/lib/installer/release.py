@@ -50,9 +50,9 @@ def find() -> Release:
 
 
 def adopt(release: Release, namespaces: list):
-    """Hands Helm those of the namespaces that exist, and what `kubectl apply` has installed.
+    """Hands Helm those of the namespaces that exist, and what was installed without Helm.
 
-    The applied objects become the release's first revision. The next one then removes what the chart no longer has.
+    Those objects become the release's first revision. The next one then removes what the chart no longer has.
     """
     objects = [item for name in namespaces for item in get("namespaces", f"--field-selector=metadata.name={name}")]
     takes_over = release.hooks and not release.is_known_to_helm
@@ -66,13 +66,22 @@ def adopt(release: Release, namespaces: list):
         kubectl("patch", "--type=merge", "--patch=" + json.dumps({"metadata": {
             "labels": {"app.kubernetes.io/managed-by": "Helm"},
             "annotations": {NAME: release.name, NAMESPACE: release.namespace}}}), objects=objects)
-    applied = [text for item in objects if item["kind"] != "Namespace"
-               and (text := item["metadata"].get("annotations", {}).get(APPLIED))]
-    if takes_over and applied:
+    if takes_over:
         with tempfile.TemporaryDirectory() as name:
             folder = pathlib.Path(name)
             (folder / "templates").mkdir()
             (folder / "Chart.yaml").write_text("apiVersion: v2\nname: hippocampus\nversion: 0.0.0-applied\n")
             (folder / "templates/objects.yaml").write_text('{{ .Files.Get "objects" }}')
-            (folder / "objects").write_text("\n---\n".join(applied))
-            release.upgrade(folder)
+            (folder / "objects").write_text("\n---\n".join(
+                json.dumps(_first_revision(item)) for item in objects if item["kind"] != "Namespace"))
+            release.upgrade(folder, "--disable-openapi-validation")
+
+
+def _first_revision(item: dict) -> dict:
+    """Returns the part of an object that Helm owns after a takeover: what was applied, or else only the name."""
+    metadata = item["metadata"]
+    owned = json.loads(metadata.get("annotations", {}).get(APPLIED, "{}")) or {
+        "apiVersion": item["apiVersion"], "kind": item["kind"],
+        "metadata": {field: metadata[field] for field in ("name", "namespace") if field in metadata}}
+    # Helm writes this back, which must not undo a rollback or a change of the store.
+    return owned | {"spec": item["spec"]} if item["kind"] == "Deployment" else owned

@@ -7,7 +7,7 @@ import time
 from case import require, scenario
 from workloads import FOLDER, LOCK_DOMAIN, PORT, SELECTOR
 
-from .releases import annotations, create_disk, wait_until_blocked
+from .releases import annotations, wait_until_blocked
 
 CHART = pathlib.Path(__file__).parents[1] / "charts/application"
 
@@ -70,12 +70,12 @@ def no_command(case):
 
 @scenario(limit=360)
 def attached_volume(case):
-    return adopt_and_release(case, claim=create_disk(case)["persistentVolumeClaim"]["claimName"])
+    return adopt_and_release(case, claim=case.create_disk()["persistentVolumeClaim"]["claimName"])
 
 
 @scenario(limit=360)
 def recreate(case):
-    return adopt_and_release(case, strategy="Recreate", claim=create_disk(case)["persistentVolumeClaim"]["claimName"])
+    return adopt_and_release(case, strategy="Recreate", claim=case.create_disk()["persistentVolumeClaim"]["claimName"])
 
 
 @scenario(limit=360)

@@ -5,11 +5,14 @@ import time
 
 from case import require, scenario
 from installation import LOCK
-from workloads import KEY, LABELS, application, deployment, job, lock, permit, pod, stateful_set
+from workloads import KEY, LABELS, application, deployment, job, lock, mounting, permit, pod, stateful_set
 
 EXPIRATION = 60
 # A dead node's Pods are replaced after about one expiration. The rest is time for a slow machine to start them.
 LIMIT = 90
+# When Kubernetes evicts the Pods of a dead node, and how long it then waits for the volume of a Pod that is gone.
+EVICTION, DETACH = 350, 360
+OUT_OF_SERVICE = "node.kubernetes.io/out-of-service=nodeshutdown:NoExecute"
 
 
 def deploy(case, workloads):
@@ -111,6 +114,35 @@ def dead_node(case):
     figures = ", ".join(f"{name} {value:.0f} s" for name, value in (guarded | {"unguarded": unguarded}).items())
     require(max(guarded.values()) <= min(LIMIT, unguarded / 3), f"the failover took far longer than the expiration: {figures}")
     return f"ran again after: {figures}; overlap 0"
+
+
+@scenario(alone=True, limit=1080)
+def attached_volume(case):
+    """Kubernetes detaches a volume from a dead node only once its Pod is gone, with or without the guard."""
+    def with_disk(claim):
+        def build(template, replicas):
+            spec = template["spec"]
+            spec["containers"] = list(map(mounting, spec["containers"]))
+            spec["volumes"].append(case.create_disk(claim=claim))
+            return deployment(template, replicas)
+        return build
+
+    guards = {"forced": lock("forced", None, EXPIRATION, force_delete="true"),
+              "guarded": lock("guarded", None, EXPIRATION), "unguarded": {}}
+    start(case, {name: (with_disk(name), annotations) for name, annotations in guards.items()})
+    with fault(case, "kill the node", case.cluster.kill_node, case.cluster.start_node) as killed:
+        forced = case.wait_for_heartbeat(key="forced", since=killed + 5, timeout=DETACH + 2 * LIMIT).start - killed
+        case.sleep(killed + EVICTION + DETACH + 45 - time.time())
+        tainted = case.note("mark the node as out of service")
+        case.cluster.kubectl("taint", "node", case.holder_node, OUT_OF_SERVICE)
+        try:
+            delays = {name: case.wait_for_heartbeat(key=name, since=killed + 5, timeout=180).start - tainted
+                      for name in ("guarded", "unguarded")}
+        finally:
+            case.cluster.kubectl("taint", "node", case.holder_node, f"{OUT_OF_SERVICE}-")
+    figures = ", ".join(f"{name} {delay:.0f} s" for name, delay in delays.items())
+    require(min(delays.values()) > 0, f"the README says that both wait for the taint, but they ran after: {figures}")
+    return f"with force-delete {forced:.0f} s; the others waited {tainted - killed:.0f} s for the taint, and then: {figures}"
 
 
 @scenario(alone=True, limit=420)

@@ -2,10 +2,10 @@
 
 from case import has_condition, require, scenario
 from installation import LOCK
-from workloads import PORT, application, beat_script, container, deployment, lock, permit, probe, shell
+from workloads import PORT, application, beat_script, container, deployment, lock, mounting, permit, probe, shell
 
 from .evictions import fault
-from .releases import SPREAD, annotations, create_disk, mounting, replace, running, wait_until_blocked
+from .releases import SPREAD, annotations, replace, running, wait_until_blocked
 from .rollouts import helm, start, wait_for_rollout
 
 # Longer than the kubelet's next restart delays, and than the pause of a Pod that has given way.
@@ -212,7 +212,7 @@ def both_hooks(case):
 
 @scenario(limit=360)
 def volume_for_one_node(case):
-    spec = {"volumes": [create_disk(case)], "affinity": SPREAD}
+    spec = {"volumes": [case.create_disk()], "affinity": SPREAD}
     return fall_back(case, release(case, mounting(application()), **spec), release(case, mounting(EXITS), **spec))[0]
 
 

@@ -20,6 +20,7 @@ from workloads import (
     deployment,
     exec_action,
     lock,
+    mounting,
     probe,
     service,
     shell,
@@ -168,24 +169,8 @@ def quota_without_room(case):
     return expect_advice(case, web(case), "exceeded quota")
 
 
-def create_disk(case, mode="ReadWriteOnce"):
-    """Creates the claim `data` for a volume that Kubernetes attaches, and returns it as a Pod's volume."""
-    name, size = case.namespace, {"storage": "1Mi"}
-    case.cleanup.callback(case.cluster.kubectl, "delete", "persistentvolume", name, "--wait=false")
-    case.apply(
-        {"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": name},
-         "spec": {"accessModes": [mode], "capacity": size, **case.cluster.disk}},
-        {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "data"}, "spec": {
-            "accessModes": [mode], "resources": {"requests": size}, "volumeName": name, "storageClassName": ""}})
-    return {"name": "data", "persistentVolumeClaim": {"claimName": "data"}}
-
-
-def mounting(app):
-    return app | {"volumeMounts": [*app["volumeMounts"], {"name": "data", "mountPath": "/data"}]}
-
-
 def with_volume(case, mode, **spec):
-    return web(case, mounting(application()), volumes=[create_disk(case, mode)], **spec)
+    return web(case, mounting(application()), volumes=[case.create_disk(mode)], **spec)
 
 
 # As in many charts, this sends a new Pod to the other node.

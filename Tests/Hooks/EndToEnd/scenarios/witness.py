@@ -9,7 +9,7 @@ from case import has_condition, require, scenario
 from installation import API_PORT, LOCK
 from workloads import KEY, LOCK_SIDECAR, application, beat_script, container, deployment, job, lock, shell
 
-from .evictions import EXPIRATION, LIMIT, fault, move_leader_to_holder_node, start
+from .evictions import EXPIRATION, LIMIT, OUT_OF_SERVICE, fault, move_leader_to_holder_node, start
 
 OUTAGE = 600
 
@@ -161,7 +161,6 @@ def kill_replicas(case, replicas):
 @scenario(alone=True, store="leases", limit=480)
 def holder_and_witness_die(case):
     """The lock stays held, `status` says why, and the taint that it recommends ends that."""
-    taint = "node.kubernetes.io/out-of-service=nodeshutdown:NoExecute"
     keys = start_pairs(case, 1)
     (witness,) = wait_for_witnesses(case, keys)
     with fault(case, "kill the node", case.cluster.kill_node, case.cluster.start_node) as killed:
@@ -172,11 +171,11 @@ def holder_and_witness_die(case):
         case.sleep(max(0, killed + EXPIRATION + 15 - time.time()))
         require(case.history(keys[0]).pods == keys, "the standby ran before the outage tolerance was over")
         tainted = case.note("mark the node as out of service")
-        case.cluster.kubectl("taint", "node", case.holder_node, taint)
+        case.cluster.kubectl("taint", "node", case.holder_node, OUT_OF_SERVICE)
         try:
             seconds = case.wait_for_heartbeat(f"{keys[0]}-standby", key=keys[0], timeout=30).start - tainted
         finally:
-            case.cluster.kubectl("taint", "node", case.holder_node, f"{taint}-")
+            case.cluster.kubectl("taint", "node", case.holder_node, f"{OUT_OF_SERVICE}-")
     case.history(keys[0]).require_no_overlap(pods=2)
     return f"status reported it after {reported:.0f} s; the standby ran {seconds:.0f} s after the taint, overlap 0"
 
