@@ -132,6 +132,7 @@ def attached_volume(case):
     start(case, {name: (with_disk(name), annotations) for name, annotations in guards.items()})
     with fault(case, "kill the node", case.cluster.kill_node, case.cluster.start_node) as killed:
         forced = case.wait_for_heartbeat(key="forced", since=killed + 5, timeout=DETACH + 2 * LIMIT).start - killed
+        case.expect_alert("ExactlyOneNothingRuns", key="guarded")
         case.sleep(killed + EVICTION + DETACH + 45 - time.time())
         tainted = case.note("mark the node as out of service")
         case.cluster.kubectl("taint", "node", case.holder_node, OUT_OF_SERVICE)

@@ -5,6 +5,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 from case import require, scenario
+from commands import wait_until
 from installation import LOCK
 from workloads import (
     KEY,
@@ -34,6 +35,14 @@ def guard(case, position, kind, refusal=None, options=""):
     options += "" if case.cluster.hooks.store == "leases" else " --yes"
     done = run_command(case, PAGE, f"scripts/deploy/guard {position}", {"deployment/ledger": f"{kind}/workload {options}"})
     require(refusal in done.stderr if refusal else done.returncode == 0, f"guard {position}: {done.stdout}{done.stderr}")
+
+
+def remove_policies(case):
+    """Deletes the policies of `guard off`, and waits until the API server no longer enforces them."""
+    case.cluster.kubectl("delete", "validatingadmissionpolicybindings,validatingadmissionpolicies",
+                         "--selector=hippocampus.kaidotio.github.io/guard=off")
+    wait_until("the policies to end", lambda: not case.kubectl(
+        "delete", "deployments", "--all", "--dry-run=server", check=False).returncode)
 
 
 def start_standbys(case, build):
@@ -231,8 +240,7 @@ def holder_that_writes_rarely(case):
     case.kubectl("scale", "deployment/workload", "--replicas=0")
     case.cluster.kubectl("cordon", node)
     case.cleanup.callback(case.cluster.kubectl, "uncordon", node)
-    case.cleanup.callback(case.cluster.kubectl, "delete", "validatingadmissionpolicybindings,validatingadmissionpolicies",
-                          "--selector=hippocampus.kaidotio.github.io/guard=off")
+    case.cleanup.callback(remove_policies, case)
     case.delete(holder, "--force", "--grace-period=0")
     done = run_command(case, PAGE, "scripts/deploy/guard off", {"deployment/ledger": "deployment/workload"})
     require(f"Pod {holder} is gone, but the store names it" in done.stdout, f"it did not wait: {done.stdout}{done.stderr}")
