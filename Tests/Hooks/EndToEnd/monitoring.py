@@ -18,6 +18,12 @@ PODS = "/api/v1/pods?resourceVersion=0&fieldSelector=status.phase!=Succeeded,sta
 PORTS = {"webhook": 8080, "exactly-one-pod-sidecar": 65531, "at-least-semaphore-pod-sidecar": 65530}
 
 
+def metrics_port(container):
+    """With hostNetwork, a webhook's port is not the default."""
+    named = {port.get("name"): port["containerPort"] for port in container.get("ports", [])}
+    return named.get("metrics", PORTS[container["name"]])
+
+
 class Prometheus:
     """Debian's build cannot discover Pods, so a thread lists them. As in a cluster, they stay during an outage."""
 
@@ -67,7 +73,7 @@ class Prometheus:
             with contextlib.suppress(CommandError, OSError, subprocess.TimeoutExpired):
                 pods = json.loads(self._cluster.kubectl("get", f"--raw={PODS}").stdout)
                 path.with_suffix(".new").write_text(json.dumps([
-                    {"targets": [f"{pod['status']['podIP']}:{PORTS[container['name']]}"],
+                    {"targets": [f"{pod['status']['podIP']}:{metrics_port(container)}"],
                      "labels": {"namespace": pod["metadata"]["namespace"], "pod": pod["metadata"]["name"]}}
                     for pod in pods["items"] if "podIP" in pod["status"]
                     for container in pod["spec"]["containers"] + pod["spec"].get("initContainers", [])
