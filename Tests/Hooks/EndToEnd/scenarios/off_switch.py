@@ -32,6 +32,8 @@ PAGE = "docs/how-to/turn-off.md"
 
 
 def guard(case, position, kind, refusal=None, options=""):
+    if position == "off":
+        case.cleanup.callback(remove_policies, case)
     options += "" if case.cluster.hooks.store == "leases" else " --yes"
     done = run_command(case, PAGE, f"scripts/deploy/guard {position}", {"deployment/ledger": f"{kind}/workload {options}"})
     require(refusal in done.stderr if refusal else done.returncode == 0, f"guard {position}: {done.stdout}{done.stderr}")
