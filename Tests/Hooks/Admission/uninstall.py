@@ -104,3 +104,17 @@ class Finalizers(UninstallCase):
         self.assertEqual(finalizers(), {"held": [HELD], "deleted": [HELD], "shared": [HELD, FOREIGN]})
         self.cluster.delete("deployments", LOCK, "variant")
         self.assertEqual(finalizers(), {"held": [], "shared": [FOREIGN]})
+
+    def test_the_job_ends_only_when_the_replicas_have(self):
+        self.wait_for_success(LOCK, "post-delete")
+        leases = f"/apis/coordination.k8s.io/v1/namespaces/{LOCK}/leases"
+        self.api.create(leases, {"metadata": {"name": "last", "labels": {f"{PREFIX}/store": "lock"}, "finalizers": [HELD]}})
+        self.api.request("DELETE", f"{leases}/last")
+        spec = job_pods(self.cluster)[f"{LOCK}-post-delete"] | {"schedulerName": "none"}
+        self.api.create(f"/api/v1/namespaces/{LOCK}/pods", {
+            "metadata": {"name": "replica", "labels": {"app.kubernetes.io/component": "webhook"}}, "spec": spec})
+        with subprocess.Popen(self.command(LOCK, "post-delete")) as process:
+            poll(lambda: self.api.request("GET", f"{leases}/last")[0] == 404, "the finalizer is removed")
+            self.assertRaises(subprocess.TimeoutExpired, process.wait, 2)
+            self.api.request("DELETE", f"/api/v1/namespaces/{LOCK}/pods/replica?gracePeriodSeconds=0")
+            self.assertEqual(process.wait(TIMEOUT), 0)

@@ -17,8 +17,14 @@ package struct UninstallOptions: ParsableArguments, Sendable {
   private static let prefix = "hippocampus.kaidotio.github.io"
   /// Keeps the message within the 2 KiB that the kubelet copies into a termination message.
   private static let maximumNames = 20
+  private static let webhookLabel = "app.kubernetes.io/component=webhook"
+  /// A replica without rights stops within a minute. One on a dead node never does.
+  private static let replicaTimeout = Duration.seconds(90)
 
-  @Flag(help: "Instead of checking, remove the hook's finalizer from its Leases.")
+  @Flag(
+    help:
+      "Instead of checking, remove the hook's finalizer from its Leases, and wait for its Pods to end."
+  )
   private var removeFinalizers = false
 
   @OptionGroup(title: "Cluster") private var kubernetes: KubernetesOptions
@@ -36,8 +42,12 @@ package struct UninstallOptions: ParsableArguments, Sendable {
     }
     let cluster = UninstallClient(client, namespace: access.namespace)
     if removeFinalizers {
+      if try await cluster.hasDeployment(label: Self.webhookLabel) {
+        return print("The finalizers stay, because a webhook in this namespace may use the Leases.")
+      }
       let leases = LeaseClient(client, namespace: access.namespace, label: "\(Self.prefix)/store")
       try await removeFinalizers(of: leases, in: cluster)
+      try await waitForReplicas(in: cluster)
     } else {
       try await check(identity, in: cluster, namespace: access.namespace)
     }
@@ -78,10 +88,6 @@ package struct UninstallOptions: ParsableArguments, Sendable {
   }
 
   private func removeFinalizers(of leases: LeaseClient, in cluster: UninstallClient) async throws {
-    if try await cluster.hasDeployment(label: "app.kubernetes.io/component=webhook") {
-      print("The finalizers stay, because a webhook in this namespace may use the Leases.")
-      return
-    }
     let finalizer = "\(Self.prefix)/held"
     // A write that was in flight can add a finalizer, so repeat until none is left.
     for _ in 1...5 {
@@ -90,5 +96,17 @@ package struct UninstallOptions: ParsableArguments, Sendable {
       for lease in held { try await cluster.removeFinalizer(finalizer, fromLease: lease.name) }
     }
     throw FatalError("the finalizer \(finalizer) keeps returning: stop the webhook first")
+  }
+
+  /// Waits until the webhook's Pods are gone. If Kubernetes finds a Pod in a namespace that it
+  /// deletes, it looks again only after half of that Pod's grace period, which is eight minutes.
+  private func waitForReplicas(in cluster: UninstallClient) async throws {
+    let deadline = ContinuousClock.now + Self.replicaTimeout
+    while try await cluster.hasPod(label: Self.webhookLabel) {
+      guard ContinuousClock.now < deadline else {
+        return print("A Pod of the webhook is still terminating. Its node may be down.")
+      }
+      try await Task.sleep(for: .seconds(1))
+    }
   }
 }

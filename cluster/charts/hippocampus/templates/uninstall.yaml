@@ -69,6 +69,10 @@ rules:
   - apiGroups: [apps]
     resources: [deployments]
     verbs: [list]
+  # Waits for the webhook's Pods to end.
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [list]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

@@ -34,7 +34,17 @@ package struct UninstallClient: Sendable {
   ///
   /// - Throws: `KubernetesError` if the Deployments cannot be listed.
   package func hasDeployment(label: String) async throws(KubernetesError) -> Bool {
-    let path = "/apis/apps/v1/namespaces/\(namespace)/deployments"
+    try await hasObject(at: "/apis/apps/v1/namespaces/\(namespace)/deployments", label: label)
+  }
+
+  /// Whether a Pod in the hook's namespace matches the label selector.
+  ///
+  /// - Throws: `KubernetesError` if the Pods cannot be listed.
+  package func hasPod(label: String) async throws(KubernetesError) -> Bool {
+    try await hasObject(at: "/api/v1/namespaces/\(namespace)/pods", label: label)
+  }
+
+  private func hasObject(at path: String, label: String) async throws(KubernetesError) -> Bool {
     var isFound = false
     _ = try await client.list(ObjectSelector(path: path, label: label)) { _ in isFound = true }
     return isFound
