@@ -40,9 +40,11 @@ def guard(case, position, kind, refusal=None, options=""):
 
 
 def remove_policies(case):
-    """Deletes the policies of `guard off`, and waits until the API server no longer enforces them."""
-    case.cluster.kubectl("delete", "validatingadmissionpolicybindings,validatingadmissionpolicies",
-                         "--selector=hippocampus.kaidotio.github.io/guard=off")
+    """Deletes the policies of `guard off` for this scenario, and waits until the API server no longer enforces them."""
+    for policy in case.cluster.list("validatingadmissionpolicies", case.namespace, "hippocampus.kaidotio.github.io/guard=off"):
+        if case.namespace in json.dumps(policy):
+            case.cluster.kubectl("delete", "validatingadmissionpolicybindings,validatingadmissionpolicies",
+                                 policy["metadata"]["name"], "--ignore-not-found")
     wait_until("the policies to end", lambda: not case.kubectl(
         "delete", "deployments", "--all", "--dry-run=server", check=False).returncode)
 
