@@ -150,11 +150,42 @@ package final class HookIdentity: Sendable {
         ? [fencingTokenAnnotation, forceDeleteAnnotation, toleranceAnnotation] : [lengthAnnotation])
   }
 
+  /// Returns the annotations that are meant for this installation, even if they are misspelled.
+  ///
+  /// Such an annotation starts with the hook's name, has the name of the opt-in, or has nearly the
+  /// right prefix. The exact prefix of another variant is no mistake. Only the first 500 names are
+  /// examined, because a request can have tens of thousands.
+  package func intended(amongAnnotations names: [String]) -> [String] {
+    names.prefix(500).filter(isIntended)
+  }
+
+  private func isIntended(annotation name: String) -> Bool {
+    if name.hasPrefix(prefix) { return true }
+    let parts = name.utf8.split(separator: UInt8(ascii: "/"), maxSplits: 1)
+    guard let first = parts.first, let last = parts.last else { return false }
+    let written = Substring(first)
+    if written == domain || written.hasSuffix(".\(domain)") { return false }
+    return name.hasPrefix((variant.map { "\($0)." } ?? "") + "\(hookName).")
+      || last.elementsEqual(guardName.utf8) || resemblesPrefix(first)
+  }
+
+  /// Whether a text differs from the prefix in one place, by omitted bytes and at most three others.
+  private func resemblesPrefix(_ text: Substring.UTF8View) -> Bool {
+    let expected = prefix.utf8.dropLast()
+    let start = zip(text, expected).prefix { $0 == $1 }.count
+    let end = zip(text.dropFirst(start).reversed(), expected.dropFirst(start).reversed())
+      .prefix { $0 == $1 }.count
+    return start + end >= max(expected.count / 2, text.count - 3)
+  }
+
+  /// Returns the annotations that are meant for this installation, but that it does not read.
+  package func unknown(amongAnnotations names: [String]) -> [String] {
+    let known = annotations
+    return intended(amongAnnotations: names).filter { !known.contains($0) }
+  }
+
   /// The full name of an annotation or label.
   package func name(_ short: String) -> String { prefix + short }
-
-  /// Whether this is exactly-one-pod-hook, in any variant.
-  package var guardsLocks: Bool { guardName == "exactly-one-pod" }
 
   /// The full name of an annotation of whichever hook has the label `queue`.
   package static func name(_ short: String, besideQueueLabel queue: String) -> String {

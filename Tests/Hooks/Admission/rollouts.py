@@ -107,12 +107,14 @@ class Rollouts(WorkloadCase):
 
     def test_annotations_that_guard_nothing_get_a_warning(self):
         annotations = hook_annotations(LOCK, "key")
-        misspelled = {name.replace("kaidotio", "kaidoto"): value for name, value in annotations.items()}
         misplaced = workload("Deployment", "web", {})
         misplaced["metadata"]["annotations"] = annotations
-        for content in (misplaced, workload("Deployment", "web", misspelled), cron_job("backup", misspelled)):
-            with self.subTest(content["kind"]):
-                self.assertIn("the Pods will not be guarded", self.dry_run(content)[1])
+        self.assertIn("the Pods will not be guarded", self.dry_run(misplaced)[1])
+        for right, wrong in (("kaidotio", "kaidoto"), ("pod-hook.", "pod."), ("exactly-one-pod-", "exacty-one-pod-")):
+            misspelled = {name.replace(right, wrong): value for name, value in annotations.items()}
+            for content in (workload("Deployment", "web", misspelled), cron_job("backup", misspelled)):
+                with self.subTest(content["kind"], wrong=wrong):
+                    self.assertRegex(self.dry_run(content)[1], f"(?s)unknown annotation .*{wrong}.*the Pods will not be guarded")
 
     def test_guarding_a_deployment_that_has_pods_gets_no_warning_about_them(self):
         guarded = self.guarded()

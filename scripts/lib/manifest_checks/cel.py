@@ -116,6 +116,8 @@ def _guarded_pods(root, hook, hooks: list):
 def _workloads(root, hook, hooks: list):
     """Like `_guarded_pods`, for every place where a workload can have annotations. Mistakes must match too."""
     yield "a Job without metadata in its template", {"spec": {"template": {"spec": {}}}}, False
+    misspelled = {"metadata": {"annotations": {hook.guard_annotation[1:]: "true"}}}
+    yield "a Deployment with a misspelled prefix", {"spec": {"template": misspelled}}, True
     for title, pod in _pods(root, hooks):
         annotated = any(name.startswith(f"{hook.domain}/") for name in pod["metadata"].get("annotations") or {})
         workload = {"spec": {"template": {"metadata": pod["metadata"]}}}

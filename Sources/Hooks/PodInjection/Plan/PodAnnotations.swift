@@ -79,13 +79,19 @@ package struct PodAnnotations: Sendable, Hashable {
     reading annotations: JSONNode, in namespace: String, of identity: HookIdentity, by rules: Rules,
     defaultPolicy: Policy = .deny
   ) throws {
+    // A required annotation is most often missing because it is misspelled.
+    var typos: String {
+      let names = identity.unknown(amongAnnotations: annotations.members.map(\.key)).prefix(3)
+      let list = names.map { $0.truncated(toBytes: 100) }.joined(separator: ", ")
+      return list.isEmpty ? "" : "; check the spelling of \(list)"
+    }
     guard let key = try annotations.field(identity.keyAnnotation)?.string,
       NamespacedKey.isValid(key: key)
     else {
       throw PodRefusal(
         .invalidKey,
         "valid key is not set: set the annotation \(identity.keyAnnotation) to a name of 1 to "
-          + "\(NamespacedKey.maximumKeyBytes) bytes")
+          + "\(NamespacedKey.maximumKeyBytes) bytes\(typos)")
     }
     self.key = rules.limits.resolve(key, in: namespace)
     let limit = rules.limits.lengths[self.key]
@@ -99,7 +105,7 @@ package struct PodAnnotations: Sendable, Hashable {
           .invalidLength,
           "valid length is not set: set the annotation \(identity.lengthAnnotation) to a number "
             + "of permits from \(range.lowerBound) to \(range.upperBound)"
-            + Self.mention(of: requested))
+            + (requested.map(Self.mention) ?? typos))
       }
       if let maximum = rules.maximumLeaseLength, number > maximum {
         throw PodRefusal(
@@ -117,7 +123,7 @@ package struct PodAnnotations: Sendable, Hashable {
         .invalidExpiration,
         "valid expiration is not set: set the annotation \(identity.expirationAnnotation) to a "
           + "number of seconds from \(rules.expiration.lowerBound) to "
-          + "\(rules.expiration.upperBound)\(Self.mention(of: expiration))")
+          + "\(rules.expiration.upperBound)\(expiration.map(Self.mention) ?? typos)")
     }
     self.length = length
     self.expiration = seconds
@@ -181,9 +187,9 @@ package struct PodAnnotations: Sendable, Hashable {
     return commands
   }
 
-  /// The end of a sentence that refuses a value, such as `, not "30s"`. Empty if there is no value.
-  private static func mention(of text: String?) -> String {
-    text.map { ", not \($0.truncated(toBytes: 40).debugDescription)" } ?? ""
+  /// The end of a sentence that refuses a value, such as `, not "30s"`.
+  private static func mention(of text: String) -> String {
+    ", not \(text.truncated(toBytes: 40).debugDescription)"
   }
 
   /// Parses an integer in `range` that consists only of ASCII digits.

@@ -88,7 +88,7 @@ package struct PodPlanner {
     try await resolveCommands(&plan, lookUp: lookUp)
     if role == .placeholder { return try await placeholder(for: plan) }
     orderSidecars(&plan)
-    if identity.guardsLocks {
+    if identity.isLock {
       let guarded = plan.containers.filter(\.isSupervised).map(\.container)
       plan.keptData = try KeptData(of: pod, guarded: guarded)
       plan.warnings += try earlyDataWarnings(guarded: guarded)

@@ -59,6 +59,8 @@ def quota_refuses_the_pod(case):
     case.apply(release(case, node=case.holder_node))
     seconds = expect(case, view, "State: Down", "Deployment/workload", "exceeded quota")
     require(seconds <= DELAY, f"it took {seconds:.1f} s")
+    table = view("get", "locks").stdout
+    require("exceeded quota" in table, f"the table does not show the problem: {table}")
     require_no_write(case, 40)
     require(view("delete", "lock", KEY).returncode, "the role view can delete it")
     case.kubectl("delete", "quota", "pods")
@@ -113,7 +115,8 @@ def four_jobs(case):
     case.kubectl("delete", "job", names[2])
     seconds = expect(case, view, f"Queue: Job/{names[1]} Job/{names[3]}", "Waiting: 2", kind="semaphore", timeout=DELAY)
     table = view("get", "semaphores").stdout.split()
-    require(table[:11] == ["NAME", "STATE", "HELD", "LIMIT", "WAITING", "SINCE", KEY, "Running", "1", "1", "2"], f"{table}")
+    header = ["NAME", "STATE", "HELD", "LIMIT", "WAITING", "SINCE", "PROBLEM"]
+    require(table[:12] == [*header, KEY, "Running", "1", "1", "2"], f"{table}")
     return f"the queue is in order, and a change showed after {seconds:.1f} s"
 
 

@@ -26,6 +26,19 @@ import Testing
     #expect(verdict.pod == "missing-key")
   }
 
+  @Test(arguments: [("key", "kye"), ("expiration", "expiry")])
+  func aRefusalNamesAMisspelledAnnotation(name: String, typo: String) async throws {
+    let pod = Pods.pod(annotations: [name: nil, typo: "60"])
+    let message = try await AdmissionFixture().create(pod).response.denial?.message
+    #expect(message?.hasSuffix("; check the spelling of \(Pods.domain)/\(typo)") == true)
+  }
+
+  @Test func anInvalidValueIsNotBlamedOnAnotherAnnotation() async throws {
+    let pod = Pods.pod(expiration: "60s", annotations: ["polcy": "wait"])
+    let message = try await AdmissionFixture().create(pod).response.denial?.message
+    #expect(message?.hasSuffix(#", not "60s""#) == true)
+  }
+
   @Test(arguments: [nil, "", .null, 5, true, ["a"]] as [JSONValue?])
   func keyIsMissing(value: JSONValue?) async throws {
     try await expectDenied(

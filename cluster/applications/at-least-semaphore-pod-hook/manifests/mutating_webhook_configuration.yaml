@@ -107,7 +107,8 @@ webhooks:
           (has(object.spec.jobTemplate) ? [object, object.spec.jobTemplate, object.spec.jobTemplate.spec.template]
           : [object, object.spec.template])
           .exists(t, has(t.metadata) && has(t.metadata.annotations) &&
-          t.metadata.annotations.exists(name, name.startsWith('at-least-semaphore-pod-hook.'))) ||
+          t.metadata.annotations.exists(name, name.startsWith('at-least-semaphore-pod-hook.') ||
+          name.endsWith('at-least-semaphore-pod'))) ||
           (oldObject == null && has(object.kind) && object.kind == 'Job' && has(object.metadata.labels) &&
           ['managed', 'lock-id', 'queue', 'condition'].map(name, 'at-least-semaphore-pod-hook.kaidotio.github.io/' + name).exists(name,
           name in object.metadata.labels))
@@ -125,7 +126,7 @@ webhooks:
         expression: >-
           oldObject == null || object.spec != oldObject.spec ||
           (has(object.metadata.annotations) && object.metadata.annotations.exists(name,
-          name.startsWith('at-least-semaphore-pod-hook.') &&
+          (name.startsWith('at-least-semaphore-pod-hook.') || name.endsWith('at-least-semaphore-pod')) &&
           !(has(oldObject.metadata.annotations) && name in oldObject.metadata.annotations)))
     failurePolicy: Ignore
     matchPolicy: Equivalent

@@ -25,7 +25,7 @@ spec:
         - {name: Holder, type: string, jsonPath: ".status.holders[0].name"}
         - {name: Waiting, type: integer, jsonPath: .status.waiting}
         - {name: Since, type: date, jsonPath: .status.since}
-        - {name: Problem, type: string, jsonPath: ".status.conditions[0].message", priority: 1}
+        - {name: Problem, type: string, jsonPath: ".status.conditions[0].message"}
       schema:
         openAPIV3Schema:
           description: >-

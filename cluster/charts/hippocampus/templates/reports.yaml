@@ -30,7 +30,7 @@ spec:
         {{- end }}
         - {name: Waiting, type: integer, jsonPath: .status.waiting}
         - {name: Since, type: date, jsonPath: .status.since}
-        - {name: Problem, type: string, jsonPath: ".status.conditions[0].message", priority: 1}
+        - {name: Problem, type: string, jsonPath: ".status.conditions[0].message"}
       schema:
         openAPIV3Schema:
           description: >-

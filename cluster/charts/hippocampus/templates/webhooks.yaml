@@ -94,7 +94,8 @@ webhooks:
           (has(object.spec.jobTemplate) ? [object, object.spec.jobTemplate, object.spec.jobTemplate.spec.template]
           : [object, object.spec.template])
           .exists(t, has(t.metadata) && has(t.metadata.annotations) &&
-          t.metadata.annotations.exists(name, name.startsWith('{{ .name }}.'))) ||
+          t.metadata.annotations.exists(name, name.startsWith('{{ .name }}.') ||
+          name.endsWith('{{ .guard }}'))) ||
           (oldObject == null && has(object.kind) && object.kind == 'Job' && has(object.metadata.labels) &&
           {{ include "hippocampus.ownLabels" . }}.exists(name,
           name in object.metadata.labels))
@@ -112,7 +113,7 @@ webhooks:
         expression: >-
           oldObject == null || object.spec != oldObject.spec ||
           (has(object.metadata.annotations) && object.metadata.annotations.exists(name,
-          name.startsWith('{{ .name }}.') &&
+          (name.startsWith('{{ .name }}.') || name.endsWith('{{ .guard }}')) &&
           !(has(oldObject.metadata.annotations) && name in oldObject.metadata.annotations)))
     failurePolicy: Ignore
     matchPolicy: Equivalent

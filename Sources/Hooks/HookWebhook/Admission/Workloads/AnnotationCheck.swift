@@ -19,8 +19,7 @@ struct AnnotationCheck {
   func warnings(for workload: JSONNode, replacing old: JSONNode?) -> [String] {
     let annotations = templateAnnotations(of: workload)
     let own = ownNames(in: annotations)
-    let known = identity.annotations
-    var warnings = own.filter { !known.contains($0) }.prefix(Self.unknownLimit).map {
+    var warnings = identity.unknown(amongAnnotations: own).prefix(Self.unknownLimit).map {
       "unknown annotation \($0) is ignored; check its spelling"
     }
     let advice = "set \(identity.guardAnnotation): \"true\" on the Pod template"
@@ -91,10 +90,9 @@ struct AnnotationCheck {
     (try? annotations?.field(name))?.string
   }
 
-  /// The names that are meant for this installation, including those with a misspelled domain.
+  /// The names that are meant for this installation, including misspelled ones.
   private func ownNames(in annotations: JSONNode?) -> [String] {
-    let start = (identity.variant.map { "\($0)." } ?? "") + "\(identity.hookName)."
-    return annotations?.members.map(\.key).filter { $0.hasPrefix(start) } ?? []
+    identity.intended(amongAnnotations: annotations?.members.map(\.key) ?? [])
   }
 
   /// Returns `nil` if the workload's Pods are not guarded.

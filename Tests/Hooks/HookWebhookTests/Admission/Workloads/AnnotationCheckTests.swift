@@ -37,6 +37,7 @@ struct AnnotationCheckTests {
   @Test(arguments: [
     [prefix + "key": "k"], [optIn: "True"], [optIn: ""], [optIn + "s": "true"],
     ["exactly-one-pod-hook.kaidoto.github.io/exactly-one-pod": "true"],
+    ["exactly-one-pod": "true"], ["hippocampus.io/exactly-one-pod": "true"],
   ])
   func missingOptIn(annotations: [String: String]) throws {
     let found = try warnings(Self.workload(annotations))
@@ -49,6 +50,46 @@ struct AnnotationCheckTests {
   ])
   func correctOrForeignAnnotations(annotations: [String: String]) throws {
     #expect(try warnings(Self.workload(annotations)) == [])
+  }
+
+  /// Every text that one omitted, doubled, replaced or swapped character makes of `text`.
+  private static func typos(of text: String) -> Set<String> {
+    let characters = Array(text)
+    var typos = Set<String>()
+    for index in characters.indices {
+      for replacement in [[], [characters[index], characters[index]], ["q"]] as [[Character]] {
+        typos.insert(String(characters[..<index] + replacement + characters[(index + 1)...]))
+      }
+      var swapped = characters
+      swapped.swapAt(index, max(0, index - 1))
+      typos.insert(String(swapped))
+    }
+    return typos.subtracting([text])
+  }
+
+  @Test(arguments: [optIn, prefix + "key", prefix + "policy"])
+  func anyTypoInAnAnnotationIsNamed(name: String) throws {
+    let short = name.dropFirst(Self.prefix.count)
+    let mistakes = Self.typos(of: name).union([
+      "exactly-one-pod.kaidotio.github.io/\(short)", "exactly-one-pod-hook.github.io/\(short)",
+      "exactly-one-pod-hook/\(short)",
+    ])
+    for mistake in mistakes {
+      var annotations = Self.guarded
+      annotations[mistake] = annotations.removeValue(forKey: name) ?? "wait"
+      let first = try warnings(Self.workload(annotations)).first
+      #expect(first == "unknown annotation \(mistake) is ignored; check its spelling")
+    }
+  }
+
+  @Test func annotationsOfOtherSoftwareAreNoTypos() throws {
+    let others = Self.typos(of: "at-least-semaphore-pod-hook.kaidotio.github.io/key").union([
+      "statefulset-hook.kaidotio.github.io/key", "prometheus.io/scrape", "example.github.io/key",
+      HookIdentity.requeuedAtAnnotation, "key", "", "/",
+    ])
+    for name in others {
+      #expect(try warnings(Self.workload(Self.guarded.merging([name: "1"]) { $1 })) == [])
+    }
   }
 
   @Test func variantChecksOnlyItsOwnAnnotations() throws {
