@@ -325,7 +325,11 @@ class Evictions(RightsCase):
         self.assertEqual(self.delete(volumes=unattached, gracePeriodSeconds=0), (200, ""))
         disk = {"name": "data", "fc": {"wwids": ["1"]}}
         claim = {"name": "data", "persistentVolumeClaim": {"claimName": "data"}}
-        for variant in ({"node": "healthy"}, {"node": "suspect"}, {"node": ""}, {"owner": None},
+        ephemeral = {"name": "data", "ephemeral": {"volumeClaimTemplate": {"spec": {
+            "accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Mi"}}}}}}
+        annotated = [{"owner": owner, "volumes": [volume], "annotations": {f"{DOMAIN}/force-delete": "true"},
+                      "gracePeriodSeconds": 0} for owner in ("ReplicaSet", "StatefulSet") for volume in (disk, claim, ephemeral)]
+        for variant in ({"node": "healthy"}, {"node": "suspect"}, {"node": ""}, {"owner": None}, *annotated,
                         {"volumes": [disk], "gracePeriodSeconds": 0},
                         {"owner": "StatefulSet", "gracePeriodSeconds": 0}, {"volumes": [claim], "gracePeriodSeconds": 0},
                         {"labels": {f"{DOMAIN}/managed": None}}, {"labels": {f"{DOMAIN}/condition": "failing"}}):

@@ -57,6 +57,13 @@ rules:
   - apiGroups: [""]
     resources: [persistentvolumeclaims]
     verbs: [get]
+  # The Pod of an unreachable node is evicted only if that cannot get its disk mounted twice.
+  - apiGroups: [""]
+    resources: [persistentvolumes]
+    verbs: [get]
+  - apiGroups: [storage.k8s.io]
+    resources: [csidrivers]
+    verbs: [get]
   # `helm uninstall` looks for guarded workloads with this account.
   - apiGroups: [batch]
     resources: [cronjobs]

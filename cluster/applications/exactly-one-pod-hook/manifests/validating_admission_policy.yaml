@@ -91,15 +91,15 @@ spec:
       reason: Forbidden
     - expression: >-
         variables.hasFullGracePeriod ||
-        oldObject.metadata.?annotations[?'exactly-one-pod-hook.kaidotio.github.io/force-delete'].orValue('') == 'true' ||
-        (dyn(oldObject.metadata).?ownerReferences.orValue([]).exists(owner,
-        has(owner.controller) && owner.controller && owner.kind == 'ReplicaSet') &&
+        ((oldObject.metadata.?annotations[?'exactly-one-pod-hook.kaidotio.github.io/force-delete'].orValue('') == 'true' ||
+        dyn(oldObject.metadata).?ownerReferences.orValue([]).exists(owner,
+        has(owner.controller) && owner.controller && owner.kind == 'ReplicaSet')) &&
         oldObject.spec.?volumes.orValue([]).all(volume,
         has(volume.configMap) || has(volume.csi) || has(volume.downwardAPI) || has(volume.emptyDir) ||
         has(volume.hostPath) || has(dyn(volume).image) || has(volume.nfs) || has(volume.projected) ||
         has(volume.secret)))
       message: >-
-        exactly-one-pod-hook may force-delete only the Pods of a ReplicaSet without persistent volumes, and Pods with the
+        exactly-one-pod-hook may force-delete only Pods without persistent volumes, which must belong to a ReplicaSet or have the
         annotation exactly-one-pod-hook.kaidotio.github.io/force-delete
       reason: Forbidden
     # A request for the status can also change the metadata.

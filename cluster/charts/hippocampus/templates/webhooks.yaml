@@ -103,10 +103,10 @@ webhooks:
         expression: >-
           !has(object.kind) || object.kind != 'ReplicaSet' || (object.spec.replicas < oldObject.spec.replicas &&
           (!has(oldObject.status.availableReplicas) || oldObject.status.availableReplicas < oldObject.spec.replicas))
-      # The queue moves its Jobs without calling itself. The leader of revision cbb56f70 needs its dry runs.
+      # The queue moves its Jobs without calling itself.
       - name: not-by-the-webhook
         expression: >-
-          oldObject == null || !has(object.kind) || object.kind != 'Job' || (has(request.dryRun) && request.dryRun) ||
+          oldObject == null || !has(object.kind) || object.kind != 'Job' ||
           !request.userInfo.username.matches('^system:serviceaccount:[^:]+:{{ .name }}$')
       # Controllers update metadata, such as finalizers. That matters only if it adds our annotations.
       - name: changed
