@@ -145,13 +145,14 @@ $(PRODUCTS) pod-supervisor: # One program, built as for the demo and the tests.
 	@echo ".build/unoptimised/$@ is built; for the fast .build/dist/$@, run: make build ONLY=$@"
 
 .PHONY: lint
-lint: ## Check format, style and that imports follow the architecture diagram
-	@scripts/setup/tools python3 actionlint ruff shellcheck
+lint: ## Check format, style, Python types, and that imports follow the architecture diagram
+	@scripts/setup/tools python3 actionlint mypy ruff shellcheck
 	@actionlint
 	@swift format lint --strict --parallel --recursive $(SWIFT_SOURCES)
 	@scripts/check/sources
+	@scripts/check/python-types
 	@scripts/check/imports
-	@python3 -B -m unittest discover -q -s Tests/Scripts -p test_check_imports.py
+	@python3 -B -m unittest discover -q -s Tests/Scripts -p 'test_check_*.py'
 	@python3 -B -m unittest discover -q -s Benchmarks
 
 .PHONY: format
