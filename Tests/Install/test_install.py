@@ -270,7 +270,7 @@ class Installation(unittest.TestCase):
             replica.wait_until_ended()
             self.assertIn("failed calling webhook", self.dry_run(hook)[1]["message"])
             for namespace in ("kube-system", hook):
-                self.assertEqual(self.dry_run(hook, namespace)[0], 201)
+                self.assertIn("cannot be guarded", self.dry_run(hook, namespace)[1]["message"])
 
     def apply_without_helm(self, *options):
         manifest = self.succeed("scripts/deploy/hooks", "render", REGISTRY="registry.example/a", SET="replicas=1")
@@ -341,7 +341,12 @@ class Installation(unittest.TestCase):
     def check_the_certificate_mode_stays(self, *upgrade):
         """The cluster has no cert-manager, so the installed Deployment pretends to use it. Being paused, it starts no Pod."""
         def set_mode(mode):
-            self.succeed("kubectl", "set", "env", *deployment, f"CERTIFICATE_MODE={mode}")
+            label = "hippocampus.kaidotio.github.io/allow-store-change"
+            self.change_deployment(HOOK, [
+                {"op": "add", "path": f"/metadata/labels/{label.replace('/', '~1')}", "value": "true"},
+                {"op": "replace", "path": "/spec/template/spec/containers/0/env/1",
+                 "value": {"name": "CERTIFICATE_MODE", "value": mode}}])
+            self.change_deployment(HOOK, {"metadata": {"labels": {label: None}}})
 
         deployment = (f"deployment/{HOOK}", f"--namespace={HOOK}")
         self.succeed("kubectl", "rollout", "pause", *deployment)

@@ -5,6 +5,7 @@ import unittest
 
 from local_cluster import HOOKS, LocalCluster
 from local_cluster.cluster import CONTROLLERS
+from safe_defaults import check_policies
 from test_install import POD, PODS
 from testbed import ROOT, eventually
 
@@ -26,7 +27,13 @@ class OldestKubernetes(unittest.TestCase):
         self.assertIn("lock already taken", cluster.api.request("POST", PODS, second)[1]["message"])
         eventually(lambda: re.search("writer +Running", cluster.run("kubectl", "get", "locks").stdout), "the Lock shows it")
         cluster.run("kubectl", "delete", "pod", "writer")
+        check_policies(cluster.api)
 
         done = cluster.run("make", "uninstall")
         self.assertEqual(done.returncode, 0, done.stdout)
         self.assertEqual([cluster.api.request("GET", f"/api/v1/namespaces/{hook}")[0] for hook in HOOKS], [404, 404])
+
+        # The API server drops its source of a policy's parameters together with the policy.
+        done = cluster.run("make", "install", "REGISTRY=registry.example/a", "BUILD=0", "SET=replicas=1")
+        self.assertEqual(done.returncode, 0, done.stdout)
+        check_policies(cluster.api)

@@ -84,6 +84,11 @@ class Values(unittest.TestCase):
         self.assertEqual([name for name in lock if "REDIS" in name], [])
         self.assertEqual(self.webhooks(SET=f"{etcd} semaphore.enabled=false"), [lock])
 
+    def test_another_store_can_do_without_the_rights_for_leases(self):
+        objects = self.render(SET="store.type=redis store.addresses={a:1} store.dropLeaseRights=true")
+        self.assertNotRegex(json.dumps([item for item in objects if item["kind"] in ("Role", "ClusterRole", "Service")]),
+                            "leases|tokenreviews|serviceaccounts/token|9444")
+
     def test_guards_and_limits_come_first(self):
         kinds = [item["kind"] for item in self.render()]
         self.assertEqual(kinds[:2], ["MutatingWebhookConfiguration"] * 2)
@@ -154,7 +159,7 @@ class Values(unittest.TestCase):
         for policy in policies:
             self.assertEqual(ports(policy["spec"]["egress"]), [7000, 7001, 6379, 7002, 5000, 80])
         self.assertCountEqual([ports(policy["spec"].get("ingress", [])) for policy in policies],
-                              [[10250, 8080], []] * 2)
+                              [[10250, 9444, 8080], []] * 2)
         for policy in self.template("NetworkPolicy", networkPolicy={"enabled": True, "egress": []},
                                     store={"type": "etcd", "addresses": ["a"], "queueAddress": "q"}):
             self.assertEqual(ports(policy["spec"]["egress"]), [2379, 6379])
@@ -217,6 +222,7 @@ class Values(unittest.TestCase):
             "store.addresses={a:1}": "need store.type redis or etcd",
             "store.queueAddress=a:1": "store.queueAddress needs store.type redis or etcd",
             "store.type=etcd store.addresses={a:1}": "set store.queueAddress.*or set semaphore.enabled=false",
+            "store.dropLeaseRights=true": "store.dropLeaseRights needs store.type redis or etcd",
             "semaphore.env.LOCK_MODE=memory": "semaphore.env.LOCK_MODE is not allowed",
             "ports.webhook=443": "ports/webhook.*1,?024",
             "ports.store=9443": "ports.webhook is 9443, which ports.store uses too",

@@ -10,7 +10,7 @@ from testbed import TIMEOUT, eventually
 
 CONTROLLERS = ("cronjob", "deployment", "garbagecollector", "job", "replicaset", "statefulset")
 GROUPS = {
-    "/api/v1": "configmaps events limitranges pods resourcequotas secrets serviceaccounts services",
+    "/api/v1": "configmaps events limitranges pods replicationcontrollers resourcequotas secrets serviceaccounts services",
     "/apis/apps/v1": "daemonsets deployments replicasets statefulsets",
     "/apis/batch/v1": "cronjobs jobs",
     "/apis/coordination.k8s.io/v1": "leases",

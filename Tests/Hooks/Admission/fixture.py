@@ -5,14 +5,17 @@ replaces that by the dev overlays.
 """
 
 import atexit
+import contextlib
 import functools
 import itertools
 import signal
 import unittest
 
 from cluster import Cluster, Refused, poll
+from control_plane import ADMISSION
 from installation import install_chart, install_overlays, remove_chart
 from local_cluster import HOOKS
+from manifests import workload
 
 NAMESPACES = ("hippocampus-one", "hippocampus-two")
 _numbers = itertools.count(1000)
@@ -106,6 +109,21 @@ class Case(unittest.TestCase):
         collection, _, name = path.rpartition("/")
         return functools.partial(self.api.create, collection, found | {"metadata": {
             "name": name, **{field: found["metadata"].get(field) for field in ("labels", "annotations")}}})
+
+    @contextlib.contextmanager
+    def without_opt_in_policy(self, hook):
+        """Lets a `with` block create what an earlier version of the hook has admitted."""
+        def wait(kind):
+            content = workload("Deployment", "trial", {f"{hook}.kaidotio.github.io/key": "key"})
+            poll(lambda: self.cluster.dry_run(content, self.namespace_b)[0]["kind"] == kind, "the API server has noticed")
+
+        restore = self.remove_global(f"{ADMISSION}/validatingadmissionpolicybindings/{hook}-opt-in")
+        try:
+            wait("Deployment")
+            yield
+        finally:
+            restore()
+            wait("Status")
 
     def refusal(self, content, dry_run=False):
         """Asserts that the API server rejects an object, and returns "REASON: MESSAGE"."""

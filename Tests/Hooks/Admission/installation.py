@@ -13,6 +13,7 @@ from redis_topologies import Server
 from testbed import TIMEOUT, eventually
 
 CONFIGURATIONS = f"{ADMISSION}/mutatingwebhookconfigurations"
+ALLOW_STORE_CHANGE = "hippocampus.kaidotio.github.io/allow-store-change"
 REDIS_POD = re.compile(r"[\w.-]+\.svc\.cluster\.local:6379")
 # The overlays' other objects need Istio, cert-manager or persistent volumes.
 OVERLAY_KINDS = ("ServiceAccount", "ClusterRole", "ClusterRoleBinding", "Role", "RoleBinding", "ValidatingAdmissionPolicy",
@@ -70,7 +71,10 @@ class Webhook:
         self.stop()
         entries = [entry for entry in self._variables if entry["name"] not in variables]
         entries += [{"name": name, "value": value} for name, value in variables.items()]
+        # The variables may name another store.
+        self.cluster.patch("deployments", self.name, self.name, {"metadata": {"labels": {ALLOW_STORE_CHANGE: None}}})
         self.cluster.patch("deployments", self.name, self.name, [
+            {"op": "add", "path": f"/metadata/labels/{ALLOW_STORE_CHANGE.replace('/', '~1')}", "value": "true"},
             {"op": "replace", "path": "/spec/replicas", "value": 1},
             {"op": "replace", "path": "/spec/template/spec/containers/0/env", "value": entries}])
         self.wait()

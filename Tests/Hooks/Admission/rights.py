@@ -192,6 +192,8 @@ class Tenants(RightsCase):
 
     def test_a_pod_leaves_one_lease_behind_that_lasts_an_hour_at_most(self):
         """The webhook does not see the Pods of kube-system, so their sidecars can have any arguments."""
+        self.enterContext(self.without_opt_in_policy(LOCK))
+
         def client(name, annotations, expiration):
             sidecar = {"name": self.hook.sidecar, "image": "sidecar",
                        "args": ["sidecar", f"kube-system/{name}", "token", "--expiration-seconds", str(expiration)]}
@@ -371,7 +373,8 @@ class Evictions(RightsCase):
     def test_no_request_of_a_tenant_is_checked_against_each_node(self):
         """The API server evaluates even the matchConditions once for each parameter."""
         policies = self.api.request("GET", f"{ADMISSION}/validatingadmissionpolicies")[1]["items"]
-        self.assertEqual([rule["resources"] for policy in policies if "paramKind" in policy["spec"]
+        self.assertEqual([rule["resources"] for policy in policies
+                          if policy["spec"].get("paramKind", {}).get("kind") == "Node"
                           for rule in policy["spec"]["matchConstraints"]["resourceRules"]], [["pods/status"]])
 
 
@@ -383,6 +386,7 @@ class QueuedJobs(RightsCase):
     def setUp(self):
         super().setUp()
         self.namespace_a, self.token = UNCHECKED, self.cluster.token(LOCK, LOCK)
+        self.enterContext(self.without_opt_in_policy(LOCK))
         # A running webhook would change these Jobs itself.
         self.enterContext(self.outage())
 

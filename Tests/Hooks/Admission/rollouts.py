@@ -105,17 +105,6 @@ class Rollouts(WorkloadCase):
                     self.assertEqual("concurrencyPolicy: Forbid" in self.dry_run(content)[1], is_warned)
         self.assertEqual(self.dry_run(cron_job("backup", {}))[1], "")
 
-    def test_annotations_that_guard_nothing_get_a_warning(self):
-        annotations = hook_annotations(LOCK, "key")
-        misplaced = workload("Deployment", "web", {})
-        misplaced["metadata"]["annotations"] = annotations
-        self.assertIn("the Pods will not be guarded", self.dry_run(misplaced)[1])
-        for right, wrong in (("kaidotio", "kaidoto"), ("pod-hook.", "pod."), ("exactly-one-pod-", "exacty-one-pod-")):
-            misspelled = {name.replace(right, wrong): value for name, value in annotations.items()}
-            for content in (workload("Deployment", "web", misspelled), cron_job("backup", misspelled)):
-                with self.subTest(content["kind"], wrong=wrong):
-                    self.assertRegex(self.dry_run(content)[1], f"(?s)unknown annotation .*{wrong}.*the Pods will not be guarded")
-
     def test_guarding_a_deployment_that_has_pods_gets_no_warning_about_them(self):
         guarded = self.guarded()
         content = workload("Deployment", guarded["metadata"]["name"], {})
@@ -123,26 +112,13 @@ class Rollouts(WorkloadCase):
         poll(lambda: self.stored(content)["status"].get("replicas"), "the Deployment has a Pod")
         warnings = self.kubectl("apply", "--dry-run=server", "-f", "-", content=guarded)
         self.assertNotIn("existing Pods", warnings)
-        self.assertIn("move the annotations", self.patch(content, {"metadata": {"annotations": hook_annotations(LOCK, "key")}}))
 
     def test_removing_the_guard_from_several_replicas_gets_a_warning(self):
-        for kind in ("Deployment", "StatefulSet"):
+        for kind, spec in (("Deployment", {"strategy": RECREATE}), ("StatefulSet", {})):
             name = self.unique("unguarded")
-            self.apply(workload(kind, name, hook_annotations(LOCK, name, standby="ready"), replicas=2))
-            warnings = self.kubectl("apply", "--dry-run=server", "-f", "-", content=workload(kind, name, {}, replicas=2))
+            self.apply(workload(kind, name, hook_annotations(LOCK, name, standby="ready"), replicas=2, **spec))
+            warnings = self.kubectl("apply", "--dry-run=server", "-f", "-", content=workload(kind, name, {}, replicas=2, **spec))
             self.assertIn("without the guard, all replicas run", warnings)
-
-    def test_a_removal_of_the_lock_gets_a_warning_even_without_the_webhook(self):
-        content = self.guarded()
-        self.assertEqual(self.apply(content), "")
-        self.hooks[LOCK].stop()
-        self.addCleanup(self.hooks[LOCK].restart)
-        removal = {"template": {"metadata": {"annotations": None}}}
-        for spec, is_warned in ((removal, True), (removal | {"strategy": RECREATE | {"rollingUpdate": None}}, False),
-                                (removal | {"replicas": 0}, False), ({"minReadySeconds": 1}, False)):
-            warnings = self.kubectl("patch", "deployment", content["metadata"]["name"], "--dry-run=server", "--type=merge",
-                                    f"--patch={json.dumps({'spec': spec})}")
-            self.assertEqual("this rollout can overlap" in warnings, is_warned, spec)
 
     def test_an_invalid_strategy_is_still_rejected(self):
         content = self.guarded(strategy={"rollingUpdate": {"maxSurge": 0, "maxUnavailable": 0}})

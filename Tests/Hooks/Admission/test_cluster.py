@@ -7,11 +7,13 @@ import holder_label
 import leases
 import marks
 import namespace_policies
+import opt_in
 import other_webhooks
 import outages
 import private_images
 import refused_pods
 import registry_outages
+import removals
 import rights
 import rollouts
 import stopped_pods
@@ -23,6 +25,7 @@ WITHOUT_HOOKS = (uninstall.Finalizers,)
 # The first needs a cluster without guarded Pods. The last leave many semaphores, which the webhook keeps reading.
 WITH_THE_CHART = (
     uninstall.Check, bare_pods.Pods, workloads.Workloads, rollouts.Rollouts, rollouts.Releases, stopped_pods.Stopped,
+    removals.Removals, opt_in.OptIn,
     holder_label.LabelPolicy, outages.Outages, leases.Leases, leases.Variants, rights.Renewals, rights.Evictions,
     rights.QueuedJobs, rights.StolenToken, marks.Marks,
     private_images.PrivateImages, registry_outages.RegistryOutages, tenants.Tenants, rights.Tenants,

@@ -36,9 +36,12 @@ store:
   # A Secret in each hook's namespace with any of username, password, ca.crt, tls.crt and tls.key.
   # With etcd, the semaphore uses it for etcd and for Redis.
   credentialsSecret: ""
-  # Lets `helm upgrade` change the store, or with Leases the certificates, while guarded Pods exist. Two Pods can
-  # then hold one key.
+  # Permits one change of the store, or with Leases of the certificates: the one that is applied together with this
+  # value. Stop all guarded Pods first, or two Pods can hold one key. Remove the value afterwards.
   allowChange: false
+  # With redis and etcd, leaves out the rights and accounts that only Leases need. Set it only once the hooks run on
+  # that store: it is applied even if the change of the store is refused, and would then stop the holders.
+  dropLeaseRights: false
 
 # self-managed or cert-manager.
 certificates: self-managed

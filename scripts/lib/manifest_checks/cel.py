@@ -8,6 +8,8 @@ import json
 import celpy
 
 MIRROR = "kubernetes.io/config.mirror"
+# celpy lacks the optional syntax of these policies. Tests/Hooks/Admission runs them on a real API server.
+NEED_A_SERVER = ("-opt-in", "-overlap", "-removal")
 
 
 def problems(group: list, root, hooks: list) -> list:
@@ -18,6 +20,8 @@ def problems(group: list, root, hooks: list) -> list:
         if any("request.userInfo" in c["expression"] for c in item.get("spec", {}).get("matchConditions") or []):
             continue
         if item["kind"] == "ValidatingAdmissionPolicy":
+            if item["metadata"]["name"].endswith(NEED_A_SERVER):
+                continue
             places = [("", item["spec"])]
         else:
             places = [(f" {webhook['name']}", webhook) for webhook in item.get("webhooks") or []]
@@ -114,18 +118,18 @@ def _guarded_pods(root, hook, hooks: list):
 
 
 def _workloads(root, hook, hooks: list):
-    """Like `_guarded_pods`, for every place where a workload can have annotations. Mistakes must match too."""
+    """Like `_guarded_pods`, for every place where a workload can have annotations. Only the template counts."""
     yield "a Job without metadata in its template", {"spec": {"template": {"spec": {}}}}, False
     misspelled = {"metadata": {"annotations": {hook.guard_annotation[1:]: "true"}}}
-    yield "a Deployment with a misspelled prefix", {"spec": {"template": misspelled}}, True
+    yield "a Deployment with a misspelled prefix", {"spec": {"template": misspelled}}, False
     for title, pod in _pods(root, hooks):
-        annotated = any(name.startswith(f"{hook.domain}/") for name in pod["metadata"].get("annotations") or {})
+        guarded = hook.guards(pod["metadata"].get("annotations") or {})
         workload = {"spec": {"template": {"metadata": pod["metadata"]}}}
-        yield f"a Deployment of {title}", workload, annotated
-        yield f"a CronJob of {title}", {"spec": {"jobTemplate": workload}}, annotated
+        yield f"a Deployment of {title}", workload, guarded
+        yield f"a CronJob of {title}", {"spec": {"jobTemplate": workload}}, guarded
         misplaced = {"metadata": pod["metadata"], "spec": {"template": {}}}
-        yield f"a Deployment that is annotated like {title}", misplaced, annotated
-        yield f"a Job template that is annotated like {title}", {"spec": {"jobTemplate": misplaced}}, annotated
+        yield f"a Deployment that is annotated like {title}", misplaced, False
+        yield f"a Job template that is annotated like {title}", {"spec": {"jobTemplate": misplaced}}, False
 
 
 def _pods(root, hooks: list):

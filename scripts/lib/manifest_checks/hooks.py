@@ -122,7 +122,8 @@ def _installed(hook: Hook, group: list) -> list:
         found.append(f"expected the webhooks {' and '.join(expected)}")
     policies = {item["metadata"]["name"]: item["spec"] for item in group if item["kind"] == "ValidatingAdmissionPolicy"}
     bound = {item["spec"]["policyName"] for item in group if item["kind"] == "ValidatingAdmissionPolicyBinding"}
-    required = (hook.name, hook.label_policy, *(f"{hook.name}-{name}" for name in ("client-config", "config-map", "marks")))
+    required = (hook.name, hook.label_policy, *(
+        f"{hook.name}-{name}" for name in ("client-config", "config-map", "marks", "opt-in", "overlap", "store")))
     found += [f"there is no bound policy {name}" for name in required if name not in bound & set(policies)]
     for webhook in webhooks:
         found += [f"webhook {webhook['name']}: {key} is not {value}"

@@ -100,15 +100,13 @@ webhooks:
     matchConditions:
       - name: not-an-excluded-namespace
         expression: "!(request.namespace in ['kube-system', 'at-least-semaphore-pod-hook'])"
-      # Also matches annotations that are misspelled or in the wrong place, to warn about them.
       # A new Job loses the hook's labels.
-      - name: annotated
+      - name: guarded-or-marked
         expression: >-
-          (has(object.spec.jobTemplate) ? [object, object.spec.jobTemplate, object.spec.jobTemplate.spec.template]
-          : [object, object.spec.template])
+          [has(object.spec.jobTemplate) ? object.spec.jobTemplate.spec.template : object.spec.template]
           .exists(t, has(t.metadata) && has(t.metadata.annotations) &&
-          t.metadata.annotations.exists(name, name.startsWith('at-least-semaphore-pod-hook.') ||
-          name.endsWith('at-least-semaphore-pod'))) ||
+          'at-least-semaphore-pod-hook.kaidotio.github.io/at-least-semaphore-pod' in t.metadata.annotations &&
+          t.metadata.annotations['at-least-semaphore-pod-hook.kaidotio.github.io/at-least-semaphore-pod'] == 'true') ||
           (oldObject == null && has(object.kind) && object.kind == 'Job' && has(object.metadata.labels) &&
           ['managed', 'lock-id', 'queue', 'condition'].map(name, 'at-least-semaphore-pod-hook.kaidotio.github.io/' + name).exists(name,
           name in object.metadata.labels))
@@ -121,12 +119,13 @@ webhooks:
         expression: >-
           oldObject == null || !has(object.kind) || object.kind != 'Job' ||
           !request.userInfo.username.matches('^system:serviceaccount:[^:]+:at-least-semaphore-pod-hook$')
-      # Controllers update metadata, such as finalizers. That matters only if it adds our annotations.
+      # Controllers update metadata, such as finalizers. That matters only if it adds our annotations, which the
+      # webhook may warn about.
       - name: changed
         expression: >-
           oldObject == null || object.spec != oldObject.spec ||
           (has(object.metadata.annotations) && object.metadata.annotations.exists(name,
-          (name.startsWith('at-least-semaphore-pod-hook.') || name.endsWith('at-least-semaphore-pod')) &&
+          name.startsWith('at-least-semaphore-pod-hook.') &&
           !(has(oldObject.metadata.annotations) && name in oldObject.metadata.annotations)))
     failurePolicy: Ignore
     matchPolicy: Equivalent

@@ -223,6 +223,166 @@ spec:
         or replace the Pod
       reason: Forbidden
 ---
+# Whatever asks for the guard gets it, or is refused.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: at-least-semaphore-pod-hook-opt-in
+  labels:
+    app.kubernetes.io/name: at-least-semaphore-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [CREATE]
+        resources: [pods]
+        scope: "*"
+      - apiGroups: ["", apps, batch]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: [cronjobs, daemonsets, deployments, jobs, replicasets, replicationcontrollers, statefulsets]
+        scope: "*"
+  matchConditions:
+    # The opt-in counts under any prefix, and the key under any that starts with the hook's name. The exact prefix of
+    # a variant belongs to another installation.
+    - name: names-the-key-or-the-opt-in
+      expression: >-
+        [dyn(object)].exists(top, [top, top.spec.?template.orValue(top.spec.?jobTemplate.orValue({})),
+        top.spec.?jobTemplate.?spec.?template.orValue({})].exists(level, has(level.metadata) &&
+        [level.metadata.?annotations.orValue({}), level.metadata.?labels.orValue({})].exists(names, names.exists(name,
+        (name.lowerAscii().endsWith('/at-least-semaphore-pod') || name == 'at-least-semaphore-pod' ||
+        (name.startsWith('at-least-semaphore-pod-hook') && name.lowerAscii().endsWith('/key'))) &&
+        !name.contains('.at-least-semaphore-pod-hook.kaidotio.github.io/')))) ||
+        top.spec.?volumeClaimTemplates.orValue([]).exists(level, has(level.metadata) &&
+        [level.metadata.?annotations.orValue({}), level.metadata.?labels.orValue({})].exists(names, names.exists(name,
+        (name.lowerAscii().endsWith('/at-least-semaphore-pod') || name == 'at-least-semaphore-pod' ||
+        (name.startsWith('at-least-semaphore-pod-hook') && name.lowerAscii().endsWith('/key'))) &&
+        !name.contains('.at-least-semaphore-pod-hook.kaidotio.github.io/')))))
+  variables:
+    # The new Pod or Pod template, and the old one.
+    - name: templates
+      expression: >-
+        (oldObject == null ? [dyn(object)] : [dyn(object), dyn(oldObject)]).map(each, request.kind.kind == 'Pod' ? each
+        : (has(each.spec.jobTemplate) ? each.spec.jobTemplate : each).spec.?template.orValue({}))
+    - name: value
+      expression: variables.templates[0].?metadata.?annotations[?'at-least-semaphore-pod-hook.kaidotio.github.io/at-least-semaphore-pod'].orValue('')
+    - name: keepsTemplate
+      expression: request.operation == 'UPDATE' && variables.templates[0] == variables.templates[1]
+    - name: isMirrorPod
+      expression: request.kind.kind == 'Pod' && object.metadata.?annotations[?'kubernetes.io/config.mirror'].hasValue()
+    # A workload that exists keeps getting its Pods. The controllers' user name depends on the cluster, but they may
+    # create in every namespace. kubectl also sets an owner, in `create job --from`.
+    - name: isFromController
+      expression: >-
+        dyn(object).metadata.?ownerReferences.orValue([]).exists(owner, owner.?controller.orValue(false) &&
+        owner.apiVersion in ['v1', 'apps/v1', 'batch/v1'] && owner.kind in ['CronJob', 'DaemonSet', 'Deployment', 'Job',
+        'ReplicaSet', 'ReplicationController', 'StatefulSet']) &&
+        !dyn(request.options).?fieldManager.orValue('').startsWith('kubectl') &&
+        authorizer.group(request.resource.group).resource(request.resource.resource).check('create').allowed()
+    - name: isExempt
+      expression: variables.keepsTemplate || variables.isMirrorPod || variables.isFromController
+  validations:
+    - expression: variables.value in ['true', 'false'] || variables.isExempt
+      message: >-
+        this names the key or the opt-in of at-least-semaphore-pod-hook, but would not be guarded: set at-least-semaphore-pod-hook.kaidotio.github.io/at-least-semaphore-pod to
+        "true" or "false", spelled exactly so, in the annotations of the Pod or the Pod template
+      reason: Forbidden
+    - expression: variables.value != 'true' || !(request.namespace in ['kube-system', 'at-least-semaphore-pod-hook']) || variables.isExempt
+      message: >-
+        Pods in kube-system and at-least-semaphore-pod-hook cannot be guarded: use another namespace, or set at-least-semaphore-pod-hook.kaidotio.github.io/at-least-semaphore-pod to "false"
+      reason: Forbidden
+---
+# Refuses an update that would roll out unguarded Pods beside a guarded one, also while the webhook is down. The API
+# server evaluates it once for each Pod that a binding selects in the workload's namespace.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: at-least-semaphore-pod-hook-overlap
+  labels:
+    app.kubernetes.io/name: at-least-semaphore-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  failurePolicy: Fail
+  paramKind:
+    apiVersion: v1
+    kind: Pod
+  matchConstraints:
+    namespaceSelector:
+      matchExpressions:
+        - {key: kubernetes.io/metadata.name, operator: NotIn, values: [kube-system, at-least-semaphore-pod-hook]}
+    resourceRules:
+      - apiGroups: [apps]
+        apiVersions: [v1]
+        operations: [UPDATE]
+        resources: [daemonsets, deployments]
+        scope: "*"
+  matchConditions:
+    # That is also so if an earlier update has removed the guard, and this one changes the strategy back. The number
+    # of replicas does not count, because `kubectl scale` can raise it unchecked.
+    - name: begins-to-roll-out-unguarded-pods
+      expression: >-
+        [dyn(oldObject).spec, dyn(object).spec].map(spec,
+        spec.template.?metadata.?annotations[?'at-least-semaphore-pod-hook.kaidotio.github.io/at-least-semaphore-pod'].orValue('') != 'true' &&
+        (request.kind.kind == 'Deployment' ? spec.strategy.type == 'RollingUpdate'
+        : spec.updateStrategy.type == 'RollingUpdate' &&
+        !string(spec.updateStrategy.?rollingUpdate.?maxSurge.orValue(0)).matches('^0+%?$'))) == [false, true]
+  variables:
+    - name: pod
+      expression: dyn(params)
+    - name: isDeployment
+      expression: request.kind.kind == 'Deployment'
+    - name: hash
+      expression: variables.pod.metadata.labels[?'pod-template-hash'].orValue('')
+    # Selectors can match the Pods of other workloads. A terminating Pod may have lost its owner, and Kubernetes
+    # shortens a ReplicaSet's name to 253 characters.
+    - name: isOwn
+      expression: >-
+        (variables.pod.metadata.?ownerReferences.orValue([]).map(owner, [owner.kind, owner.name]) +
+        (has(variables.pod.metadata.ownerReferences) ? []
+        : [dyn(['ReplicaSet', variables.pod.metadata.?generateName.orValue('').find('^.*[^-]')])])).exists(owner,
+        variables.isDeployment ? owner == ['ReplicaSet', (size(request.name) + size(variables.hash) < 253 ? request.name
+        : request.name.substring(0, 252 - size(variables.hash))) + '-' + variables.hash]
+        : owner == ['DaemonSet', request.name])
+    - name: isTerminating
+      expression: has(variables.pod.metadata.deletionTimestamp)
+    # The webhook sets the condition `unreachable` only once the Pod's lock has expired.
+    - name: hasEnded
+      expression: >-
+        variables.pod.status.?phase.orValue('') in ['Succeeded', 'Failed'] ||
+        (variables.isTerminating && (!has(variables.pod.spec.nodeName) ||
+        variables.pod.metadata.labels[?'at-least-semaphore-pod-hook.kaidotio.github.io/condition'].orValue('') == 'unreachable'))
+    - name: isPlaceholder
+      expression: >-
+        variables.pod.metadata.?annotations.orValue({}).exists(name, name.endsWith('-pod-hook.kaidotio.github.io/placeholder'))
+    # In a rollout that is stuck, another Pod is Ready. If that is guarded, it gets the update refused itself.
+    # Otherwise this undoes an adoption.
+    - name: isStuckBesideAnother
+      expression: >-
+        !variables.isTerminating &&
+        !variables.pod.status.?conditions.orValue([]).exists(each, each.type == 'Ready' && each.status == 'True') &&
+        [dyn(oldObject).status].all(status, variables.isDeployment
+        ? status.?readyReplicas.orValue(0) > 0 && status.?updatedReplicas.orValue(0) < status.?replicas.orValue(0)
+        : status.numberReady > 0 && status.?updatedNumberScheduled.orValue(0) < status.desiredNumberScheduled)
+    - name: kubectl
+      expression: "'kubectl -n ' + request.namespace"
+  validations:
+    - expression: "!variables.isOwn || variables.hasEnded || variables.isPlaceholder || variables.isStuckBesideAnother"
+      messageExpression: >-
+        'this would start a Pod without the guard of at-least-semaphore-pod-hook while the guarded Pod ' + variables.pod.metadata.name +
+        ' may still run. ' + (variables.isDeployment
+        ? 'Either stop the old Pod first, and keep that strategy in your update: `' + variables.kubectl +
+        ' patch deployment/' + request.name + ' -p \'{"spec":{"strategy":{"type":"Recreate","rollingUpdate":null}}}\'`. ' +
+        'Or run `' + variables.kubectl + ' scale deployment/' + request.name + ' --replicas=0 && ' + variables.kubectl +
+        ' wait pod -l pod-template-hash=' + variables.hash + ' --for=delete --timeout=10m`, repeat your update, and scale up again'
+        : 'Stop the old Pod first, and keep that strategy in your update: `' + variables.kubectl + ' patch daemonset/' +
+        request.name + ' -p \'{"spec":{"updateStrategy":{"rollingUpdate":{"maxSurge":0,"maxUnavailable":1}}}}\'`')
+      reason: Forbidden
+---
 # RBAC cannot limit a right to the objects that an account has created. Without this policy, the webhook's service
 # account could change any Event, or report in the name of a kubelet.
 apiVersion: admissionregistration.k8s.io/v1
@@ -449,7 +609,8 @@ spec:
       message: at-least-semaphore-pod-hook may change only the labels holder and condition of at-least-semaphore-pod-hook.kaidotio.github.io, note the queue's times, remove its own scheduling gate, choose that Pod's node, and fail an outdated Pod of a Job
       reason: Forbidden
 ---
-# Warns about an update that removes the guard, also while the webhook is down. It refuses nothing.
+# Warns about an update that removes the guard, also while the webhook is down. It refuses nothing: see the policy
+# at-least-semaphore-pod-hook-overlap for that.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -467,29 +628,18 @@ spec:
         operations: [UPDATE]
         resources: [cronjobs, daemonsets, deployments, statefulsets]
         scope: "*"
-  variables:
-    - name: isGuarded
+  matchConditions:
+    - name: removes-the-guard
       expression: >-
         [dyn(oldObject), dyn(object)].map(each, (has(each.spec.jobTemplate) ? each.spec.jobTemplate : each)
-        .spec.template.?metadata.?annotations[?'at-least-semaphore-pod-hook.kaidotio.github.io/at-least-semaphore-pod'].orValue('') == 'true')
-    - name: removesGuard
-      expression: >-
-        variables.isGuarded[0] && !variables.isGuarded[1] && !(request.namespace in ['kube-system', 'at-least-semaphore-pod-hook'])
-    - name: replicas
-      expression: dyn(object).spec.?replicas.orValue(1)
+        .spec.template.?metadata.?annotations[?'at-least-semaphore-pod-hook.kaidotio.github.io/at-least-semaphore-pod'].orValue('') == 'true') == [true, false] &&
+        !(request.namespace in ['kube-system', 'at-least-semaphore-pod-hook'])
   validations:
-    - expression: >-
-        !variables.removesGuard || request.kind.kind != 'Deployment' || variables.replicas == 0 ||
-        dyn(oldObject).spec.replicas == 0 || dyn(object).spec.strategy.type == 'Recreate'
-      message: >-
-        this removes the guard, so this rollout can overlap as any unguarded one does: to avoid that, set
-        spec.strategy to type Recreate in the same update, or scale to zero first
-    - expression: >-
-        !variables.removesGuard || request.kind.kind != 'CronJob' || dyn(object).spec.concurrencyPolicy != 'Allow'
+    - expression: request.kind.kind != 'CronJob' || dyn(object).spec.concurrencyPolicy != 'Allow'
       message: >-
         this removes the guard, so the next Job can overlap with one that runs: to avoid that, set
         concurrencyPolicy to Forbid
-    - expression: "!variables.removesGuard || (request.kind.kind != 'DaemonSet' && variables.replicas <= 1)"
+    - expression: request.kind.kind != 'DaemonSet' && dyn(object).spec.?replicas.orValue(1) <= 1
       message: >-
         without the guard, all replicas run their application at once and overlap, and no Pod gets the holder label: to
         run one unguarded Pod instead, undo this and use the script `guard off`
@@ -521,6 +671,82 @@ spec:
         ['finalizers', 'ownerReferences'].all(name, !(name in dyn(object).metadata) || (oldObject != null &&
         name in dyn(oldObject).metadata && dyn(object).metadata[name] == dyn(oldObject).metadata[name]))
       message: at-least-semaphore-pod-hook may give its reports no finalizer and no owner
+      reason: Forbidden
+---
+# A new store has no locks, so it would admit a second holder. With Leases, so would a webhook whose certificate
+# running sidecars do not trust.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: at-least-semaphore-pod-hook-store
+  labels:
+    app.kubernetes.io/name: at-least-semaphore-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    # In any namespace, so that the policy still applies if an overlay moves the webhook.
+    objectSelector:
+      matchLabels:
+        app.kubernetes.io/name: at-least-semaphore-pod-hook
+        app.kubernetes.io/component: webhook
+    resourceRules:
+      - apiGroups: [apps]
+        apiVersions: [v1]
+        operations: [UPDATE]
+        resources: [deployments]
+        scope: "*"
+  variables:
+    - name: defaults
+      expression: >-
+        {
+        "CERTIFICATE_MODE": "files",
+        "ETCD_ADDRESSES": "127.0.0.1:2379",
+        "KEY_PREFIX": "",
+        "LOCK_MODE": "redlock",
+        "QUEUE_REDIS_ADDRESS": "127.0.0.1:6379",
+        "REDIS_ADDRESSES": "127.0.0.1:6379"
+        }
+    # The webhook's old container, and its new one.
+    - name: containers
+      expression: >-
+        [dyn(oldObject), dyn(object)].map(each, each.spec.template.spec.containers)
+        .map(all, (all.filter(container, container.name == 'webhook') + all)[0])
+    # For each container, its settings as lists. An argument overrides a variable, which overrides the default.
+    - name: settings
+      expression: >-
+        variables.containers.map(container, variables.defaults.map(name, [
+        [variables.defaults[name]] +
+        container.?env.orValue([]).filter(each, each.name == name).map(each,
+        each.?valueFrom.?secretKeyRef.or(each.?valueFrom.?configMapKeyRef).optMap(source, source.name + '/' + source.key)
+        .orValue(each.?value.orValue(''))).filter(text, text != '') +
+        (container.?command.orValue([]) + container.?args.orValue([])).map(word, string(word)).join(' ')
+        .findAll('--' + name.lowerAscii().replace('_', '-') + '[= ][^ ]*').map(option, option.substring(size(name) + 3))
+        ].map(values, values[size(values) - 1].split(',').map(item, name + '=' + item.trim()))[0]))
+    # The names of the settings that differ. The order of addresses does not matter.
+    - name: differences
+      expression: >-
+        variables.settings[0].filter(old, !variables.settings[1].exists(new, sets.equivalent(old, new)))
+        .map(old, old[0].split('=')[0])
+    - name: usesLeases
+      expression: "['LOCK_MODE=kubernetes'] in variables.settings[1]"
+    - name: changes
+      expression: variables.differences.filter(name, name != 'CERTIFICATE_MODE' || variables.usesLeases)
+    # A permission counts once. It either names the generation that it replaces, or comes with the change.
+    - name: isAllowed
+      expression: >-
+        object.metadata.?labels[?'hippocampus.kaidotio.github.io/allow-store-change'].orValue('') == string(oldObject.metadata.generation) ||
+        (object.metadata.?labels[?'hippocampus.kaidotio.github.io/allow-store-change'].orValue('') == 'true' &&
+        !oldObject.metadata.?labels[?'hippocampus.kaidotio.github.io/allow-store-change'].hasValue())
+  validations:
+    - expression: size(variables.changes) == 0 || variables.isAllowed
+      messageExpression: >-
+        'this changes the store of at-least-semaphore-pod-hook (' + variables.changes.join(', ') + '), so two Pods could hold one key. ' +
+        'Keep the earlier values, or stop all guarded Pods and set store.allowChange=true together with the change. ' +
+        'Without the chart, give this Deployment the label hippocampus.kaidotio.github.io/allow-store-change: "true" instead' +
+        (oldObject.metadata.?labels[?'hippocampus.kaidotio.github.io/allow-store-change'].hasValue()
+        ? '. The present permission is used up: first apply the earlier values without it' : '')
       reason: Forbidden
 ---
 # RBAC cannot limit `patch` to one annotation. Without this policy, the webhook's service account could

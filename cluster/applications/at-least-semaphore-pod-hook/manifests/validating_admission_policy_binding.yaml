@@ -38,6 +38,74 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
+  name: at-least-semaphore-pod-hook-opt-in
+  labels:
+    app.kubernetes.io/name: at-least-semaphore-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  policyName: at-least-semaphore-pod-hook-opt-in
+  validationActions: [Deny]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: at-least-semaphore-pod-hook-overlap
+  labels:
+    app.kubernetes.io/name: at-least-semaphore-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  policyName: at-least-semaphore-pod-hook-overlap
+  matchResources:
+    resourceRules:
+      - apiGroups: [apps]
+        apiVersions: [v1]
+        operations: [UPDATE]
+        resources: [deployments]
+        scope: "*"
+  paramRef:
+    # Each Pod slows down every update, so this leaves out those of Jobs and of the queue. A deferred Pod starts
+    # nothing while its workload has unguarded Pods.
+    selector:
+      matchExpressions:
+        - {key: at-least-semaphore-pod-hook.kaidotio.github.io/managed, operator: Exists}
+        - {key: pod-template-hash, operator: Exists}
+        - {key: at-least-semaphore-pod-hook.kaidotio.github.io/condition, operator: NotIn, values: [deferred]}
+    parameterNotFoundAction: Allow
+  validationActions: [Deny]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: at-least-semaphore-pod-hook-overlap-daemon-sets
+  labels:
+    app.kubernetes.io/name: at-least-semaphore-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  policyName: at-least-semaphore-pod-hook-overlap
+  matchResources:
+    resourceRules:
+      - apiGroups: [apps]
+        apiVersions: [v1]
+        operations: [UPDATE]
+        resources: [daemonsets]
+        scope: "*"
+  paramRef:
+    # Each Pod slows down every update, so this leaves out those of Jobs and of the queue. A deferred Pod starts
+    # nothing while its workload has unguarded Pods.
+    selector:
+      matchExpressions:
+        - {key: at-least-semaphore-pod-hook.kaidotio.github.io/managed, operator: Exists}
+        - {key: controller-revision-hash, operator: Exists}
+        - {key: at-least-semaphore-pod-hook.kaidotio.github.io/condition, operator: NotIn, values: [deferred]}
+    parameterNotFoundAction: Allow
+  validationActions: [Deny]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
   name: at-least-semaphore-pod-hook-events
   labels:
     app.kubernetes.io/name: at-least-semaphore-pod-hook
@@ -95,6 +163,18 @@ metadata:
     app.kubernetes.io/part-of: hippocampus
 spec:
   policyName: at-least-semaphore-pod-hook-reports
+  validationActions: [Deny]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: at-least-semaphore-pod-hook-store
+  labels:
+    app.kubernetes.io/name: at-least-semaphore-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  policyName: at-least-semaphore-pod-hook-store
   validationActions: [Deny]
 ---
 apiVersion: admissionregistration.k8s.io/v1

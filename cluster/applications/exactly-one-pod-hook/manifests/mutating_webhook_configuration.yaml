@@ -100,15 +100,13 @@ webhooks:
     matchConditions:
       - name: not-an-excluded-namespace
         expression: "!(request.namespace in ['kube-system', 'exactly-one-pod-hook'])"
-      # Also matches annotations that are misspelled or in the wrong place, to warn about them.
       # A new Job loses the hook's labels.
-      - name: annotated
+      - name: guarded-or-marked
         expression: >-
-          (has(object.spec.jobTemplate) ? [object, object.spec.jobTemplate, object.spec.jobTemplate.spec.template]
-          : [object, object.spec.template])
+          [has(object.spec.jobTemplate) ? object.spec.jobTemplate.spec.template : object.spec.template]
           .exists(t, has(t.metadata) && has(t.metadata.annotations) &&
-          t.metadata.annotations.exists(name, name.startsWith('exactly-one-pod-hook.') ||
-          name.endsWith('exactly-one-pod'))) ||
+          'exactly-one-pod-hook.kaidotio.github.io/exactly-one-pod' in t.metadata.annotations &&
+          t.metadata.annotations['exactly-one-pod-hook.kaidotio.github.io/exactly-one-pod'] == 'true') ||
           (oldObject == null && has(object.kind) && object.kind == 'Job' && has(object.metadata.labels) &&
           ['managed', 'lock-id', 'queue', 'condition'].map(name, 'exactly-one-pod-hook.kaidotio.github.io/' + name).exists(name,
           name in object.metadata.labels))
@@ -121,12 +119,13 @@ webhooks:
         expression: >-
           oldObject == null || !has(object.kind) || object.kind != 'Job' ||
           !request.userInfo.username.matches('^system:serviceaccount:[^:]+:exactly-one-pod-hook$')
-      # Controllers update metadata, such as finalizers. That matters only if it adds our annotations.
+      # Controllers update metadata, such as finalizers. That matters only if it adds our annotations, which the
+      # webhook may warn about.
       - name: changed
         expression: >-
           oldObject == null || object.spec != oldObject.spec ||
           (has(object.metadata.annotations) && object.metadata.annotations.exists(name,
-          (name.startsWith('exactly-one-pod-hook.') || name.endsWith('exactly-one-pod')) &&
+          name.startsWith('exactly-one-pod-hook.') &&
           !(has(oldObject.metadata.annotations) && name in oldObject.metadata.annotations)))
     failurePolicy: Ignore
     matchPolicy: Equivalent

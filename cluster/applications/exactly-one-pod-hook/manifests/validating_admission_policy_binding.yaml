@@ -53,6 +53,74 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
+  name: exactly-one-pod-hook-opt-in
+  labels:
+    app.kubernetes.io/name: exactly-one-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  policyName: exactly-one-pod-hook-opt-in
+  validationActions: [Deny]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: exactly-one-pod-hook-overlap
+  labels:
+    app.kubernetes.io/name: exactly-one-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  policyName: exactly-one-pod-hook-overlap
+  matchResources:
+    resourceRules:
+      - apiGroups: [apps]
+        apiVersions: [v1]
+        operations: [UPDATE]
+        resources: [deployments]
+        scope: "*"
+  paramRef:
+    # Each Pod slows down every update, so this leaves out those of Jobs and of the queue. A deferred Pod starts
+    # nothing while its workload has unguarded Pods.
+    selector:
+      matchExpressions:
+        - {key: exactly-one-pod-hook.kaidotio.github.io/managed, operator: Exists}
+        - {key: pod-template-hash, operator: Exists}
+        - {key: exactly-one-pod-hook.kaidotio.github.io/condition, operator: NotIn, values: [deferred]}
+    parameterNotFoundAction: Allow
+  validationActions: [Deny]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: exactly-one-pod-hook-overlap-daemon-sets
+  labels:
+    app.kubernetes.io/name: exactly-one-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  policyName: exactly-one-pod-hook-overlap
+  matchResources:
+    resourceRules:
+      - apiGroups: [apps]
+        apiVersions: [v1]
+        operations: [UPDATE]
+        resources: [daemonsets]
+        scope: "*"
+  paramRef:
+    # Each Pod slows down every update, so this leaves out those of Jobs and of the queue. A deferred Pod starts
+    # nothing while its workload has unguarded Pods.
+    selector:
+      matchExpressions:
+        - {key: exactly-one-pod-hook.kaidotio.github.io/managed, operator: Exists}
+        - {key: controller-revision-hash, operator: Exists}
+        - {key: exactly-one-pod-hook.kaidotio.github.io/condition, operator: NotIn, values: [deferred]}
+    parameterNotFoundAction: Allow
+  validationActions: [Deny]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
   name: exactly-one-pod-hook-events
   labels:
     app.kubernetes.io/name: exactly-one-pod-hook
@@ -110,6 +178,18 @@ metadata:
     app.kubernetes.io/part-of: hippocampus
 spec:
   policyName: exactly-one-pod-hook-reports
+  validationActions: [Deny]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: exactly-one-pod-hook-store
+  labels:
+    app.kubernetes.io/name: exactly-one-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  policyName: exactly-one-pod-hook-store
   validationActions: [Deny]
 ---
 apiVersion: admissionregistration.k8s.io/v1

@@ -1,6 +1,9 @@
 {{/*
 Renders a named template once per enabled hook. Arguments: the root context and the template's name.
 The template gets .name, .guard, .hook (that hook's values), .ports, .Values, .Chart and .Files.
+
+It also gets .hasLeaseRights: whether to render what a webhook with Leases needs. That does not depend on the store,
+because a tool applies and prunes the other objects even if the API server refuses the Deployment's new store.
 */}}
 {{- define "hippocampus.forEachHook" -}}
 {{- $root := first . }}
@@ -9,6 +12,7 @@ The template gets .name, .guard, .hook (that hook's values), .ports, .Values, .C
 {{- if $hook.enabled }}
 {{- $context := dict "key" $key "name" (print $guard "-hook") "guard" $guard "hook" $hook "Values" $root.Values "Chart" $root.Chart "Files" $root.Files }}
 {{- $_ := set $context "ports" (include "hippocampus.ports" $context | fromYaml) }}
+{{- $_ = set $context "hasLeaseRights" (not $root.Values.store.dropLeaseRights) }}
 ---
 {{ include "hippocampus.annotated" (list $context (last $)) }}
 {{- end }}
@@ -67,7 +71,7 @@ Like forEachHook, for each hook that this upgrade removes from the release. The 
 {{- $defaults := $onHost | ternary (dict "metrics" 9445 "probes" 9446) (dict "metrics" 8080 "probes" 8081) }}
 {{- $offset := and $onHost (eq .key "semaphore") | ternary 10 0 }}
 {{- range $name, $port := merge (dict) .Values.ports $defaults }}
-{{- if or (ne $name "store") (eq $.Values.store.type "kubernetes") }}
+{{- if or (ne $name "store") (not $.Values.store.dropLeaseRights) }}
 {{ $name }}: {{ add $port $offset }}
 {{- end }}
 {{- end }}

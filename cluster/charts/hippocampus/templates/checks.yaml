@@ -8,6 +8,8 @@
   {{- fail (printf "store.type %s needs store.addresses, a list of host:port" $store.type) }}
 {{- else if and (eq $store.type "kubernetes") $store.queueAddress }}
   {{- fail "store.queueAddress needs store.type redis or etcd" }}
+{{- else if and (eq $store.type "kubernetes") $store.dropLeaseRights }}
+  {{- fail "store.dropLeaseRights needs store.type redis or etcd" }}
 {{- else if and (eq $store.type "etcd") .Values.semaphore.enabled (not $store.queueAddress) }}
   {{- fail "etcd stores only locks: set store.queueAddress to the host:port of a Redis server for the semaphore's permits, or set semaphore.enabled=false" }}
 {{- end }}
@@ -23,6 +25,9 @@
   {{- end }}
   {{- if (index $.Values $key).enabled }}
     {{- range $name, $port := include "hippocampus.ports" (dict "key" $key "Values" $.Values) | fromYaml }}
+      {{- if and (eq $name "store") (ne $store.type "kubernetes") }}
+        {{- continue }}
+      {{- end }}
       {{- $user := printf "ports.%s%s" $name (and $.Values.hostNetwork (eq $key "semaphore") | default false | ternary " + 10 (for the semaphore hook)" "") }}
       {{- if gt (int $port) 65535 }}
         {{- fail (printf "%s is %v, but the highest port is 65535" $user $port) }}
@@ -62,28 +67,33 @@
 {{- end }}
 
 {{- /*
-A new store has no locks, so it would admit a second holder. With Leases, so would a webhook that running sidecars
-do not trust. `helm template` skips lookups.
+Refuses what store_policy.yaml refuses, but before anything is applied. `helm template` skips lookups.
 */}}
 {{- define "hippocampus.checkStore" }}
 {{- $installed := lookup "apps/v1" "Deployment" .name .name }}
-{{- if and $installed (not .Values.store.allowChange) }}
+{{- $permission := include "hippocampus.allowChange" . }}
+{{- if and $installed (has $permission (list "" "used")) }}
   {{- $new := include "hippocampus.environment" . | fromYaml }}
   {{- $old := dict }}
   {{- range (first $installed.spec.template.spec.containers).env }}
     {{- $_ := set $old .name (.value | default "") }}
   {{- end }}
-  {{- $names := list "LOCK_MODE" "KEY_PREFIX" "REDIS_ADDRESSES" "QUEUE_REDIS_ADDRESS" "ETCD_ADDRESSES" }}
-  {{- if eq .Values.store.type "kubernetes" }}
-    {{- $names = append $names "CERTIFICATE_MODE" }}
-  {{- end }}
+  {{- $defaults := include "hippocampus.storeDefaults" . | fromYaml }}
+  {{- $names := without (keys $defaults | sortAlpha | concat (list "LOCK_MODE") | uniq) (eq .Values.store.type "kubernetes" | ternary "" "CERTIFICATE_MODE") }}
   {{- range $name := $names }}
-    {{- if ne (get $old $name) (get $new $name) }}
+    {{- $sets := list }}
+    {{- range list $old $new }}
+      {{- $sets = append $sets (get . $name | default (get $defaults $name) | toString | nospace | splitList "," | uniq | sortAlpha | join ",") }}
+    {{- end }}
+    {{- if ne (first $sets) (last $sets) }}
+      {{- $example := "" }}
       {{- range (lookup "v1" "Pod" "" "").items }}
         {{- if and (hasKey (.metadata.labels | default dict) (print $.name ".kaidotio.github.io/managed")) (not (has .status.phase (list "Succeeded" "Failed"))) }}
-          {{- fail (printf "%s of %s would change from %q to %q while the guarded Pod %s/%s exists, so two Pods could hold one key: keep the earlier values, or stop all guarded Pods first. For help, see docs/troubleshooting.md" $name $.name (get $old $name) (get $new $name) .metadata.namespace .metadata.name) }}
+          {{- $example = $example | default (printf " while the guarded Pod %s/%s exists" .metadata.namespace .metadata.name) }}
         {{- end }}
       {{- end }}
+      {{- $used := eq $permission "used" | ternary " The present store.allowChange is used up: first upgrade with the earlier values and without it." "" }}
+      {{- fail (printf "%s of %s would change from %q to %q%s, so two Pods could hold one key: keep the earlier values, or stop all guarded Pods and set store.allowChange=true together with the change.%s For help, see docs/troubleshooting.md" $name $.name (get $old $name) (get $new $name) $example $used) }}
     {{- end }}
   {{- end }}
 {{- end }}

@@ -2,12 +2,16 @@
 {{- define "hippocampus.deployment" -}}
 {{- $usesLeases := eq .Values.store.type "kubernetes" }}
 {{- $isWitness := and $usesLeases (eq .key "exactlyOne") }}
+{{- $metadata := deepCopy (.Values.deployment | default dict) }}
+{{- with include "hippocampus.allowChange" . }}
+  {{- $_ := set $metadata "labels" (set ($metadata.labels | default dict) (include "hippocampus.allowChangeLabel" $) .) }}
+{{- end }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: {{ .name }}
   namespace: {{ .name }}
-  {{- include "hippocampus.metadata" (list . .Values.deployment) | nindent 2 }}
+  {{- include "hippocampus.metadata" (list . $metadata) | nindent 2 }}
 spec:
   replicas: {{ .Values.replicas }}
   strategy:

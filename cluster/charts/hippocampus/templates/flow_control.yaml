@@ -1,6 +1,6 @@
 {{- include "hippocampus.forEachHook" (list . "hippocampus.flow_control") }}
 {{- define "hippocampus.flow_control" -}}
-{{- if eq .Values.store.type "kubernetes" }}
+{{- if .hasLeaseRights }}
 # Renewals get their own share of the API server. Other clients cannot delay them, and they cannot
 # delay the control plane's leader election.
 apiVersion: flowcontrol.apiserver.k8s.io/v1

@@ -41,7 +41,7 @@ metadata:
 spec:
   policyName: {{ .name }}-events
   validationActions: [Deny]
-{{- if eq .Values.store.type "kubernetes" }}
+{{- if .hasLeaseRights }}
 ---
 # Another's finalizer would outlast the webhook, and keep its namespace from being deleted. The other policies refuse
 # finalizers on everything else that the webhook can write.

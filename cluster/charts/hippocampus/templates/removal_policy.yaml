@@ -1,7 +1,8 @@
 {{- include "hippocampus.forEachHook" (list . "hippocampus.removal_policy") }}
 {{- define "hippocampus.removal_policy" -}}
 {{- $domain := print .name ".kaidotio.github.io" }}
-# Warns about an update that removes the guard, also while the webhook is down. It refuses nothing.
+# Warns about an update that removes the guard, also while the webhook is down. It refuses nothing: see the policy
+# {{ .name }}-overlap for that.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -16,29 +17,18 @@ spec:
         operations: [UPDATE]
         resources: [cronjobs, daemonsets, deployments, statefulsets]
         scope: "*"
-  variables:
-    - name: isGuarded
+  matchConditions:
+    - name: removes-the-guard
       expression: >-
         [dyn(oldObject), dyn(object)].map(each, (has(each.spec.jobTemplate) ? each.spec.jobTemplate : each)
-        .spec.template.?metadata.?annotations[?'{{ $domain }}/{{ .guard }}'].orValue('') == 'true')
-    - name: removesGuard
-      expression: >-
-        variables.isGuarded[0] && !variables.isGuarded[1] && !(request.namespace in ['kube-system', '{{ .name }}'])
-    - name: replicas
-      expression: dyn(object).spec.?replicas.orValue(1)
+        .spec.template.?metadata.?annotations[?'{{ $domain }}/{{ .guard }}'].orValue('') == 'true') == [true, false] &&
+        !(request.namespace in ['kube-system', '{{ .name }}'])
   validations:
-    - expression: >-
-        !variables.removesGuard || request.kind.kind != 'Deployment' || variables.replicas == 0 ||
-        dyn(oldObject).spec.replicas == 0 || dyn(object).spec.strategy.type == 'Recreate'
-      message: >-
-        this removes the guard, so this rollout can overlap as any unguarded one does: to avoid that, set
-        spec.strategy to type Recreate in the same update, or scale to zero first
-    - expression: >-
-        !variables.removesGuard || request.kind.kind != 'CronJob' || dyn(object).spec.concurrencyPolicy != 'Allow'
+    - expression: request.kind.kind != 'CronJob' || dyn(object).spec.concurrencyPolicy != 'Allow'
       message: >-
         this removes the guard, so the next Job can overlap with one that runs: to avoid that, set
         concurrencyPolicy to Forbid
-    - expression: "!variables.removesGuard || (request.kind.kind != 'DaemonSet' && variables.replicas <= 1)"
+    - expression: request.kind.kind != 'DaemonSet' && dyn(object).spec.?replicas.orValue(1) <= 1
       message: >-
         without the guard, all replicas run their application at once and overlap, and no Pod gets the holder label: to
         run one unguarded Pod instead, undo this and use the script `guard off`

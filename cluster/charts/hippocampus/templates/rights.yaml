@@ -1,6 +1,5 @@
 {{- include "hippocampus.forEachHook" (list . "hippocampus.rights") }}
 {{- define "hippocampus.rights" -}}
-{{- $usesLeases := eq .Values.store.type "kubernetes" }}
 {{- $managesCertificates := eq .Values.certificates "self-managed" }}
 apiVersion: v1
 kind: ServiceAccount
@@ -93,7 +92,7 @@ rules:
   - apiGroups: [hippocampus.kaidotio.github.io]
     resources: [{{ include "hippocampus.reportResource" . }}]
     verbs: [list, watch, create, patch, delete]
-  {{- if $usesLeases }}
+  {{- if .hasLeaseRights }}
   # Authenticates sidecars.
   - apiGroups: [authentication.k8s.io]
     resources: [tokenreviews]
@@ -135,7 +134,7 @@ metadata:
   namespace: {{ .name }}
   labels: {{- include "hippocampus.labels" . | nindent 4 }}
 rules:
-  {{- if and $usesLeases (eq .key "exactlyOne") }}
+  {{- if and .hasLeaseRights (eq .key "exactlyOne") }}
   # Spreads the witnesses again after a drain. A policy limits this to one annotation of the Pod template.
   - apiGroups: [apps]
     resources: [deployments]
@@ -147,7 +146,7 @@ rules:
   - apiGroups: [""]
     resources: [configmaps]
     verbs: [get, create, update]
-  {{- if $usesLeases }}
+  {{- if .hasLeaseRights }}
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     verbs: [get, list, watch, create, update, delete]
@@ -166,7 +165,7 @@ rules:
     resourceNames: [{{ .name }}]
     verbs: [get]
   {{- end }}
-  {{- if $managesCertificates }}
+  {{- if or $managesCertificates .hasLeaseRights }}
   # A policy limits `create` to the Secret below.
   - apiGroups: [""]
     resources: [secrets]

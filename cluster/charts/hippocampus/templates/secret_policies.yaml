@@ -1,6 +1,6 @@
 {{- include "hippocampus.forEachHook" (list . "hippocampus.secret_policies") }}
 {{- define "hippocampus.secret_policies" -}}
-{{- if or (eq .Values.certificates "self-managed") (eq .Values.store.type "kubernetes") }}
+{{- if or (eq .Values.certificates "self-managed") .hasLeaseRights }}
 # RBAC cannot limit `create` to one name. A Secret of another type could request a service account's token.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy

@@ -1,7 +1,7 @@
 {{- include "hippocampus.forEachHook" (list . "hippocampus.service") }}
 {{- define "hippocampus.service" -}}
 {{- $service := deepCopy (.Values.service | default dict) }}
-{{- if eq .Values.store.type "kubernetes" }}
+{{- if .hasLeaseRights }}
   {{- /* Running sidecars know only its ClusterIP, so a prune could not be reverted. */}}
   {{- $_ := set $service "annotations" (merge ($service.annotations | default dict) (include "hippocampus.noPrune" . | fromYaml)) }}
 {{- end -}}
@@ -23,7 +23,7 @@ spec:
       port: 8080
       targetPort: metrics
       protocol: TCP
-    {{- if eq .Values.store.type "kubernetes" }}
+    {{- if .hasLeaseRights }}
     - name: https-store
       port: 9444
       targetPort: store

@@ -8,7 +8,7 @@
 {{- toJson $accounts }}
 {{- end }}
 {{- define "hippocampus.sidecar_account" -}}
-{{- if eq .Values.store.type "kubernetes" }}
+{{- if .hasLeaseRights }}
 {{- $accounts := include "hippocampus.sidecarAccounts" . | fromJsonArray }}
 {{- range $index, $account := $accounts }}
 {{- if $index }}

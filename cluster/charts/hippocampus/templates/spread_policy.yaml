@@ -1,6 +1,6 @@
 {{- include "hippocampus.forEachHook" (list . "hippocampus.spread_policy") }}
 {{- define "hippocampus.spread_policy" -}}
-{{- if and (eq .Values.store.type "kubernetes") (eq .key "exactlyOne") }}
+{{- if and .hasLeaseRights (eq .key "exactlyOne") }}
 # Without this policy, the webhook could give its own Pods another image, or its namespace's Secrets.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy

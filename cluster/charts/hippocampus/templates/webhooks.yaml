@@ -87,15 +87,13 @@ webhooks:
     matchConditions:
       - name: not-an-excluded-namespace
         expression: "!(request.namespace in ['kube-system', '{{ .name }}'])"
-      # Also matches annotations that are misspelled or in the wrong place, to warn about them.
       # A new Job loses the hook's labels.
-      - name: annotated
+      - name: guarded-or-marked
         expression: >-
-          (has(object.spec.jobTemplate) ? [object, object.spec.jobTemplate, object.spec.jobTemplate.spec.template]
-          : [object, object.spec.template])
+          [has(object.spec.jobTemplate) ? object.spec.jobTemplate.spec.template : object.spec.template]
           .exists(t, has(t.metadata) && has(t.metadata.annotations) &&
-          t.metadata.annotations.exists(name, name.startsWith('{{ .name }}.') ||
-          name.endsWith('{{ .guard }}'))) ||
+          '{{ .name }}.kaidotio.github.io/{{ .guard }}' in t.metadata.annotations &&
+          t.metadata.annotations['{{ .name }}.kaidotio.github.io/{{ .guard }}'] == 'true') ||
           (oldObject == null && has(object.kind) && object.kind == 'Job' && has(object.metadata.labels) &&
           {{ include "hippocampus.ownLabels" . }}.exists(name,
           name in object.metadata.labels))
@@ -108,12 +106,13 @@ webhooks:
         expression: >-
           oldObject == null || !has(object.kind) || object.kind != 'Job' ||
           !request.userInfo.username.matches('^system:serviceaccount:[^:]+:{{ .name }}$')
-      # Controllers update metadata, such as finalizers. That matters only if it adds our annotations.
+      # Controllers update metadata, such as finalizers. That matters only if it adds our annotations, which the
+      # webhook may warn about.
       - name: changed
         expression: >-
           oldObject == null || object.spec != oldObject.spec ||
           (has(object.metadata.annotations) && object.metadata.annotations.exists(name,
-          (name.startsWith('{{ .name }}.') || name.endsWith('{{ .guard }}')) &&
+          name.startsWith('{{ .name }}.') &&
           !(has(oldObject.metadata.annotations) && name in oldObject.metadata.annotations)))
     failurePolicy: Ignore
     matchPolicy: Equivalent
