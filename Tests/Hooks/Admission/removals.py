@@ -87,6 +87,11 @@ class Removals(WorkloadCase):
             **content["spec"]["selector"]["matchLabels"], f"{LOCK}.kaidotio.github.io/queue": "waiting"}
         self.start(content)
 
+    def test_a_pod_counts_although_kubernetes_has_shortened_the_name_of_its_replica_set(self):
+        content = self.deployment()
+        content["metadata"]["name"] = "w" * 250
+        self.start(content)
+
     def test_a_pod_counts_before_it_has_a_node(self):
         content = self.deployment()
         content["spec"]["template"]["spec"] |= {"nodeName": "", "schedulerName": "none"}

@@ -67,6 +67,9 @@ def _service(service: dict, pods: dict) -> list:
         return ["selects no Pod in this kustomization"]
     ports = {p for spec in chosen for c in documents.long_running_containers(spec) for port in c.get("ports") or []
              for p in (port.get("name"), port["containerPort"])}
+    # A hook's Service keeps this port with Redis and etcd, so that a refused change of the store cuts off no sidecar.
+    if selector.get("app.kubernetes.io/component") == "webhook":
+        ports.add("store")
     return [f"no container has the port {port.get('targetPort', port['port'])}"
             for port in service["spec"]["ports"] if port.get("targetPort", port["port"]) not in ports]
 

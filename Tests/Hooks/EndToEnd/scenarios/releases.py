@@ -244,16 +244,16 @@ def volume_for_one_pod(case):
 
 @scenario(limit=240)
 def guard_is_removed(case):
-    """The warning's advice avoids the overlap."""
+    """The refusal's advice avoids the overlap."""
     workload = web(case, application("--linger 5"))
     start(case, workload)
     workload["spec"]["template"]["metadata"]["annotations"] = {}
-    done = case.kubectl("apply", "--dry-run=server", "--filename=-", stdin=json.dumps(workload))
-    require("can overlap" in done.stderr and "Recreate" in done.stderr, f"no warning: {done.stderr}")
+    done = case.kubectl("apply", "--filename=-", stdin=json.dumps(workload), check=False)
+    require(done.returncode and "may still run" in done.stderr and "Recreate" in done.stderr, f"no refusal: {done.stderr}")
     workload["spec"]["strategy"] = {"type": "Recreate", "rollingUpdate": None}
     changed = case.note("remove the annotations")
     require(not (warnings := case.apply(workload)), f"it still warns: {warnings}")
-    return f"a warning; with its advice overlap 0, gap {expect_successor(case, changed):.1f} s"
+    return f"refused; with its advice overlap 0, gap {expect_successor(case, changed):.1f} s"
 
 
 @scenario(limit=420)

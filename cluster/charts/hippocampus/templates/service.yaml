@@ -24,6 +24,7 @@ spec:
       targetPort: metrics
       protocol: TCP
     {{- if .hasLeaseRights }}
+    # It has endpoints only with Leases.
     - name: https-store
       port: 9444
       targetPort: store
