@@ -102,9 +102,8 @@ class Installation(abc.ABC):
 
     def _pin_replicas(self):
         common = {"apiVersion": "admissionregistration.k8s.io/v1", "metadata": {"name": PINNING}}
-        # An earlier version evicts a replica, and this one restarts their Deployment.
-        rules = [{"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["pods/eviction"]},
-                 {"apiGroups": ["apps"], "apiVersions": ["v1"], "operations": ["UPDATE"], "resources": ["deployments"]}]
+        # The webhook moves its replicas by restarting their Deployment.
+        rules = [{"apiGroups": ["apps"], "apiVersions": ["v1"], "operations": ["UPDATE"], "resources": ["deployments"]}]
         self.cluster.apply(
             common | {"kind": "ValidatingAdmissionPolicy", "spec": {
                 "matchConstraints": {"resourceRules": rules},

@@ -1,4 +1,4 @@
-"""Guarded Pods live through an upgrade from an earlier revision, which `make e2e FROM=REVISION` selects."""
+"""Guarded Pods live through an upgrade from release 0.1.0, or from the revision that `make e2e FROM=REVISION` selects."""
 
 import copy
 import json
