@@ -10,7 +10,8 @@ DEPLOYMENTS = "/apis/apps/v1/namespaces/default/deployments"
 
 def check_policies(api):
     def expect(text, method, path, body):
-        eventually(lambda: text in api.send(method, f"{path}?dryRun=All", body).text or time.sleep(0.1), f"a response has: {text}")
+        eventually(lambda: text in api.send(method, f"{path}?dryRun=All", body).text or time.sleep(0.1),
+                   f"a response has: {text}")
 
     for hook in HOOKS:
         guard, labels = hook.removesuffix("-hook"), {"app": hook}

@@ -78,6 +78,10 @@ class StoreChanges(unittest.TestCase):
                 self.succeed(upgrade(prefix("c")))
                 # That revision had a permission of its own.
                 self.refuse(helm("rollback", "hooks", "2"), BY_POLICY)
+                bare = (REDIS, "--set=store.dropLeaseRights=true")
+                self.refuse(upgrade(*bare, ALLOW), "first change the store")
+                self.succeed(upgrade(REDIS, ALLOW))
+                self.succeed(upgrade(*bare))
                 self.succeed(self.cluster.run("make", "uninstall"))
 
     def test_apply_permits_one_change(self):
@@ -95,12 +99,13 @@ class StoreChanges(unittest.TestCase):
                 self.refuse(apply(ALLOW), BY_POLICY, USED)
                 self.refuse(apply(), BY_POLICY)
                 # None of these is a change.
-                self.succeed(apply("--set=store.type=redis,store.addresses={b:2,a:1},store.queueAddress=redis://a:1/1", prefix(""),
-                                   "--set=certificates=cert-manager"))
+                self.succeed(apply("--set=store.type=redis,store.addresses={b:2,a:1},store.queueAddress=redis://a:1/1",
+                                   prefix(""), "--set=certificates=cert-manager"))
                 self.refuse(apply("--set=store.type=redis,store.addresses={b:2,a:1}"), "QUEUE_REDIS_ADDRESS")
                 self.succeed(apply(ALLOW))
                 self.succeed(apply())
-                self.refuse(self.cluster.run("kubectl", "rollout", "undo", f"deployment/{LOCK}", f"--namespace={LOCK}"), BY_POLICY)
+                undone = self.cluster.run("kubectl", "rollout", "undo", f"deployment/{LOCK}", f"--namespace={LOCK}")
+                self.refuse(undone, BY_POLICY)
                 self.succeed(self.cluster.run("make", "uninstall"))
 
     def test_a_refused_change_stops_no_holder(self):
@@ -116,6 +121,9 @@ class StoreChanges(unittest.TestCase):
             self.addCleanup(holder.delete)
             holder.wait_until(lambda: "started" in holder.container("app").output, "it runs")
 
+        bare = self.render(network, REDIS, "--set=store.dropLeaseRights=true")
+        done = self.kubectl([item for item in bare if item["kind"] in ("ClusterRole", "Role", "Service")], "apply", *SERVER_SIDE)
+        self.assertEqual(done.stdout.count("would stop their holders"), 6, done.stdout)
         for values in (REDIS, "--set=store.type=etcd,store.addresses={a:1},store.queueAddress=b:2"):
             changed = self.render(network, values)
             # So a prune finds nothing.
@@ -133,6 +141,8 @@ class StoreChanges(unittest.TestCase):
     def test_only_the_deployments_lose_anything_to_another_store(self):
         def parts(*options):
             objects = self.render("--set=networkPolicy.enabled=true", *options)
+            for item in objects:
+                item["metadata"]["labels"].pop("hippocampus.kaidotio.github.io/uses-leases", None)
             return {identity(item): item["spec"]["ingress"] if item["kind"] == "NetworkPolicy" else item
                     for item in objects if item["kind"] != "Deployment"}
 

@@ -71,8 +71,9 @@ class OptIn(ChartCase):
     def test_a_misspelled_name_is_refused_and_that_of_a_variant_is_not(self):
         for hook in (LOCK, SEMAPHORE):
             guard, annotations = hook.removesuffix("-hook"), guards([hook], "key")
-            for right, wrong in (("kaidotio", "kaidoto"), ("pod-hook.", "pod."), (hook, hook[1:]), (f"/{guard}", f"/{guard[:-4]}"),
-                                 (f"/{guard}", f"/{guard.title()}"), (f"{hook}.kaidotio.github.io/", "")):
+            for right, wrong in (("kaidotio", "kaidoto"), ("pod-hook.", "pod."), (hook, hook[1:]),
+                                 (f"/{guard}", f"/{guard[:-4]}"), (f"/{guard}", f"/{guard.title()}"),
+                                 (f"{hook}.kaidotio.github.io/", "")):
                 with self.subTest(hook, wrong=wrong):
                     misspelled = {name.replace(right, wrong): value for name, value in annotations.items()}
                     self.assertIn(UNGUARDED, self.verdict(manifest("Deployment", misspelled)))
@@ -125,7 +126,8 @@ class OptIn(ChartCase):
         old = self.pods("app=statefulset")[0]["metadata"]
         self.cluster.delete("pods", self.namespace_a, old["name"], force=True)
         poll(lambda: self.pods("app=statefulset")[0]["metadata"]["uid"] != old["uid"], "the Pod is replaced")
-        self.cluster.patch("cronjobs", self.namespace_a, "cronjob", {"status": {"lastScheduleTime": "2020-01-01T00:00:00Z"}}, "status")
+        missed = {"status": {"lastScheduleTime": "2020-01-01T00:00:00Z"}}
+        self.cluster.patch("cronjobs", self.namespace_a, "cronjob", missed, "status")
         self.cluster.patch("cronjobs", self.namespace_a, "cronjob", {"spec": {"suspend": False}})
         self.pods("job-name", 2)
         with self.assertRaisesRegex(Refused, UNGUARDED):

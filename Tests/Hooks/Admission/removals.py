@@ -199,8 +199,8 @@ class Removals(WorkloadCase):
         chart = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         (chart / "Chart.yaml").write_text("apiVersion: v2\nname: web\nversion: 1.0.0\n")
         (chart / "templates").mkdir()
-        (chart / "templates/web.yaml").write_text(
-            json.dumps(workload("Deployment", "web", "ANNOTATIONS")).replace('"ANNOTATIONS"', "{{ toJson .Values.annotations }} "))
+        text = json.dumps(workload("Deployment", "web", "ANNOTATIONS"))
+        (chart / "templates/web.yaml").write_text(text.replace('"ANNOTATIONS"', "{{ toJson .Values.annotations }} "))
         for program, options in (("helm-3", ()), ("helm", ("--force-conflicts",))):
             with self.subTest(program):
                 self.setUp()

@@ -39,8 +39,8 @@ store:
   # Permits one change of the store, or with Leases of the certificates: the one that is applied together with this
   # value. Stop all guarded Pods first, or two Pods can hold one key. Remove the value afterwards.
   allowChange: false
-  # With redis and etcd, leaves out the rights and accounts that only Leases need. Set it only once the hooks run on
-  # that store: it is applied even if the change of the store is refused, and would then stop the holders.
+  # With redis and etcd, leaves out the rights and accounts that only Leases need. It is refused until the hooks run
+  # on that store.
   dropLeaseRights: false
 
 # self-managed or cert-manager.

@@ -9,7 +9,7 @@ from workloads import LOCK_DOMAIN, application, deployment, lock, permit, pod
 
 from .availability import without_webhooks
 from .charts import expect_version, helm, image
-from .documents import follow, run_command
+from .documents import run_command
 from .releases import annotations, expect_successor, replace, web
 from .rollouts import start
 
@@ -96,18 +96,18 @@ def helm_forgets_the_guard(case):
     return "an upgrade and a rollback were refused; with the advice overlap 0"
 
 
-@scenario(limit=300, store="leases")
+@scenario(limit=300)
 def guide_removes_the_guard(case):
-    def run(start):
-        done = run_command(case, "docs/guide.md#Annotate", start, {})
-        require(done.returncode == 0, f"{start} has failed: {done.stderr}")
-
-    for command in ("kubectl apply", "kubectl rollout status", "kubectl patch", "kubectl wait"):
-        run(command)
-    case.wait("the guarded application to run", lambda: "started" in case.kubectl(
-        "logs", "deployment/worker", "--container=worker", check=False).stdout and len(case.list("pods")) == 1)
-    follow(case, "docs/guide.md#Remove the guard")
-    return "as documented"
+    workload = web(case, application(SLOW))
+    workload["metadata"]["name"] = "worker"
+    case.apply(workload)
+    holder = case.wait_for_heartbeat().pod
+    done = run_command(case, "docs/guide.md#Remove the guard", "kubectl patch", {})
+    require(done.returncode == 0 and not done.stderr, f"the guide's commands have failed or warned: {done.stderr}")
+    successor = case.wait_for_heartbeat().pod
+    require(f"{LOCK_DOMAIN}/managed" not in case.pod(successor)["metadata"]["labels"], f"{successor} is guarded")
+    case.history().require_no_overlap(pods=2)
+    return f"overlap 0, gap {case.history().handover(holder, successor):.1f} s"
 
 
 @scenario()

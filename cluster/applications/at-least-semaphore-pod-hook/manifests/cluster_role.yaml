@@ -64,10 +64,10 @@ rules:
   - apiGroups: [storage.k8s.io]
     resources: [csidrivers]
     verbs: [get]
-  # `helm uninstall` looks for guarded workloads with this account.
+  # A Job's Pod counts as a holder once its CronJob has the key.
   - apiGroups: [batch]
     resources: [cronjobs]
-    verbs: [list]
+    verbs: [list, watch]
   - apiGroups: [scheduling.k8s.io]
     resources: [priorityclasses]
     verbs: [list, watch]

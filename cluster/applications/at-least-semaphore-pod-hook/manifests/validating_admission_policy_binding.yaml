@@ -180,6 +180,18 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
+  name: at-least-semaphore-pod-hook-lease-rights
+  labels:
+    app.kubernetes.io/name: at-least-semaphore-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  policyName: at-least-semaphore-pod-hook-lease-rights
+  validationActions: [Deny]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
   name: at-least-semaphore-pod-hook-wake
   labels:
     app.kubernetes.io/name: at-least-semaphore-pod-hook

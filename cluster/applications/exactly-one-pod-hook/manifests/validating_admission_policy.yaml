@@ -825,6 +825,39 @@ spec:
         ? '. The present permission is used up: first apply the earlier values without it' : '')
       reason: Forbidden
 ---
+# Manifests without the rights for Leases, such as the Kustomize bases, would otherwise cut off the webhook that the
+# policy above keeps on Leases.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: exactly-one-pod-hook-lease-rights
+  labels:
+    app.kubernetes.io/name: exactly-one-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    objectSelector:
+      matchLabels:
+        app.kubernetes.io/name: exactly-one-pod-hook
+        hippocampus.kaidotio.github.io/uses-leases: "true"
+    resourceRules:
+      - apiGroups: ["", rbac.authorization.k8s.io]
+        apiVersions: [v1]
+        operations: [UPDATE]
+        resources: [clusterroles, roles, services]
+        scope: "*"
+  validations:
+    - expression: >-
+        request.kind.kind == 'Service' ? dyn(object).spec.?ports.orValue([]).exists(port, port.port == 9444)
+        : dyn(object).rules != null && dyn(object).rules.exists(rule,
+        (request.kind.kind == 'Role' ? 'leases' : 'tokenreviews') in rule.?resources.orValue([]))
+      message: >-
+        exactly-one-pod-hook keeps its locks in Leases, and this would stop their holders: first change the store with the
+        chart, without store.dropLeaseRights, or uninstall the hook
+      reason: Forbidden
+---
 # RBAC cannot limit `patch` to one annotation. Without this policy, the webhook's service account could
 # run anything in any namespace.
 apiVersion: admissionregistration.k8s.io/v1

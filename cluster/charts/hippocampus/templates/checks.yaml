@@ -71,6 +71,9 @@ Refuses what store_policy.yaml refuses, but before anything is applied. `helm te
 */}}
 {{- define "hippocampus.checkStore" }}
 {{- $installed := lookup "apps/v1" "Deployment" .name .name }}
+{{- if and $installed .Values.store.dropLeaseRights (has (dict "name" "LOCK_MODE" "value" "kubernetes") (first $installed.spec.template.spec.containers).env) }}
+  {{- fail (printf "%s still keeps its locks in Leases: first change the store without store.dropLeaseRights" .name) }}
+{{- end }}
 {{- $permission := include "hippocampus.allowChange" . }}
 {{- if and $installed (has $permission (list "" "used")) }}
   {{- $new := include "hippocampus.environment" . | fromYaml }}

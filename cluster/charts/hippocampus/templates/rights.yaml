@@ -14,6 +14,9 @@ kind: ClusterRole
 metadata:
   name: {{ .name }}
   labels: {{- include "hippocampus.labels" . | nindent 4 }}
+  {{- if eq .Values.store.type "kubernetes" }}
+    {{ include "hippocampus.usesLeasesLabel" . }}: "true"
+  {{- end }}
 rules:
   # The controller watches Pods that have the sidecar. A policy limits `patch` to its own labels and
   # scheduling gate, to placing a gated Pod, to removing a terminating Pod
@@ -62,10 +65,10 @@ rules:
   - apiGroups: [storage.k8s.io]
     resources: [csidrivers]
     verbs: [get]
-  # `helm uninstall` looks for guarded workloads with this account.
+  # A Job's Pod counts as a holder once its CronJob has the key.
   - apiGroups: [batch]
     resources: [cronjobs]
-    verbs: [list]
+    verbs: [list, watch]
   - apiGroups: [scheduling.k8s.io]
     resources: [priorityclasses]
     verbs: [list, watch]
@@ -133,6 +136,9 @@ metadata:
   name: {{ .name }}
   namespace: {{ .name }}
   labels: {{- include "hippocampus.labels" . | nindent 4 }}
+  {{- if eq .Values.store.type "kubernetes" }}
+    {{ include "hippocampus.usesLeasesLabel" . }}: "true"
+  {{- end }}
 rules:
   {{- if and .hasLeaseRights (eq .key "exactlyOne") }}
   # Spreads the witnesses again after a drain. A policy limits this to one annotation of the Pod template.

@@ -4,6 +4,9 @@
 {{- if .hasLeaseRights }}
   {{- /* Running sidecars know only its ClusterIP, so a prune could not be reverted. */}}
   {{- $_ := set $service "annotations" (merge ($service.annotations | default dict) (include "hippocampus.noPrune" . | fromYaml)) }}
+{{- end }}
+{{- if eq .Values.store.type "kubernetes" }}
+  {{- $_ := set $service "labels" (set ($service.labels | default dict) (include "hippocampus.usesLeasesLabel" .) "true") }}
 {{- end -}}
 apiVersion: v1
 kind: Service

@@ -75,6 +75,45 @@ metadata:
 spec:
   policyName: {{ .name }}-store
   validationActions: [Deny]
+---
+# Manifests without the rights for Leases, such as the Kustomize bases, would otherwise cut off the webhook that the
+# policy above keeps on Leases.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: {{ .name }}-lease-rights
+  labels: {{- include "hippocampus.labels" . | nindent 4 }}
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    objectSelector:
+      matchLabels:
+        app.kubernetes.io/name: {{ .name }}
+        {{ include "hippocampus.usesLeasesLabel" . }}: "true"
+    resourceRules:
+      - apiGroups: ["", rbac.authorization.k8s.io]
+        apiVersions: [v1]
+        operations: [UPDATE]
+        resources: [clusterroles, roles, services]
+        scope: "*"
+  validations:
+    - expression: >-
+        request.kind.kind == 'Service' ? dyn(object).spec.?ports.orValue([]).exists(port, port.port == 9444)
+        : dyn(object).rules != null && dyn(object).rules.exists(rule,
+        (request.kind.kind == 'Role' ? 'leases' : 'tokenreviews') in rule.?resources.orValue([]))
+      message: >-
+        {{ .name }} keeps its locks in Leases, and this would stop their holders: first change the store with the
+        chart, without store.dropLeaseRights, or uninstall the hook
+      reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: {{ .name }}-lease-rights
+  labels: {{- include "hippocampus.labels" . | nindent 4 }}
+spec:
+  policyName: {{ .name }}-lease-rights
+  validationActions: [Deny]
 {{- end }}
 
 {{/* The variables that select the store, with the program's defaults, as a YAML map. */}}
@@ -85,6 +124,11 @@ REDIS_ADDRESSES: 127.0.0.1:6379
 QUEUE_REDIS_ADDRESS: 127.0.0.1:6379
 ETCD_ADDRESSES: 127.0.0.1:2379
 CERTIFICATE_MODE: files
+{{- end }}
+
+{{/* Marks the roles and the Service of a webhook whose store is kubernetes. */}}
+{{- define "hippocampus.usesLeasesLabel" -}}
+hippocampus.kaidotio.github.io/uses-leases
 {{- end }}
 
 {{/* An annotation would not do, because `kubectl rollout undo` restores those. */}}
