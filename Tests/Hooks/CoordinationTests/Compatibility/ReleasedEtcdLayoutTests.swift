@@ -7,16 +7,16 @@ import Testing
 /// Compares the keys and values in etcd with `Tests/Hooks/Samples`. Running sidecars use etcd
 /// themselves, so change the code and not the samples.
 @Suite struct ReleasedEtcdLayoutTests {
-  private let sample: StoredSample
-
-  init() throws { sample = try StoredSample("exactly-one-pod-hook/etcd.json") }
+  private static let file = "exactly-one-pod-hook/etcd.json"
 
   private func contender(of key: NamespacedKey, like etcdKey: String) throws -> String {
     let lease = try #require(etcdKey.split(separator: "/").last.flatMap { Int64($0, radix: 16) })
     return EtcdLockKeys(prefix: "", key: key).contender(EtcdLease(lease))
   }
 
-  @Test func aClaimAndALockAreReadAndWrittenAsRecorded() throws {
+  @Test(arguments: StoredSample.commits)
+  func aClaimAndALockAreReadAndWrittenAsRecorded(commit: String) throws {
+    let sample = try StoredSample(Self.file, of: commit)
     for state in [sample.claimed, sample.held] {
       let stored = try #require(state.entries.first { $0.key == state.token.text })
       let key = Array(stored.key.utf8)
@@ -33,7 +33,17 @@ import Testing
     }
   }
 
-  @Test func aWaiterIsWhereItWasRecorded() throws {
+  @Test func theLastHolderIsWhereItWasRecorded() throws {
+    let held = try StoredSample(Self.file, of: "e14582fc").held
+    let keys = EtcdLockKeys(prefix: "", key: held.key)
+    let stored = try #require(held.entries.first { $0.key == keys.lastHolder })
+    let id = try held.holder.value.lastHolderID(of: held.key, token: held.token)
+    #expect(stored.value.first == id)
+  }
+
+  @Test(arguments: StoredSample.commits)
+  func aWaiterIsWhereItWasRecorded(commit: String) throws {
+    let sample = try StoredSample(Self.file, of: commit)
     let waiter = try #require(sample.held.waiter)
     let stored = try #require(sample.held.entries.first { $0.value == [waiter.text] })
     let keys = EtcdLockKeys(prefix: "", key: sample.held.key)
@@ -41,7 +51,9 @@ import Testing
     waiter.expectToBe(try waiter.value)
   }
 
-  @Test func noticesAreWhereTheyWereRecorded() throws {
+  @Test(arguments: StoredSample.commits)
+  func noticesAreWhereTheyWereRecorded(commit: String) throws {
+    let sample = try StoredSample(Self.file, of: commit)
     for posted in sample.notices {
       let etcdKey = posted.entry.key
       #expect(try contender(of: posted.notice.storageKey, like: etcdKey) == etcdKey)

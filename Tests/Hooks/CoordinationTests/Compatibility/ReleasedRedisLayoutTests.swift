@@ -8,8 +8,9 @@ import Testing
 @Suite(.timeLimit(.minutes(2))) struct ReleasedRedisLayoutTests {
   private var deadline: Duration { SystemTime().now + .seconds(120) }
 
-  @Test func locksAreReadAndWrittenAsRecorded() async throws {
-    let sample = try StoredSample("exactly-one-pod-hook/redis.json")
+  @Test(arguments: StoredSample.commits)
+  func locksAreReadAndWrittenAsRecorded(commit: String) async throws {
+    let sample = try StoredSample("exactly-one-pod-hook/redis.json", of: commit)
     try await SampleRedis.with(keyPrefix: sample.keyPrefix) { redis async throws in
       let store = redis.locks
       for state in [sample.claimed, sample.held] {
@@ -38,8 +39,9 @@ import Testing
     }
   }
 
-  @Test func permitsAreReadAndWrittenAsRecorded() async throws {
-    let sample = try StoredSample("at-least-semaphore-pod-hook/redis.json")
+  @Test(arguments: StoredSample.commits)
+  func permitsAreReadAndWrittenAsRecorded(commit: String) async throws {
+    let sample = try StoredSample("at-least-semaphore-pod-hook/redis.json", of: commit)
     try await SampleRedis.with(keyPrefix: sample.keyPrefix) { redis async throws in
       let store = redis.permits
       for state in [sample.claimed, sample.held] {

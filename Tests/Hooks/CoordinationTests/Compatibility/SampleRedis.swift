@@ -31,6 +31,7 @@ struct SampleRedis: Sendable {
       locks.keyPrefix = keyPrefix
       locks.nodeTimeout = .seconds(120)
       locks.maximumAttemptDuration = .seconds(120)
+      locks.pausesAfterRestart = false
       var permits = RedisSemaphoreStore.Configuration()
       permits.keyPrefix = keyPrefix
       permits.commandTimeout = .seconds(120)
@@ -72,7 +73,11 @@ struct SampleRedis: Sendable {
   /// Expects the recorded keys and values, with `token` in place of the recorded one.
   func expectToHold(_ state: StoredSample.State, token: Token) async throws {
     for entry in state.entries {
-      let expected = entry.value.map { $0.replacing(state.token.text, with: token.text) }
+      // A lock's last holder is stored as the public ID of its token.
+      let expected = entry.value.map { value in
+        value == state.token.publicID
+          ? token.publicID : value.replacing(state.token.text, with: token.text)
+      }
       switch entry.type {
       case "hash":
         #expect(try await send("HGET", [entry.key, expected[0]]) == expected[1], "\(entry.key)")

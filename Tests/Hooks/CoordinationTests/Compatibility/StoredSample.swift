@@ -9,6 +9,9 @@ import Testing
 /// What released programs kept in Redis or etcd for one key. The README in `Tests/Hooks/Samples`
 /// describes the fields.
 struct StoredSample: Sendable {
+  /// The commits whose stored records every release must open.
+  static let commits = ["cbb56f70", "e14582fc"]
+
   /// A key of the store with its value.
   struct Entry: Sendable, Decodable {
     let key: String
@@ -64,10 +67,14 @@ struct StoredSample: Sendable {
   /// The Redis list on which the waiter blocks.
   let wakeupList: String?
 
-  /// - Parameter name: The path in the samples' folder.
-  init(_ name: String) throws {
-    let path = "\(Repository.root)/Tests/Hooks/Samples/cbb56f70/\(name)"
-    let file = try JSONValue(parsing: String(contentsOfFile: path, encoding: .utf8))
+  /// Reads the file with the path `name` in the folder of a commit's samples.
+  static func file(_ name: String, of commit: String) throws -> JSONValue {
+    let path = "\(Repository.root)/Tests/Hooks/Samples/\(commit)/\(name)"
+    return try JSONValue(parsing: String(contentsOfFile: path, encoding: .utf8))
+  }
+
+  init(_ name: String, of commit: String) throws {
+    let file = try Self.file(name, of: commit)
     keyPrefix = try #require(file["keyPrefix"]?.string)
     claimed = try #require(file["claimed"]).decode(State.self)
     held = try #require(file["held"]).decode(State.self)

@@ -18,7 +18,7 @@ import Testing
   }
 
   private func object(_ name: String, of hook: String) throws -> JSONValue {
-    let path = "\(Repository.root)/Tests/Hooks/Samples/cbb56f70/\(hook)/objects.json"
+    let path = "\(Repository.root)/Tests/Hooks/Samples/e14582fc/\(hook)/objects.json"
     return try #require(try JSONValue(parsing: String(contentsOfFile: path, encoding: .utf8))[name])
   }
 
@@ -115,5 +115,15 @@ import Testing
     let managed = try managedPod("deferred", of: hook)
     #expect(managed.condition == .deferred)
     #expect(!managed.isPrepared)
+  }
+
+  @Test(arguments: hooks) func aPlaceholderIsRecognized(hook: String) throws {
+    let managed = try managedPod("placeholder", of: hook)
+    #expect(managed.isPlaceholder)
+    #expect(managed.lacksApplication)
+  }
+
+  @Test func anOutdatedPodIsRecognized() throws {
+    #expect(try managedPod("outdated", of: Self.hooks[0]).isOutdated)
   }
 }

@@ -10,7 +10,7 @@ struct RecordedExchange: Sendable, CustomTestStringConvertible {
   /// The fields whose mere presence means something to that sidecar.
   private static let resultFields = [
     "done", "token", "fencingToken", "renewalID", "witness", "promise", "owner", "firstWaiter",
-    "position", "counts", "permits", "overLength",
+    "position", "counts", "permits", "overLength", "isLastHolder",
   ]
 
   let identity: HookIdentity
@@ -27,7 +27,7 @@ struct RecordedExchange: Sendable, CustomTestStringConvertible {
   /// Reads one list of both hooks' samples: `storeAPI` or `direct`.
   static func all(in list: String) throws -> [RecordedExchange] {
     try [HookIdentity.exactlyOne(variant: nil), .atLeastSemaphore(variant: nil)].flatMap { hook in
-      let path = "\(Repository.root)/Tests/Hooks/Samples/cbb56f70/\(hook.hookName)/requests.json"
+      let path = "\(Repository.root)/Tests/Hooks/Samples/e14582fc/\(hook.hookName)/requests.json"
       let file = try JSONValue(parsing: String(contentsOfFile: path, encoding: .utf8))
       return try #require(file[list]?.array).map {
         RecordedExchange(identity: hook, pod: file["pods"]?[$0["pod"]?.string ?? ""], fields: $0)
