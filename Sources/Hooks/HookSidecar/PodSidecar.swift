@@ -293,7 +293,7 @@ final class PodSidecar: Service {
       if let blocker = refusal.blocker, configuration.owns(blocker), try await discard(blocker) {
         return .undecided(retryAfter: SidecarRuntime.shortestPollInterval)
       }
-      // Older sidecars and other programs acquire in Redis or etcd without recording that.
+      // Other programs acquire in Redis or etcd without recording the last holder.
       if holder.firstGrantID != nil, refusal.blocker.map(configuration.owns) == false {
         throw SidecarRuntime.Outdated()
       }

@@ -40,8 +40,7 @@ package struct RemoteLockStore: LockHolderStore {
       firstGrantID: holder.firstGrantID)
     return try await client.call(.acquire, request, deadline: deadline) {
       response -> LockAcquisition? in
-      // An older webhook knows no last holder.
-      if holder.firstGrantID != nil, response.isLastHolder != true { return .outdated }
+      if response.isLastHolder == false { return .outdated }
       guard let grant = response.grant(validUntil: validUntil) else {
         return response.owner.map { .taken($0.value) }
       }

@@ -18,7 +18,8 @@ struct StoreResponse: StoreMessage {
   var fencingToken: UInt64?
   /// The write after which the caller can bind a witness.
   var renewalID: String?
-  /// Whether the last holder is the one in the request, if that names one.
+  /// Whether the last holder is the one in the request, if that names one. A sidecar of release 0.1.0
+  /// that has named one takes a missing value for false.
   var isLastHolder: Bool?
   var witness: WitnessBinding?
   var promise: Witness.Promise?

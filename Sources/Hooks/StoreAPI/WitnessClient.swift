@@ -95,7 +95,7 @@ package final class WitnessClient: Sendable {
     path = client.settings.stateFile.map { "\($0).witness" }
     isWitnessed.record(0)
     if let bytes = path.flatMap({ FileManager.default.contents(atPath: $0) }),
-      let saved = try? Saved(decoding: Array(bytes)), saved.bootID == nil || saved.bootID == bootID
+      let saved = try? Saved(decoding: Array(bytes)), saved.bootID == bootID
     {
       state.withLock { $0.witness = (saved, client.client(of: saved.binding)) }
     }
