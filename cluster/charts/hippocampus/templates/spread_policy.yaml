@@ -15,6 +15,8 @@ spec:
         apiVersions: [v1]
         operations: [UPDATE]
         resources: [deployments]
+        # The webhook's Role names no other, so the updates of other Deployments need not pay for this policy.
+        resourceNames: [{{ .name }}]
         scope: "*"
   matchConditions:
     - name: by-the-webhook
