@@ -52,7 +52,8 @@ package struct StoreFactory: Sendable {
   ///
   /// - Parameters:
   ///   - options: Selects the store.
-  ///   - followsFailovers: Whether a promoted Redis replica may be used. It can grant a lock twice.
+  ///   - followsFailovers: Whether a Redis server may be used that was promoted, or has just lost its data.
+  ///     It can grant a lock twice.
   /// - Throws: If the options select Leases, but there is no access to the API server.
   package func makeLockStore(
     _ options: StoreOptions, followsFailovers: Bool = false
@@ -80,6 +81,7 @@ package struct StoreFactory: Sendable {
       var configuration = RedlockStore.Configuration()
       configuration.keyPrefix = options.keyPrefix ?? ""
       configuration.nodeTimeout = options.redis.timeout
+      configuration.pausesAfterRestart = !followsFailovers
       return RedlockStore(
         clients: clients, configuration: configuration, time: time, logger: logger)
     }

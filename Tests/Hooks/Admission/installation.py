@@ -119,7 +119,8 @@ def _install_overlay(cluster, name):
     objects = {(item["kind"], item["metadata"]["name"]): item for item in yaml.load_all(done.stdout, yaml.CSafeLoader)}
     # Nothing resolves the names of the Redis Pods here, so local servers replace them.
     deployment = json.dumps(objects["Deployment", name])
-    redis = {address: cluster.enter_context(Server("--hz", "1")) for address in set(REDIS_POD.findall(deployment))}
+    options = ("--hz", "1", "--appendonly", "yes", "--appendfsync", "always")
+    redis = {address: cluster.enter_context(Server(*options)) for address in set(REDIS_POD.findall(deployment))}
     objects["Deployment", name] = json.loads(REDIS_POD.sub(lambda found: redis[found[0]].address, deployment))
     objects["Deployment", name]["spec"]["replicas"] = 1
     bundle = certificate_secret(cluster, name, f"{name}-serving-cert", name)

@@ -6,6 +6,7 @@ import json
 
 from redis_topologies import Server
 from sidecar_process import Sidecar
+from store_checks import DURABLE
 from webhook_process import PERMITS, Hook
 
 
@@ -19,7 +20,7 @@ class HookOnRedis(contextlib.ExitStack):
     def __init__(self, name, *options, servers=3):
         super().__init__()
         self.name, self._options = name, options
-        self.servers = [self.enter_context(Server(program="redis-server")) for _ in range(servers)]
+        self.servers = [self.enter_context(Server(*DURABLE, program="redis-server")) for _ in range(servers)]
         self.queue = self.servers[0]
         self.store = ["--redis-addresses", ",".join(server.address for server in self.servers), "--redis-timeout", "30s"]
         if name == PERMITS:

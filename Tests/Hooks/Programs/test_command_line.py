@@ -9,6 +9,7 @@ import unittest
 from commands import run
 from redis_topologies import Server
 from sidecar_process import Sidecar
+from store_checks import DURABLE
 from testbed import TIMEOUT, free_port
 from webhook_process import LOCKS, PERMITS, Hook
 
@@ -130,7 +131,7 @@ class Failures(Case):
         def check(path):
             return run(LOCKS, "sidecar", "check", "--probe-address", sidecar.address, "--path", path)
 
-        server = self.enterContext(Server())
+        server = self.enterContext(Server(*DURABLE))
         server.kill()
         sidecar = self.enterContext(Sidecar(LOCKS, ["sidecar", "ns/key", "token", "--redis-addresses", server.address]))
         sidecar.wait_until(lambda: sidecar.output.count("lock could not be read") >= 2, "it has tried twice")

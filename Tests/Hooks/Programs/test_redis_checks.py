@@ -60,11 +60,13 @@ class Redis8(Case):
 
     def test_hidden_settings_are_reported_as_unchecked(self):
         server = self.server(*NO_CONFIG, *NO_INFO)
-        hooks = self.hooks(server.address)
-        for hook in hooks:
+        locks, permits = self.hooks(server.address)
+        for hook in (locks, permits):
             self.expect(hook, UNSAFE, server.address, "eviction policy could not be checked")
             self.expect(hook, UNSAFE, server.address, "persistence could not be checked")
-        self.expect_working(hooks)
+        self.expect_working([permits])
+        self.expect(locks, UNUSABLE, server.address, "allow INFO")
+        self.assertIn("allow INFO", locks.review("pod", "key")["status"]["message"])
 
     def cluster_node(self, slots):
         server = self.server("--cluster-enabled", "yes", "--cluster-port", free_port())
@@ -87,14 +89,14 @@ class Redis8(Case):
                 (("--maxmemory", "1"), "raise maxmemory", "CONFIG SET maxmemory 0"),
                 (("--min-replicas-to-write", "1"), "set min-replicas-to-write 0",
                  "CONFIG SET min-replicas-to-write 0")):
-            server = self.server(*options)
+            server = self.server(*DURABLE, *options)
             hooks = self.hooks(server.address)
             self.expect_unusable(hooks, server.address, phrase)
             server(*fix.split())
             self.expect_working(hooks)
 
     def test_a_promoted_replica_keeps_permits_at_once_and_locks_after_a_restart(self):
-        server = self.server()
+        server = self.server(*DURABLE)
         server("REPLICAOF", "127.0.0.1", free_port())
         locks, permits = self.hooks(server.address)
         self.expect_unusable([locks, permits], server.address, "is a replica")
@@ -117,7 +119,7 @@ class Redis8(Case):
         self.expect_unusable(self.hooks(server.address), server.address, "is a replica")
 
     def test_acl_rules_that_prevent_admissions(self):
-        server = self.server()
+        server = self.server(*DURABLE)
         self.user(server, "~* +@all -@scripting")
         hooks = self.hooks(server.address, **LOGIN)
         self.expect_unusable(hooks, server.address, "+eval +evalsha")
@@ -162,7 +164,7 @@ class Redis8(Case):
             self.expect(hook, UNSAFE, server.address, "volatile-ttl")
 
     def test_one_unusable_server_of_three_is_reported_but_tolerated(self):
-        servers = [self.server(), self.server("--maxmemory", "1"), self.server()]
+        servers = [self.server(*DURABLE), self.server("--maxmemory", "1"), self.server(*DURABLE)]
         hook = self.start(LOCKS, "--redis-timeout", "30s", "--redis-addresses",
                           ",".join(server.address for server in servers))
         self.expect(hook, UNUSABLE, servers[1].address, "out of memory")

@@ -6,7 +6,7 @@ import time
 from background_load import Load
 from local_process import Process
 from redis_topologies import Failover
-from store_checks import Case
+from store_checks import DURABLE, Case
 from testbed import PROGRAMS, SOAK, eventually, free_port
 from webhook_process import LOCKS, PERMITS
 
@@ -48,14 +48,14 @@ class MovingPrimary(Case):
 
     def test_neither_a_running_nor_a_new_hook_grants_a_lost_lock_again(self):
         for kind in Failover.KINDS:
-            with self.subTest(kind), Failover() as service:
+            with self.subTest(kind), Failover(*DURABLE) as service:
                 running = self.lose_a_lock(service)
                 service.fail_over(kind)
                 self.expect_refusals(running)
                 self.expect_refusals(self.start(LOCKS, "--redis-addresses", service.address))
 
     def test_a_proxy_that_keeps_the_connection_hides_no_promotion(self):
-        with Failover() as service:
+        with Failover(*DURABLE) as service:
             address = f"127.0.0.1:{free_port()}"
             proxy = Process(PROGRAMS / "redis-proxy", "--address", address, "--monitor-address", "127.0.0.1:0",
                             "--remote-address", f"{service.primary.address},{service.replica.address}")
@@ -66,7 +66,7 @@ class MovingPrimary(Case):
             self.expect_refusals(hook)
 
     def test_without_info_a_hook_remembers_that_its_server_was_demoted(self):
-        with Failover("--rename-command", "INFO", "") as service:
+        with Failover(*DURABLE, "--rename-command", "INFO", "") as service:
             hook = self.lose_a_lock(service)
             service.fail_over("demoted")
             self.expect_refusals(hook)

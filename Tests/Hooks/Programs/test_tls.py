@@ -13,6 +13,7 @@ from background_load import Load
 from commands import run, status
 from control_plane import self_signed_certificate
 from redis_topologies import Server
+from store_checks import DURABLE
 from testbed import SOAK, TIMEOUT, free_port, size
 from webhook_process import LOCKS, Hook, admission_review, client_tls, request_head
 
@@ -127,7 +128,7 @@ class RedisCredentials(Case):
         self.authority = folder / "tls.crt"
         self.store = ("--redis-addresses", f"rediss://127.0.0.1:{port}", "--redis-timeout", "30s")
         self.enterContext(Server("--tls-port", port, "--tls-cert-file", self.authority, "--tls-key-file", folder / "tls.key",
-                                 "--tls-auth-clients", "no", program="redis-server", password=PASSWORD))
+                                 "--tls-auth-clients", "no", *DURABLE, program="redis-server", password=PASSWORD))
 
     def test_they_come_from_the_environment_or_from_a_mounted_secret(self):
         hook = self.enterContext(Hook(LOCKS, *self.store, "--redis-ca-file", self.authority, REDIS_PASSWORD=PASSWORD))

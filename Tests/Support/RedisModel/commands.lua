@@ -62,7 +62,10 @@ function commands.TIME()
   return {format(math.floor(microseconds / 1e6)), format(microseconds % 1e6)}
 end
 
-function commands.INFO() return 'master_replid2:' .. string.rep('0', 40) .. '\r\n' end
+-- The server was never a replica, and has been up for long.
+function commands.INFO()
+  return 'run_id:1\r\nuptime_in_seconds:1000000\r\nmaster_replid2:' .. string.rep('0', 40) .. '\r\n'
+end
 
 function commands.EXISTS(key) return find(key) and 1 or 0 end
 

@@ -1,11 +1,16 @@
 import Redis
 
 /// The settings that decide whether a Redis server keeps the locks and semaphore permits stored on
-/// it. They are checked to warn the operator.
+/// it.
 ///
 /// They are read from `INFO`, which managed services usually allow, and from `CONFIG GET` where
 /// `INFO` lacks them. A property is nil if the server reveals it through neither.
 struct RedisServerSettings {
+  /// The ``runID`` of a server that does not tell its own, or its uptime.
+  static let unknownRunID = "unknown"
+
+  /// Changes with each start of the server.
+  let runID: String
   /// Whether a failover could replace the server.
   let hasReplicas: Bool
   private let evictionPolicy: String?
@@ -26,12 +31,16 @@ struct RedisServerSettings {
     let limit = try await client.setting("maxmemory", info["maxmemory"], timeout)
     let appendOnly = try await client.setting("appendonly", info["aof_enabled"], timeout)
     let fsync = try await client.setting("appendfsync", nil, timeout)
+    runID = info["uptime_in_seconds"].flatMap { _ in info["run_id"] } ?? Self.unknownRunID
     hasReplicas = info["connected_slaves"] ?? "0" != "0"
     evictionPolicy = policy
     memoryLimit = limit
     isAppendOnly = appendOnly.map { $0 == "yes" || $0 == "1" }
     fsyncPolicy = fsync
   }
+
+  /// Whether each write is known to be on disk before the server replies.
+  var isDurable: Bool { isAppendOnly == true && fsyncPolicy == "always" }
 
   /// Warnings about persistence and eviction settings that can lose data.
   ///
@@ -44,7 +53,7 @@ struct RedisServerSettings {
     if isAppendOnly == false || (fsyncPolicy != nil && fsyncPolicy != "always") {
       return "it may lose \(contents) when it restarts: set appendonly yes and appendfsync always"
     }
-    if isAppendOnly == true, fsyncPolicy == "always" { return nil }
+    if isDurable { return nil }
     return "its persistence could not be checked: allow CONFIG GET, or verify that it has"
       + " appendonly yes and appendfsync always"
   }

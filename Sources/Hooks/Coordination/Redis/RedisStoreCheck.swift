@@ -87,8 +87,12 @@ struct RedisStoreCheck: Sendable {
 
   /// Returns the server's problems. The requests are not counted in the store's metrics.
   ///
-  /// - Parameter timeout: The limit for each request. The first timeout ends the check.
-  func findings(of node: RedisNode, timeout: Duration) async -> [StoreFinding] {
+  /// - Parameters:
+  ///   - needsUptime: Whether a server that can lose data must tell when it has started.
+  ///   - timeout: The limit for each request. The first timeout ends the check.
+  func findings(of node: RedisNode, needsUptime: Bool = false, timeout: Duration) async
+    -> [StoreFinding]
+  {
     var rejection: String?
     var warnings: [String] = []
     do throws(RedisError) {
@@ -106,7 +110,7 @@ struct RedisStoreCheck: Sendable {
       rejection = problem(causing: error)
       if rejection == nil { return [.unreachable(node.address)] }
     }
-    let findings = rejection.map { [StoreFinding(.unusable, server: node.address, $0)] } ?? []
+    var findings = rejection.map { [StoreFinding(.unusable, server: node.address, $0)] } ?? []
     do throws(RedisError) {
       let settings = try await RedisServerSettings(readFrom: node.client, timeout: timeout)
       if settings.hasReplicas {
@@ -114,6 +118,10 @@ struct RedisStoreCheck: Sendable {
           "it has replicas, and a failover may lose \(contents): use a server without")
       }
       warnings += settings.dataLossWarnings(for: contents)
+      if needsUptime, !settings.isDurable, settings.runID == RedisServerSettings.unknownRunID {
+        let problem = "it may lose locks in a restart, and hides its uptime: allow INFO"
+        findings.append(StoreFinding(.unusable, server: node.address, problem))
+      }
     } catch {
       // Some proxies close the connection on INFO, although the probe succeeds.
       if rejection == nil {

@@ -65,6 +65,10 @@ struct SidecarLock: SidecarStore {
         ? "\(key): Pod \(name) is first in the wait queue" : "\(key): held by Pod \(name)",
       metadata: [owner.isWaiting ? "first" : "holder": "\(name)"], position: owner.position,
       blocker: owner.isWaiting ? nil : owner.record)
+    if let reason = owner.pauseReason {
+      refusal.detail = "\(key): \(reason)"
+      refusal.metadata = ["reason": "\(reason)"]
+    }
     guard hasPlace || owner.position == nil else {
       // Each server orders a new waiter on its own, so send them the agreed arrival time at once.
       refusal.retryAfter = .zero

@@ -56,7 +56,7 @@ struct HeldGrant: Sendable, Hashable {
 enum SidecarAcquisition: Sendable {
   struct Refusal: Sendable {
     /// What users read after "waiting for the lock".
-    let detail: String
+    var detail: String
     var metadata: Logger.Metadata = [:]
     var position: QueuePosition?
     /// The grant that is in the way, if there is only one.

@@ -6,6 +6,7 @@ enum RefusalMessage {
   ///   - podOwner: The owner of the refused Pod, as `Kind/name`.
   ///   - now: Unix time in seconds.
   static func lockTaken(_ record: KeyRecord, podOwner: String?, now: Int) -> String {
+    if let reason = record.pauseReason { return "lock not available: \(reason)" }
     var text = "lock already taken"
     guard let grant = record.grants.first else {
       let name = record.waiters.first.map { "Pod \($0.displayName)" } ?? "another Pod"

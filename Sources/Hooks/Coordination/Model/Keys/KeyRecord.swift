@@ -73,6 +73,8 @@ package struct KeyRecord: Sendable {
   package private(set) var counts: SemaphoreCounts?
   /// The length of the wait queue.
   package internal(set) var waitingCount: Int
+  /// In a refusal, see ``LockOwnership/pauseReason``.
+  package internal(set) var pauseReason: String?
   private let waiterUIDs: Set<String>
   private var grantsByUID: [String: Grant] = [:]
   private var claimsByID: [String: Grant] = [:]

@@ -75,7 +75,7 @@ extension KeyStore {
 package struct ClaimTerms: Sendable {
   /// How long the claim lasts if no sidecar takes it over.
   let lifetime: Duration
-  /// Can shorten the lock around a semaphore in Redis.
+  /// The Pod's own. In Redis, it limits the lock around a semaphore, and the pause after a restart.
   let expiration: Duration
 
   package init(lifetime: Duration, expiration: Duration) {

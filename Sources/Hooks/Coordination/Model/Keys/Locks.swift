@@ -18,11 +18,12 @@ package struct Locks: KeyStore {
   package func acquire(
     _ key: NamespacedKey, length: Int, as holder: Holder, _ terms: ClaimTerms, deadline: Duration
   ) async throws -> KeyAcquisition {
-    switch try await store.acquire(key, as: holder, ttl: terms.lifetime, deadline: deadline) {
+    switch try await store.claim(key, as: holder, terms, deadline: deadline) {
     case .granted(let grant): return .granted(grant.token, fencingToken: grant.fencingToken)
     case .taken(let owner) where owner.isWaiting:
       var record = KeyRecord(grants: [], waiters: owner.record.holder.map { [$0] } ?? [])
       record.waitingCount = 1
+      record.pauseReason = owner.pauseReason
       return .refused(record)
     case .taken(let owner): return .refused(KeyRecord(grants: [.init(owner)], waiters: []))
     case .outdated: return .refused(KeyRecord(grants: [], waiters: []))

@@ -10,6 +10,8 @@ package struct LockOwnership: Sendable, Hashable {
   var witnessedTTL: Duration?
   /// Whether the lock is free and `record` describes the first waiter instead of an owner.
   package let isWaiting: Bool
+  /// Set if the lock is free, but the store grants it to nobody for now. ``isWaiting`` is then true.
+  package var pauseReason: String?
   /// The caller's position in the wait queue, or nil if it is not queued.
   package let position: QueuePosition?
 

@@ -3,6 +3,10 @@ package import PodContract
 /// Keeps distributed locks. It adds what admission, the controllers and the status commands need to
 /// the operations of a holder.
 package protocol LockStore: LockHolderStore, KeyBackend {
+  /// Acquires the lock for a Pod that is being admitted, without joining its wait queue.
+  func claim(_ key: NamespacedKey, as holder: Holder, _ terms: ClaimTerms, deadline: Duration)
+    async throws(StoreError) -> LockAcquisition
+
   /// Schedules a release and returns at once, even in a cancelled task. If the release fails, the
   /// lock expires by itself.
   func releaseInBackground(_ key: NamespacedKey, token: Token, podUID: String?)
@@ -33,6 +37,12 @@ package protocol LockStore: LockHolderStore, KeyBackend {
 }
 
 extension LockStore {
+  package func claim(
+    _ key: NamespacedKey, as holder: Holder, _ terms: ClaimTerms, deadline: Duration
+  ) async throws(StoreError) -> LockAcquisition {
+    try await acquire(key, as: holder, ttl: terms.lifetime, deadline: deadline)
+  }
+
   package func inspectRecent(_ key: NamespacedKey, deadline: Duration) async throws(StoreError)
     -> LockSnapshot
   {

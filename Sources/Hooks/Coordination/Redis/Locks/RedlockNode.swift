@@ -21,22 +21,28 @@ struct RedlockNode: Sendable {
   }
 
   let server: RedisNode
+  let persistence: RedisPersistence
   private let acquireScript: RedisScript
 
-  init(client: any RedisConnection) {
+  /// - Parameter persistence: Shared by all connections to the server.
+  init(client: any RedisConnection, persistence: RedisPersistence) {
     server = RedisNode(client: client)
+    self.persistence = persistence
     acquireScript =
       client.requirement == .primary ? RedlockScripts.acquire : RedlockScripts.acquireUnlessPromoted
   }
 
   var address: String { server.address }
 
+  /// - Parameter uptime: For how long the server must have been up, unless it is known to keep its data.
   func acquire(
-    _ keys: RedlockKeys, record: LockRecord, ttl: Duration, waiter: Waiter?, timeout: Duration
+    _ keys: RedlockKeys, record: LockRecord, ttl: Duration, waiter: Waiter?, uptime: Duration?,
+    timeout: Duration
   ) async throws(RedisError) -> Vote {
     var arguments = [
       record.text, milliseconds(ttl), milliseconds(ttl + RedlockKeys.retention),
       record.holder?.firstGrantID ?? "", keys.lastHolderID(of: record),
+      uptime.map(milliseconds) ?? "", persistence.durableRunID ?? "",
     ]
     if let waiter {
       arguments += [
@@ -54,7 +60,22 @@ struct RedlockNode: Sendable {
     if fields[0].integer == 2 {
       return .others(.waiting(fields[1].string.flatMap(Holder.init(parsing:)), position: position))
     }
+    if fields[0].integer == 4, let uptime {
+      let runID = fields[1].string ?? ""
+      persistence.didRefuse(in: runID)
+      var owner = LockOwnership.waiting(nil, position: position)
+      owner.pauseReason = pauseReason(runID: runID, uptime: uptime)
+      return .others(owner)
+    }
     return .others(ownership(fields[1].string ?? "", fields[2], position: position))
+  }
+
+  private func pauseReason(runID: String, uptime: Duration) -> String {
+    let subject = "the Redis server \(address) may have lost the lock in a restart"
+    guard runID != RedisServerSettings.unknownRunID else {
+      return "\(subject), and hides its uptime: allow INFO"
+    }
+    return "\(subject), so it grants none until it has been up for \(uptime.components.seconds) s"
   }
 
   /// Returns the waiter's position, as that behind a waiter if the lock is free.

@@ -24,10 +24,13 @@ enum RedlockScripts {
   /// Acquires the lock.
   ///
   /// - KEYS: lock, counter, wait queue, last holder.
-  /// - ARGV: value, TTL in ms, counter TTL in ms, the required last holder or '', the new one or ''. A
-  ///   waiter adds its ID, its arrival time or '', and its Pod as ``Holder/text``.
+  /// - ARGV: value, TTL in ms, counter TTL in ms, the required last holder or '', the new one or '', the
+  ///   required uptime in ms or '', and the `run_id` that needs none or ''. A waiter adds its ID, its arrival
+  ///   time or '', and its Pod as ``Holder/text``.
   /// - Returns: {1, counter} if granted, {0, value, TTL, ahead, arrival} if taken, {2, first
-  ///   waiter, ahead, arrival} if free but another waiter is ahead, or {3} if the last holder differs.
+  ///   waiter, ahead, arrival} if free but another waiter is ahead, {3} if the last holder differs, or
+  ///   {4, `run_id`, ahead, arrival} if the server has not been up for long enough. `run_id` is
+  ///   ``RedisServerSettings/unknownRunID`` if the server hides its uptime.
   static let acquire = acquiring(beforeGrant: "")
 
   /// Like ``acquire``, but a promoted replica grants nothing. The client checks this when it
@@ -48,10 +51,10 @@ enum RedlockScripts {
         + RedisWaitQueueScripts.prelude + """
           if ARGV[4] ~= '' and redis.call('GET', KEYS[6]) ~= ARGV[4] then return {3} end
           local ahead, arrival = 0, 0
-          if ARGV[6] then
+          if ARGV[8] then
             local now = microseconds()
             prune(now)
-            ahead, arrival = join(ARGV[6], ARGV[7], ARGV[8], now)
+            ahead, arrival = join(ARGV[8], ARGV[9], ARGV[10], now)
           else
             ahead = countWaiters()
           end
@@ -63,11 +66,19 @@ enum RedlockScripts {
             return {2, listWaiters()[1] or '', ahead, arrival}
           end
           \(beforeGrant)
+          if ARGV[6] ~= '' then
+            local server = redis.pcall('INFO', 'server')
+            if type(server) ~= 'string' then server = '' end
+            local run, uptime = string.match(server, 'run_id:(%w+)'), string.match(server, 'uptime_in_seconds:(%d+)')
+            if not (run and uptime) then run, uptime = '\(RedisServerSettings.unknownRunID)', 0 end
+            -- The uptime is a difference of whole seconds, so it can be almost one too many.
+            if run ~= ARGV[7] and (uptime - 1) * 1000 < tonumber(ARGV[6]) then return {4, run, ahead, arrival} end
+          end
           local counter = redis.call('INCR', KEYS[2])
           redis.call('PEXPIRE', KEYS[2], ARGV[3])
           redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2])
           if ARGV[5] ~= '' then redis.call('SET', KEYS[6], ARGV[5], 'PX', ARGV[3]) end
-          if ARGV[6] then leave(ARGV[6]) end
+          if ARGV[8] then leave(ARGV[8]) end
           return {1, counter}
           """)
   }

@@ -16,6 +16,9 @@ import Synchronization
 /// Each server has its own wait queue. A waiter sends all of them the arrival time that it was
 /// first given, so they converge on one order. Until then, simultaneous arrivals may be ordered
 /// differently.
+///
+/// A server that may have lost a Pod's lock in a restart grants it only once it has been up for one expiration.
+/// The earlier holder has stopped by then. This is the "delayed restart" of the algorithm's page.
 package final class RedlockStore: LockStore {
   /// The settings of a ``RedlockStore``.
   package struct Configuration: Sendable {
@@ -29,6 +32,9 @@ package final class RedlockStore: LockStore {
     /// An attempt to acquire a lock that takes longer is not granted, because another process may
     /// have replaced its votes. It must be the same in all processes.
     package var maximumAttemptDuration = Duration.seconds(5)
+    /// Whether a server that may have lost its data delays new holders. Turn it off only for locks that may
+    /// be granted twice.
+    package var pausesAfterRestart = true
 
     package init() {}
   }
@@ -61,8 +67,11 @@ package final class RedlockStore: LockStore {
     self.configuration = configuration
     self.time = time
     self.logger = logger
+    let persistence = perEventLoop[0].clients.map { _ in RedisPersistence() }
     self.connections = PerEventLoop(
-      perEventLoop.map { ($0.eventLoop, $0.clients.map { RedlockNode(client: $0) }) })
+      perEventLoop.map { eventLoop, clients in
+        (eventLoop, zip(clients, persistence).map { RedlockNode(client: $0, persistence: $1) })
+      })
   }
 
   package func run() async throws {
@@ -75,13 +84,39 @@ package final class RedlockStore: LockStore {
   package func acquire(
     _ key: NamespacedKey, as holder: Holder, ttl: Duration, waiter: Waiter?, deadline: Duration
   ) async throws(StoreError) -> LockAcquisition {
+    try await acquire(key, as: holder, ttl: ttl, expiration: ttl, waiter: waiter, deadline)
+  }
+
+  package func claim(
+    _ key: NamespacedKey, as holder: Holder, _ terms: ClaimTerms, deadline: Duration
+  ) async throws(StoreError) -> LockAcquisition {
+    try await acquire(
+      key, as: holder, ttl: terms.lifetime, expiration: terms.expiration, waiter: nil, deadline)
+  }
+
+  /// - Parameter expiration: For how long an earlier holder may still run after the loss of its lock.
+  private func acquire(
+    _ key: NamespacedKey, as holder: Holder, ttl: Duration, expiration: Duration, waiter: Waiter?,
+    _ deadline: Duration
+  ) async throws(StoreError) -> LockAcquisition {
+    // Notices and the election have namespaces that no Pod can have, and may be granted twice.
+    let pauses = configuration.pausesAfterRestart && !key.namespace.hasPrefix("_")
     var backoff = Backoff(
       initial: configuration.retryDelay, maximum: configuration.retryDelay * 8, jitter: 0.1...1)
     var lastSplit: QuorumTally?
+    var hasChecked = false
     while true {
       let isNearDeadline = deadline - time.now < configuration.nodeTimeout
       let (outcome, tally) = await attempt(
-        key, as: holder, ttl: ttl, waiter: waiter, deadline: deadline)
+        key, as: holder, ttl: ttl, waiter: waiter, uptime: pauses ? expiration : nil,
+        deadline: deadline)
+      if case .decided(.granted(let grant)) = outcome { return .granted(grant) }
+      let paused = tally.others.filter { $0.owner.pauseReason != nil }
+      if !hasChecked, !paused.isEmpty {
+        hasChecked = true
+        await checkPersistence(deadline: deadline)
+        if paused.contains(where: { nodes[$0.node].persistence.durableRunID != nil }) { continue }
+      }
       switch outcome {
       case .decided(let result): return result
       case .unavailable:
@@ -101,6 +136,14 @@ package final class RedlockStore: LockStore {
     }
   }
 
+  /// Reads the settings of the servers that have restarted. One that fails keeps delaying new holders.
+  private func checkPersistence(deadline: Duration) async {
+    let timeout = timeout(until: deadline)
+    _ = await collect { node throws(RedisError) in
+      try await node.persistence.check(node.server.client, timeout: timeout)
+    }
+  }
+
   private enum Outcome {
     case decided(LockAcquisition)
     case split
@@ -109,7 +152,8 @@ package final class RedlockStore: LockStore {
 
   /// Makes one attempt with a new token, and releases it in the background unless it is granted.
   private func attempt(
-    _ key: NamespacedKey, as holder: Holder, ttl: Duration, waiter: Waiter?, deadline: Duration
+    _ key: NamespacedKey, as holder: Holder, ttl: Duration, waiter: Waiter?, uptime: Duration?,
+    deadline: Duration
   ) async -> (Outcome, QuorumTally) {
     let token = Token.random()
     let record = LockRecord(token: token, holder: holder)
@@ -121,7 +165,7 @@ package final class RedlockStore: LockStore {
       on: loop,
       { node throws(RedisError) in
         try await node.acquire(
-          keys, record: record, ttl: ttl, waiter: waiter, timeout: timeout)
+          keys, record: record, ttl: ttl, waiter: waiter, uptime: uptime, timeout: timeout)
       }, until: { $0.decision != nil })
     if case .ours? = tally.decision, !Task.isCancelled {
       let fencingToken = await agreeOnFencingToken(
@@ -141,10 +185,11 @@ package final class RedlockStore: LockStore {
       key, token: token, podUID: holder.podUID, on: possiblyLocked, loop: loop, wakesWaiter: false)
     switch tally.decision {
     case .others(let owner):
-      let owner = LockOwnership(
+      var taken = LockOwnership(
         record: owner.record, timeLeft: owner.timeLeft, isWaiting: owner.isWaiting,
         position: tally.position)
-      return (.decided(.taken(owner)), tally)
+      taken.pauseReason = owner.pauseReason
+      return (.decided(.taken(taken)), tally)
     case .outdated: return (.decided(.outdated), tally)
     case .split: return (.split, tally)
     case .ours, .unavailable, nil: return (.unavailable, tally)
@@ -416,7 +461,8 @@ package final class RedlockStore: LockStore {
     let check = RedisStoreCheck.locks(keyPrefix: configuration.keyPrefix)
     let timeout = deadline - time.now
     let (found, _) = await collect { node throws(RedisError) in
-      await check.findings(of: node.server, timeout: timeout)
+      await check.findings(
+        of: node.server, needsUptime: self.configuration.pausesAfterRestart, timeout: timeout)
     }
     return found.sorted { $0.node < $1.node }.flatMap(\.value)
   }

@@ -30,12 +30,13 @@ import Testing
       let record = LockRecord(token: .random(), holder: holder)
       guard
         case .ours(counter) = try await subject.node.acquire(
-          subject.keys, record: record, ttl: .seconds(90), waiter: nil, timeout: subject.timeout)
+          subject.keys, record: record, ttl: .seconds(90), waiter: nil, uptime: nil,
+          timeout: subject.timeout)
       else { return #expect(Bool(false), "not granted as number \(counter)") }
       guard
         case .others(let owner) = try await subject.node.acquire(
           subject.keys, record: LockRecord(token: .random(), holder: holder), ttl: .seconds(90),
-          waiter: nil, timeout: subject.timeout)
+          waiter: nil, uptime: nil, timeout: subject.timeout)
       else { return #expect(Bool(false), "granted twice") }
       #expect(owner.record == record)
       #expect(
@@ -56,7 +57,7 @@ import Testing
     #expect(try await subject.redis.command("EXISTS", subject.keys.fencingCounter).integer == 0)
     _ = try await subject.node.acquire(
       subject.keys, record: LockRecord(token: token, holder: holder), ttl: .seconds(90),
-      waiter: nil, timeout: subject.timeout)
+      waiter: nil, uptime: nil, timeout: subject.timeout)
     #expect(try await raiseCounter(token, 5) == 5)
     #expect(try await raiseCounter(token, 5) == 5)
     #expect(try await raiseCounter(token, 3) == 5)
@@ -107,7 +108,7 @@ import Testing
       let token = Token.random()
       _ = try await subject.node.acquire(
         subject.keys, record: LockRecord(token: token, holder: holder), ttl: .seconds(90),
-        waiter: nil, timeout: subject.timeout)
+        waiter: nil, uptime: nil, timeout: subject.timeout)
       #expect(
         try await subject.node.release(
           subject.keys, token: token, podUID: "u1", wakesWaiter: true, timeout: subject.timeout))
@@ -118,7 +119,8 @@ import Testing
     let subject = try subject("rounded")
     let record = LockRecord(token: .random(), holder: holder)
     _ = try await subject.node.acquire(
-      subject.keys, record: record, ttl: .nanoseconds(1), waiter: nil, timeout: subject.timeout)
+      subject.keys, record: record, ttl: .nanoseconds(1), waiter: nil, uptime: nil,
+      timeout: subject.timeout)
     // 0 ms would have been an error.
     #expect(try await subject.redis.command("GET", subject.keys.fencingCounter).integer == 1)
   }

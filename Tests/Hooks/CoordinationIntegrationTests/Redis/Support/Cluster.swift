@@ -91,6 +91,8 @@ extension RedlockStore.Configuration {
     var configuration = Self()
     configuration.nodeTimeout = timeout
     configuration.maximumAttemptDuration = .seconds(120)
+    // Most tests need a lock from a server that has just started, and keeps nothing.
+    configuration.pausesAfterRestart = false
     return configuration
   }
 
