@@ -1,6 +1,6 @@
 import Glibc
 
-/// A short text that is written once, by any user. It is the target of a symbolic link, so it appears atomically.
+/// A short text that any user can write. It is the target of a symbolic link, so it appears atomically.
 struct Marker {
   let directory: String
   let name: String
@@ -21,5 +21,15 @@ struct Marker {
     defer { close(descriptor) }
     // Some file systems cannot synchronize a directory.
     guard fsync(descriptor) == 0 || errno == EINVAL else { throw GrantFileError("save", path) }
+  }
+
+  /// Writes the text in place of any other.
+  func replace(with text: String) throws(GrantFileError) {
+    if self.text == text { return }
+    let temporary = path + ".new"
+    unlink(temporary)
+    guard symlink(text, temporary) == 0, rename(temporary, path) == 0 else {
+      throw GrantFileError("write", path)
+    }
   }
 }

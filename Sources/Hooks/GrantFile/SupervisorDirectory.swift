@@ -7,7 +7,8 @@ import Glibc
 /// file (open file description locks; see fcntl(2)). The kernel drops a lock when its holder dies.
 ///
 /// A supervisor reports ``State/running`` and *then* reads the grant. The sidecar removes the grant
-/// and *then* checks ``hasRunningApplication``. At least one of them therefore sees the other.
+/// and *then* checks ``hasRunningApplication``. At least one of them therefore sees the other, provided that
+/// both have mounted the same file system: see ``sharesLocksWithSidecar``.
 package struct SupervisorDirectory: Sendable {
   /// What the supervisor of one container is doing.
   package enum State: Int64, Sendable {
@@ -25,6 +26,11 @@ package struct SupervisorDirectory: Sendable {
   package static let fencedExitCode: Int32 = 42
   /// The exit code of a container that restarts after a wait: `EX_TEMPFAIL` of sysexits(3).
   package static let restartExitCode: Int32 = 75
+  /// The exit code of a container that starts nothing, because its sidecar could not see it.
+  package static let hiddenExitCode: Int32 = 44
+  /// The termination message of that container.
+  package static let hiddenMessage =
+    "not started: the container runtime does not share this volume's file locks with the sidecar"
   private static let fencedMessagePrefix = "fenced: "
 
   /// Each state has a range of this many bytes, in which a hash of the container's name is the
@@ -47,6 +53,27 @@ package struct SupervisorDirectory: Sendable {
   package var runRecord: RunRecord { RunRecord(path: "\(path).runs") }
   private var statePath: String { "\(path)/state" }
   private var terminationPath: String { "\(path)/terminating" }
+  private var sidecarMount: Marker { Marker(directory: path, name: "sidecar-mount") }
+
+  /// Identifies the directory in this process's kernel, whose locks belong to an inode of a file system.
+  private var mountID: String? {
+    var status = stat()
+    return stat(path, &status) == 0 ? "\(status.st_dev):\(status.st_ino)" : nil
+  }
+
+  /// Records what the sidecar has mounted. The sidecar calls this before it writes a grant.
+  ///
+  /// - Throws: If the directory cannot be read or changed.
+  package func recordSidecarMount() throws(GrantFileError) {
+    guard let mountID else { throw GrantFileError("read", path) }
+    try sidecarMount.replace(with: mountID)
+  }
+
+  /// False if the sidecar would not see this process's reports. Read it after the grant.
+  ///
+  /// Without its mount annotations, gVisor gives each container a file system of its own for a volume. The files
+  /// are the same, but the locks are not.
+  package var sharesLocksWithSidecar: Bool { sidecarMount.text.map { $0 == mountID } ?? true }
 
   /// Whether the sidecar's preStop hook has run. The kubelet runs it when the Pod begins to
   /// terminate, but sends SIGTERM only after the other containers have stopped.
@@ -83,6 +110,7 @@ package struct SupervisorDirectory: Sendable {
     if let earlier = boot.text, earlier != bootID {
       try grantFile.remove()
       unlink(historyPath)
+      unlink(sidecarMount.path)
       unlink(boot.path)
     }
     try boot.write(bootID)

@@ -49,7 +49,12 @@ struct SidecarProcess {
   ) async throws {
     let directory = SupervisorDirectory(path: configuration.sharedDirectory)
     directory.cancelTermination()
-    do { try directory.discardEarlierBoot() } catch { throw FatalError(error.description) }
+    do {
+      try directory.discardEarlierBoot()
+      try directory.recordSidecarMount()
+    } catch {
+      throw FatalError(error.description)
+    }
     let supervisors = SupervisorFiles(
       directory: directory,
       prerequisites: configuration.prerequisiteDirectories.map(SupervisorDirectory.init(path:)),

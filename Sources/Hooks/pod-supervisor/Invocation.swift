@@ -23,6 +23,7 @@ enum Invocation {
       Tells the sidecar that the Pod is terminating, so that it leaves the wait queue.
     pod-supervisor run --directory DIR --container NAME [OPTION VALUE]... -- COMMAND...
       Waits for a valid grant and runs COMMAND. Kills it and exits with 42 when the grant ends.
+      Exits with 44 if the sidecar could not see that COMMAND runs.
       --stop-signal SIGNAL        Sent before the kill; a name or a number. Default: SIGTERM.
       --termination-log PATH      Default: /dev/termination-log.
       --probe http|tcp|grpc:PORT  Responds to the kubelet's probes while waiting. Repeatable.

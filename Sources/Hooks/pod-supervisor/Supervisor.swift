@@ -79,7 +79,12 @@ struct Supervisor {
 
     while true {
       for signal in signals.takePending() where signal.isStopRequest { try stop(signal.number) }
-      if let grant = options.validGrant { return (grant.term, waitingReport != nil) }
+      let grant = options.validGrant
+      guard options.directory.sharesLocksWithSidecar else {
+        throw Failure(
+          SupervisorDirectory.hiddenMessage, exitCode: SupervisorDirectory.hiddenExitCode)
+      }
+      if let grant { return (grant.term, waitingReport != nil) }
 
       let now = LocalGrant.now
       if !hasLogged, now - start >= Self.logDelay {

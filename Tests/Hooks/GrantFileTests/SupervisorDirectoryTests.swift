@@ -56,6 +56,18 @@ import Testing
     }
   }
 
+  @Test func locksAreSharedOnlyInTheFileSystemThatTheSidecarHasMounted() throws {
+    try directory.recordSidecarMount()
+    #expect(directory.sharesLocksWithSidecar)
+    // The copy has the same files, as another container's mount has under gVisor.
+    let copy = SupervisorDirectory(path: directory.path + "-copy")
+    try FileManager.default.copyItem(atPath: directory.path, toPath: copy.path)
+    defer { try? FileManager.default.removeItem(atPath: copy.path) }
+    #expect(!copy.sharesLocksWithSidecar)
+    try copy.recordSidecarMount()
+    #expect(copy.sharesLocksWithSidecar)
+  }
+
   @Test func nothingRunsWithoutAStateFile() {
     #expect(throws: GrantFileError.self) { try self.directory.report(.running, container: "a") }
     #expect(!directory.hasRunningApplication)
