@@ -50,7 +50,8 @@ package final class HookIdentity: Sendable {
   package let fencingTokenAnnotation: String
   /// Whether a Pod that waits reports Ready: `ready` or `unready`.
   package let standbyAnnotation: String
-  /// Lets the webhook force-delete the Pod when its node is unreachable and its lock has expired.
+  /// Lets the webhook force-delete a Pod without persistent volumes when its node is unreachable and its lock
+  /// has expired.
   package let forceDeleteAnnotation: String
   /// Is `true` on a placeholder: a Pod that takes the key and runs nothing, so that Kubernetes ends a Pod
   /// without the key.
@@ -155,8 +156,20 @@ package final class HookIdentity: Sendable {
   /// Such an annotation starts with the hook's name, has the name of the opt-in, or has nearly the
   /// right prefix. The exact prefix of another variant is no mistake. Only the first 500 names are
   /// examined, because a request can have tens of thousands.
-  package func intended(amongAnnotations names: [String]) -> [String] {
+  private func intended(amongAnnotations names: [String]) -> [String] {
     names.prefix(500).filter(isIntended)
+  }
+
+  /// Whether an annotation or a label is this installation's opt-in or key, also under a wrong prefix or in
+  /// another case. The chart's opt-in policy has the same test.
+  package func namesGuard(_ name: String) -> Bool {
+    func ends(with short: String) -> Bool {
+      let suffix = name.utf8.reversed().prefix { $0 != UInt8(ascii: "/") }.reversed()
+      // Setting this bit makes an ASCII letter lower case, and leaves a hyphen.
+      return suffix.elementsEqual(short.utf8) { $0 | 0x20 == $1 }
+    }
+    if ends(with: guardName) { return isIntended(annotation: name.lowercased()) }
+    return ends(with: "key") && name.contains(hookName) && isIntended(annotation: name)
   }
 
   private func isIntended(annotation name: String) -> Bool {

@@ -161,13 +161,13 @@ class Case:
         self.note(f"create {name}")
         return self.apply(workloads.pod(name, self.template(*containers, **fields)))
 
-    def create_disk(self, mode="ReadWriteOnce", claim="data"):
-        """Creates a claim for a volume that Kubernetes attaches, and returns it as a Pod's volume."""
+    def create_disk(self, mode="ReadWriteOnce", claim="data", source=None):
+        """Creates a claim, by default for a volume that Kubernetes attaches, and returns it as a Pod's volume."""
         name, size = f"{self.namespace}-{claim}", {"storage": "1Mi"}
         self.cleanup.callback(self.cluster.kubectl, "delete", "persistentvolume", name, "--wait=false")
         self.apply(
             {"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": name},
-             "spec": {"accessModes": [mode], "capacity": size, **self.cluster.disk}},
+             "spec": {"accessModes": [mode], "capacity": size, **(source or self.cluster.disk)}},
             {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": claim}, "spec": {
                 "accessModes": [mode], "resources": {"requests": size}, "volumeName": name, "storageClassName": ""}})
         return {"name": "data", "persistentVolumeClaim": {"claimName": claim}}

@@ -222,6 +222,14 @@ class Cluster(abc.ABC):
             for port in ports:
                 self._drop_rule("--delete", pod, sandbox, port, exception, check=False)
 
+    def cut_off(self, node, action="--insert"):
+        """Drops all packets to and from a node. It keeps its processes and its disks."""
+        for chain, interface in (("PREROUTING", "--in-interface"), ("POSTROUTING", "--out-interface")):
+            self.on_node(node, "iptables", "--wait", "--table=mangle", action, chain, interface, "eth0", "--jump", "DROP")
+
+    def reconnect(self, node):
+        self.cut_off(node, "--delete")
+
     def _sandbox(self, pod):
         return next(iter(self._processes(pod, 'labels."io.cri-containerd.kind"==sandbox')), None)
 

@@ -78,6 +78,8 @@ struct PodAdmission: Sendable {
   var searches: Searches?
   /// Whether the watches show that a workload has no Pod without this key.
   var isFullyGuarded: @Sendable (WorkloadReference, NamespacedKey) -> Bool = { _, _ in false }
+  /// Returns the Pods that should have a key and lack it, or nil until the watches have listed them.
+  var unguardedHolders: @Sendable (NamespacedKey) -> UnguardedHolders? = { _ in UnguardedHolders() }
   /// The clock of the deadlines.
   var time: any TimeSource = SystemTime()
 
@@ -129,13 +131,19 @@ struct PodAdmission: Sendable {
       let plan = try await plan(
         guarded.manifest, annotations, namespace: request.namespace, as: role,
         isDryRun: request.isDryRun, deadline: deadline)
+      let isQueued = try queue?.accepts(guarded, annotations) == true
+      // The queue counts the key's Pods before it removes its gate.
+      let isGated = try isQueued && queue?.allowsGate(guarded.object, annotations) == true
+      let controller = guarded.owner.map { WorkloadReference($0, in: request.namespace) }
+      let waitsForOthers =
+        !isGated && unguardedHolders(annotations.key)?.besides(controller).isEmpty != true
+      let isDeferred = plan.isSuccessor || unguarded.count > 0 || waitsForOthers
       return try await GuardedPodAdmission(
         claims: claims, claimCollector: claimCollector,
         injection: SidecarInjection(
           identity: identity, template: template, pod: guarded.manifest, plan: plan),
         pod: guarded, namespace: request.namespace, annotations: annotations,
-        queue: try queue?.accepts(guarded, annotations) == true ? queue : nil,
-        deferralLabel: plan.isSuccessor || unguarded.count > 0 ? identity.conditionLabel : nil,
+        queue: isQueued ? queue : nil, deferralLabel: isDeferred ? identity.conditionLabel : nil,
         gate: plan.isSuccessor || role == .adopter ? identity.queueLabel : nil,
         warnings: warnings(plan, annotations), isDryRun: request.isDryRun,
         deadline: deadline,

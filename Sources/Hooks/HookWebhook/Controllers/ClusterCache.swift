@@ -14,15 +14,23 @@ import Synchronization
 
 /// The informers that admission and the controller share, and the work queue that their changes fill.
 ///
-/// Each replica runs them, because admission needs the queue of Jobs, and the store API needs the Pods.
+/// Each replica runs them, because admission needs the queue of Jobs and the workloads' keys, and the store API
+/// needs the Pods.
 final class ClusterCache: Service {
   private struct LookupRequest: Hashable {
     let lookup: Lookup
     let key: NamespacedKey
   }
 
+  /// What is kept of a workload that asks for the guard.
+  private struct WatchedWorkload {
+    let uid: String
+    let request: GuardRequest?
+    let guarded: GuardedWorkload?
+  }
+
   /// The watches of ``run()`` and ``lead()``, which each need a connection.
-  static let watchCount = 6 + BuiltInKind.podOwners.count
+  static let watchCount = 6 + GuardRequest.kinds.count
 
   /// The keys that have changed, as far as this replica looks after them.
   let changedKeys: WorkQueue<NamespacedKey>
@@ -34,6 +42,7 @@ final class ClusterCache: Service {
   private let pods: Informer<ClusterState.WatchedPod>
   private let unguardedPods: Reflector<UnguardedPodIndex.Pod>
   private let jobs: Informer<QueueEntry>
+  private let workloads: [(kind: BuiltInKind, informer: Informer<WatchedWorkload>)]
   private let priorityClasses: Informer<PriorityClass>
   private let nodes: Informer<KubernetesNode>
   private let client: KubernetesClient
@@ -56,11 +65,12 @@ final class ClusterCache: Service {
   ) {
     let maximumLength = hook.annotationRules.maximumLength
     func informer<Object>(
-      _ selector: ObjectSelector, _ decode: @escaping @Sendable (JSONNode) throws -> Object?
+      _ selector: ObjectSelector, excluded: @escaping @Sendable (Object) -> Object = { $0 },
+      decode: @escaping @Sendable (JSONNode) throws -> Object?
     ) -> Informer<Object> {
       Informer(
         client, selector, time: time, logger: logger,
-        onFailure: { metrics.watchFailures.increment() }, decode: decode)
+        onFailure: { metrics.watchFailures.increment() }, excluded: excluded, decode: decode)
     }
     pods = informer(.pods(label: "\(identity.managedLabel)=true")) { object in
       let pod = try KubernetesPod(object)
@@ -76,6 +86,20 @@ final class ClusterCache: Service {
       decode: { UnguardedPodIndex.Pod($0, of: identity) })
     jobs = informer(.jobs(label: identity.queueLabel)) {
       try QueueEntry($0, kind: .job, of: identity, maximumLength: maximumLength)
+    }
+    // No selector finds an annotation, so these watches have all workloads.
+    workloads = GuardRequest.kinds.map { kind in
+      let watch: Informer<WatchedWorkload> = informer(kind.all) {
+        WatchedWorkload(uid: $0.uid, request: nil, guarded: nil)
+      } decode: { object in
+        let request = try GuardRequest(object, kind: kind, of: identity)
+        let guarded = try GuardedWorkload(
+          object, kind: kind, of: identity, by: hook.annotationRules)
+        return (request?.reference ?? guarded?.reference).map {
+          WatchedWorkload(uid: $0.uid, request: request, guarded: guarded)
+        }
+      }
+      return (kind, watch)
     }
     priorityClasses = informer(.priorityClasses) { try PriorityClass($0) }
     changedKeys = WorkQueue(time: time, namespace: \.namespace)
@@ -127,6 +151,11 @@ final class ClusterCache: Service {
     unguardedPods.isCurrent && state.withLock { $0.isFullyGuarded(workload, by: key) }
   }
 
+  /// See ``ClusterState/unguardedHolders(of:)``. Nil until the Pods and the workloads have been listed.
+  func unguardedHolders(of key: NamespacedKey) -> UnguardedHolders? {
+    areUnguardedHoldersKnown ? update { $0.unguardedHolders(of: key) } : nil
+  }
+
   /// Gives a new replica a few seconds to list the queue, or to learn that it may not. Without the
   /// rights, Pods wait on their nodes.
   var healthCheck: HealthCheck {
@@ -147,12 +176,14 @@ final class ClusterCache: Service {
   /// Returns the present view of a key. Only one view shows a deleted Pod, or the answer to a lookup.
   func takeView(of key: NamespacedKey) -> KeyView {
     let nodeCount = nodes.isSynced && !nodes.isListing ? nodes.objects().count : nil
+    let (wasQueueKnown, wereHoldersKnown) = (isQueueKnown, areUnguardedHoldersKnown)
     var view = update {
       $0.takeView(of: key, resource: store.resource, nodeCount: nodeCount, now: time.now)
     }
     view.issuer = issuer
     view.hasAllPods = !pods.isListing
-    if !isQueueKnown { view.queue = nil }
+    if !wasQueueKnown { view.queue = nil }
+    if !wereHoldersKnown { view.unguardedHolders = nil }
     view.isStoreWatched = store.backend.watch?.isCurrent == true
     if let holder = store.directRenewer(of: key), let uid = holder.podUID {
       view.directRenewer = ObjectReference(namespace: key.namespace, name: holder.pod, uid: uid)
@@ -164,6 +195,11 @@ final class ClusterCache: Service {
 
   private var isQueueKnown: Bool {
     pods.isSynced && jobs.isSynced && priorityClasses.isSynced && hook.limits?.isKnown != false
+      && areUnguardedHoldersKnown
+  }
+
+  private var areUnguardedHoldersKnown: Bool {
+    workloads.allSatisfy(\.informer.isSynced) && state.withLock { $0.hasListedUnguardedPods }
   }
 
   // MARK: Changing
@@ -213,6 +249,12 @@ final class ClusterCache: Service {
         group.addTask { [self] in
           try await unguardedPods.run { change in update { $0.apply(change) } }
         }
+        for (_, informer) in workloads {
+          group.addTask { [self] in
+            try await waitForLimits()
+            try await informer.run()
+          }
+        }
         try await followLimitsAndStore()
       }
     }
@@ -233,11 +275,9 @@ final class ClusterCache: Service {
       metrics.pods.record(state.pods.count)
     }
     gaps.update { $0 += 1 }
-    // No selector finds an annotation, so these watches have all workloads.
     try await withThrowingDiscardingTaskGroup { group in
-      for kind in BuiltInKind.podOwners + [.deployment] {
-        group.addTask { try await self.followWorkloads(kind) }
-      }
+      for (_, informer) in workloads { group.addTask { try await informer.relist() } }
+      group.addTask { try await self.followJobs() }
       try await follow(.admissionPolicies(label: OffSwitch.selector)) {
         try OffSwitch($0, of: $1)
       } apply: { state, change, _ in
@@ -246,14 +286,18 @@ final class ClusterCache: Service {
     }
   }
 
-  private func followWorkloads(_ kind: BuiltInKind) async throws {
-    // Whether a Pod needs a length depends on the limits.
-    while hook.limits?.isKnown == false { try await time.sleep(for: .seconds(1)) }
-    // The queue's informer has the other Jobs.
-    try await follow(kind == .job ? .jobs(label: "!\(identity.queueLabel)") : kind.all) { [hook] in
-      try GuardedWorkload($0, kind: kind, of: $1, by: hook.annotationRules)
+  /// Whether a workload's Pods need a length depends on the limits.
+  private func waitForLimits() async throws {
+    while hook.limits?.isKnown == false { try await time.sleep(for: .milliseconds(100)) }
+  }
+
+  /// Follows the Jobs that the queue's informer does not have.
+  private func followJobs() async throws {
+    try await waitForLimits()
+    try await follow(.jobs(label: "!\(identity.queueLabel)")) { [hook] in
+      try GuardedWorkload($0, kind: .job, of: $1, by: hook.annotationRules)
     } apply: { state, change, isListing in
-      state.apply(change, of: kind, isWatched: !isListing)
+      state.apply(change, of: .job, isWatched: !isListing)
     }
   }
 
@@ -304,12 +348,34 @@ final class ClusterCache: Service {
     jobs.subscribe { [unowned self] change in
       update { $0.apply(change, isWatched: !jobs.isListing) }
     }
+    for (kind, informer) in workloads {
+      informer.subscribe { [unowned self, unowned informer] change in
+        let isWatched = !informer.isListing
+        update { Self.apply(change, of: kind, isWatched: isWatched, to: &$0) }
+      }
+    }
     priorityClasses.subscribe { [unowned self] change in update { $0.apply(change) } }
     nodes.subscribe { [weak self] change in
       guard let self else { return }
       update { $0.apply(change, isWatched: !nodes.isListing, now: time.now) }
     }
     store.backend.watch?.subscribe { [weak self] key in self?.update { $0.mark(key) } }
+  }
+
+  private static func apply(
+    _ change: Informer<WatchedWorkload>.Change, of kind: BuiltInKind, isWatched: Bool,
+    to state: inout ClusterState
+  ) {
+    switch change {
+    case .updated(let workload, _):
+      state.setRequest(workload.request, uid: workload.uid)
+      guard let guarded = workload.guarded else { return state.removeWorkload(uid: workload.uid) }
+      state.apply(.updated(guarded, old: nil), of: kind, isWatched: isWatched)
+    case .deleted(let workload):
+      state.setRequest(workload.request, uid: workload.uid, isDeleted: true)
+      state.removeWorkload(uid: workload.uid)
+    case .listed: state.apply(.listed, of: kind, isWatched: isWatched)
+    }
   }
 
   private func update<Result: Sendable>(_ change: (inout ClusterState) -> Result) -> Result {

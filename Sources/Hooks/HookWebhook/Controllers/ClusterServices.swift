@@ -100,7 +100,7 @@ struct ClusterServices: Sendable {
         logger: logger)
     }
     let events = PodEventReporter(
-      recorder: recorder(interval: .milliseconds(100)), hook: identity.serviceName,
+      recorder: recorder(interval: .milliseconds(100)), identity: identity,
       resource: store.resource, storePorts: storePorts)
     let waker = WorkloadWaker(time: time) { workload in
       do {

@@ -30,8 +30,8 @@ struct ClusterState: Sendable {
   private var lostHolders = LostHolders()
   /// The workloads that have lately had a Pod which was let through, and until when that is remembered.
   private var formerWorkloads: [NamespacedKey: [WorkloadReference: Duration]] = [:]
-  /// The key of each Pod of a Deployment, by UID.
-  private var deploymentKeys: [WorkloadReference: [String: NamespacedKey]] = [:]
+  /// The key of each Pod that has not ended, by its ``WorkloadReference/templateOwner`` and its UID.
+  private var workloadKeys: [WorkloadReference: [String: NamespacedKey]] = [:]
   private var unreadyNodes: Set<String> = []
   private var unreachableNodes: Set<String> = []
   private var limits = KeyLimits()
@@ -59,11 +59,37 @@ struct ClusterState: Sendable {
     view.deletedPods = deletedPods.removeValue(forKey: key) ?? []
     view.podsChangedAt = podsChangedAt[key]
     view.podsWithoutSidecar = unguardedPods.annotated[key]
+    view.guardRequests = ownKeys(of: key).flatMap { unguardedPods.requests.all[$0] }
+    view.unguardedHolders = unguardedHolders(of: key)
     view.lostHolders = lostHolders.byKey[key] ?? []
     view.unreadyNodes = unreadyNodes
     view.deadNodes = unreachableNodes.count * 2 <= nodeCount ?? 0 ? unreachableNodes : []
     view.queue = queue[key]
     return view
+  }
+
+  /// Whether the Pods without the sidecar have ever been listed.
+  var hasListedUnguardedPods: Bool { unguardedPods.isSynced }
+
+  /// The live Pods that should have a key and lack it, as far as the watches have shown them.
+  func unguardedHolders(of key: NamespacedKey) -> UnguardedHolders {
+    var holders = UnguardedHolders()
+    // Objects without a valid key have nothing in common.
+    for own in ownKeys(of: key) where !own.key.isEmpty {
+      holders.counts.merge(unguardedPods.holders(of: own), uniquingKeysWith: +)
+      for request in unguardedPods.requests.all[own] {
+        let count = workloadKeys[request.workload]?.count { uid, other in
+          other.key != own.key && pods[uid: uid]?.isLetThrough == true
+        }
+        if let count, count > 0 { holders.counts[request.workload, default: 0] += count }
+      }
+    }
+    return holders
+  }
+
+  /// A key, and what the namespaces that share it call it.
+  private func ownKeys(of key: NamespacedKey) -> [NamespacedKey] {
+    [key] + limits.aliases.filter { $1 == key }.keys
   }
 
   /// Whether a workload is known to have no Pod without this key. Otherwise a list must tell.
@@ -73,7 +99,8 @@ struct ClusterState: Sendable {
   func isFullyGuarded(_ controller: WorkloadReference, by key: NamespacedKey) -> Bool {
     if unguardedPods.mayHavePods(of: controller) { return false }
     let workload = Self.workload(of: controller)
-    if deploymentKeys[workload]?.values.contains(where: { $0 != key }) == true { return false }
+    let keys = workload.kind == "Deployment" ? workloadKeys[workload] : nil
+    if keys?.values.contains(where: { $0 != key }) == true { return false }
     let hasPod = pods.byKey[key]?.values.contains {
       $0.isLetThrough && $0.controller.map(Self.workload) == workload
     }
@@ -95,7 +122,10 @@ struct ClusterState: Sendable {
     markAllKeys()
     leaderSince = since
     deletedPods = [:]
-    workloads = KeyIndex()
+    // Only the leader watches Jobs.
+    for (uid, each) in workloads.byKey.values.joined() where each.kind == .job {
+      workloads.remove(uid)
+    }
     listedKinds = []
     offSwitches = KeyIndex()
     markAllKeys()
@@ -103,6 +133,12 @@ struct ClusterState: Sendable {
 
   mutating func mark(_ key: NamespacedKey?) {
     if let key, leaderSince != nil { changedKeys.insert(key) }
+  }
+
+  /// Marks a namespace's own key, and the semaphore that it stands for.
+  private mutating func markShared(_ key: NamespacedKey?) {
+    mark(key)
+    mark(key.flatMap { limits.aliases[$0] })
   }
 
   mutating func noteRefusal(of key: NamespacedKey, until: Duration) {
@@ -133,6 +169,7 @@ struct ClusterState: Sendable {
     for key in pods.byKey.keys { mark(key) }
     for key in queue.queues.keys { mark(key) }
     for key in unguardedPods.annotated.byKey.keys { mark(key) }
+    for key in unguardedPods.requests.all.byKey.keys { markShared(key) }
     for key in workloads.byKey.keys { mark(key) }
     for key in offSwitches.byKey.keys { mark(key) }
   }
@@ -203,7 +240,13 @@ struct ClusterState: Sendable {
   }
 
   mutating func apply(_ change: Reflector<UnguardedPodIndex.Pod>.Change) {
-    for key in unguardedPods.apply(change) { mark(key) }
+    for key in unguardedPods.apply(change) { markShared(key) }
+  }
+
+  /// See ``GuardRequestIndex/set(_:uid:isDeleted:)``.
+  mutating func setRequest(_ request: GuardRequest?, uid: String, isDeleted: Bool = false) {
+    guard isDeleted || request != unguardedPods.requests.all[uid: uid] else { return }
+    for key in unguardedPods.setRequest(request, uid: uid, isDeleted: isDeleted) { markShared(key) }
   }
 
   /// - Parameter isWatched: False during a list.
@@ -213,12 +256,14 @@ struct ClusterState: Sendable {
     if !isWatched { listedKinds.remove(kind) }
     switch change {
     case .updated(let workload, _): set(workload)
-    case .deleted(let workload): mark(workloads.remove(workload.reference.uid))
+    case .deleted(let workload): removeWorkload(uid: workload.reference.uid)
     case .listed:
       listedKinds.insert(kind)
       for key in workloads.byKey.keys { mark(key) }
     }
   }
+
+  mutating func removeWorkload(uid: String) { mark(workloads.remove(uid)) }
 
   mutating func apply(_ change: Informer<OffSwitch>.Change) {
     switch change {
@@ -266,12 +311,13 @@ struct ClusterState: Sendable {
   }
 
   private mutating func indexKey(of pod: ManagedPod?, after old: ManagedPod?) {
-    if let old, let deployment = old.deployment {
-      deploymentKeys[deployment]?[old.reference.uid] = nil
-      if deploymentKeys[deployment]?.isEmpty == true { deploymentKeys[deployment] = nil }
+    if let old, let workload = old.controller?.templateOwner {
+      workloadKeys[workload]?[old.reference.uid] = nil
+      if workloadKeys[workload]?.isEmpty == true { workloadKeys[workload] = nil }
+      markShared(unguardedPods.requests.key(of: workload))
     }
-    guard let pod, !pod.hasEnded, let deployment = pod.deployment else { return }
-    deploymentKeys[deployment, default: [:]][pod.reference.uid] = pod.key
+    guard let pod, !pod.hasEnded, let workload = pod.controller?.templateOwner else { return }
+    workloadKeys[workload, default: [:]][pod.reference.uid] = pod.key
   }
 
   private mutating func forgetNode(_ name: String) {

@@ -8,4 +8,17 @@ extension HookIdentity {
     guard (try? annotations?.field(guardAnnotation))?.string == "true" else { return nil }
     return NamespacedKey(untrusted: (try? annotations?.field(keyAnnotation))?.string, in: "").key
   }
+
+  /// Returns what a Pod or a workload asks for, or nil if it opts out or names neither the key nor the opt-in.
+  ///
+  /// - Parameter levels: The `metadata` of the Pod or the Pod template, and then those around it.
+  func request(in levels: [JSONNode?]) -> (key: String?, isOptedIn: Bool)? {
+    let optIn = (try? levels.first??.field("annotations", guardAnnotation))?.string
+    if optIn == "false" { return nil }
+    let maps = levels.flatMap { level in
+      ["annotations", "labels"].compactMap { try? level?.field($0) }
+    }
+    guard maps.contains(where: { $0.members.contains { namesGuard($0.key) } }) else { return nil }
+    return (maps.compactMap { (try? $0.field(keyAnnotation))?.string }.first, optIn == "true")
+  }
 }

@@ -78,6 +78,14 @@ enum KeyAction: Sendable, Equatable {
     }
   }
 
+  /// The Pod that a controller replaces after this action.
+  var endedPod: ObjectReference? {
+    switch self {
+    case .evict(let pod, _), .delete(let pod, _), .fail(let pod), .orphan(let pod): pod
+    default: nil
+    }
+  }
+
   /// The UID of the Job or the Pod that the queue changes with it.
   var entryUID: String? {
     switch self {

@@ -16,11 +16,11 @@ import Synchronization
 /// 3. A waiting Pod acquires. With `standby: ready`, ``HolderLabelRule`` removes the old Pod's holder
 ///    label, and then sets the new one's.
 /// 4. With a lock, once the node is *unreachable* and the store shows that the Pod neither holds nor
-///    waits, ``EvictionRule`` deletes the Pod. It forces that for a ReplicaSet's Pod without attached
-///    volumes, and with the annotation `force-delete`. It evicts nothing while most nodes are unreachable
-///    or in a leader's first 15 seconds. It leaves bare and deferred Pods, those that tolerate the node for
-///    over five minutes, a Job's that has no status or has succeeded, and a StatefulSet's unless it may
-///    force them.
+///    waits, ``EvictionRule`` deletes the Pod. If that has no persistent volumes, it forces the deletion
+///    for a ReplicaSet, and with the annotation `force-delete`. It evicts nothing while most nodes are
+///    unreachable or in a leader's first 15 seconds. It leaves bare and deferred Pods, those that tolerate the
+///    node for over five minutes, a Job's that has no status or has succeeded, and a StatefulSet's unless it may
+///    force them. No rule ends a Pod on an unready node unless ``VolumeRule`` has found its volumes safe.
 /// 5. Kubernetes deletes the other Pods when their tolerations end. If one is still in the store five
 ///    seconds after its grace period or its forced deletion, ``NoticeRule`` tells it to stop, and ends its
 ///    direct renewals.
@@ -36,11 +36,13 @@ final class KeyReconciler: Sendable {
     var holderLabel = HolderLabelRule()
     var queue = QueueRule()
     var notices = NoticeRule()
+    var volumes = VolumeRule()
     var eviction = EvictionRule()
     var outdatedPods = OutdatedPodRule()
     var adoption = AdoptionRule()
     var fallback = FallbackRule()
     var gates = GateRule()
+    var incumbents = IncumbentRule()
     var deferral = DeferralRule()
     var rollout = RolloutRule()
     var condition = ConditionRule()
@@ -122,6 +124,8 @@ final class KeyReconciler: Sendable {
     pass.view.jobsOverQuota = rules.cannotStart.jobsOverQuota
     await apply(&rules.queue, &pass)
     await apply(&rules.notices, &pass)
+    await apply(&rules.volumes, &pass)
+    pass.view.volumeChecks = rules.volumes.answers
     await apply(&rules.eviction, &pass)
     await apply(&rules.outdatedPods, &pass)
     await apply(&rules.adoption, &pass)
@@ -129,6 +133,8 @@ final class KeyReconciler: Sendable {
     pass.view.holds = rules.adoption.holds
     pass.view.holds.formUnion(rules.fallback.holds)
     await apply(&rules.gates, &pass)
+    await apply(&rules.incumbents, &pass)
+    pass.view.incumbents = rules.incumbents.workloads
     await apply(&rules.deferral, &pass)
     await apply(&rules.rollout, &pass)
     await apply(&rules.condition, &pass)
@@ -149,7 +155,7 @@ final class KeyReconciler: Sendable {
   private func apply(_ rule: inout some KeyRule, _ pass: inout Pass) async {
     var decision = await decide(&rule, &pass.view)
     let view = pass.view
-    await actions.perform(decision.actions, for: &pass.view) { action, error in
+    await actions.perform(view.permitted(decision.actions), for: &pass.view) { action, error in
       if error == nil { rule.didPerform(action, now: time.now) }
       guard let error = error as? KubernetesError, error.isRefusal else { return }
       decision.decideAgain(at: rule.wasRefused(action, because: error.message, view))
@@ -190,10 +196,9 @@ final class KeyReconciler: Sendable {
       let notice = Notice(.refused, key: view.key)
       view.reads.wasRefused = .some(
         try? await actions.notices.wasPosted(notice, deadline: actions.deadline))
-    case .hasFailed(let id):
-      let notice = Notice(.failed, key: view.key, subject: id)
-      view.reads.failures.updateValue(
-        try? await actions.notices.isPosted(notice, deadline: actions.deadline), forKey: id)
+    case .isPosted(let notice):
+      view.reads.notices.updateValue(
+        try? await actions.notices.isPosted(notice, deadline: actions.deadline), forKey: notice)
     }
   }
 }

@@ -13,8 +13,7 @@ struct KeyView: Sendable {
     /// - Parameter allowsCached: Whether the answer may be a few seconds old.
     case record(allowsCached: Bool)
     case wasRefused
-    /// Whether the notice `failed` with this subject is posted.
-    case hasFailed(String)
+    case isPosted(Notice)
   }
 
   /// What the store has answered so far. A value of nil is a request that has failed.
@@ -24,7 +23,7 @@ struct KeyView: Sendable {
     /// When the oldest record was requested.
     var readAt: Duration?
     var wasRefused: Bool??
-    var failures: [String: Bool?] = [:]
+    var notices: [Notice: Bool?] = [:]
   }
 
   let key: NamespacedKey
@@ -44,6 +43,10 @@ struct KeyView: Sendable {
   var hasAllPods = true
   /// The Pods that have the key's annotations but no sidecar.
   var podsWithoutSidecar: [PodWithoutSidecar] = []
+  /// The workloads that name the key, whether or not their Pods opt in.
+  var guardRequests: [GuardRequest] = []
+  /// The live Pods that should have the key, and lack it. Nil until Pods and workloads have been listed.
+  var unguardedHolders: UnguardedHolders? = UnguardedHolders()
   /// The workloads that want Pods with this key, apart from the Jobs in ``queue``.
   var workloads: [GuardedWorkload] = []
   /// False until the Deployments, ReplicaSets and StatefulSets have been listed, and during a further list.
@@ -71,6 +74,10 @@ struct KeyView: Sendable {
   var directRenewer: ObjectReference?
   /// Whether ``DeferralRule`` has found the application running in an unguarded Pod.
   var isServedUnguarded = false
+  /// What ``VolumeRule`` has found, by the Pod's UID. See ``Lookup/unsafeVolume(_:)``.
+  var volumeChecks: [String: Lookup.Answer] = [:]
+  /// The workloads that ``IncumbentRule`` has found running with the key in their templates.
+  var incumbents: Set<WorkloadReference> = []
   /// What ``AdoptionRule`` and ``FallbackRule`` have found.
   var holds = RolloutHolds()
   /// The entries to which ``QueueRule`` has given their turn.
@@ -100,6 +107,31 @@ struct KeyView: Sendable {
   func isStranded(_ pod: ManagedPod) -> Bool { pod.node.map(unreadyNodes.contains) ?? false }
   func isOnDeadNode(_ pod: ManagedPod) -> Bool { pod.node.map(deadNodes.contains) ?? false }
 
+  /// Whether a node that does not report may have the Pod's persistent volumes mounted.
+  func needsVolumeCheck(_ pod: ManagedPod) -> Bool {
+    pod.hasPersistentVolume && pod.stage != .stopped && isStranded(pod)
+  }
+
+  /// Whether the hook may have a Pod replaced, as far as its volumes are concerned.
+  func mayEnd(_ pod: ManagedPod) -> Bool {
+    !needsVolumeCheck(pod) || volumeChecks[pod.reference.uid] == .no
+  }
+
+  /// Leaves out the actions that would end a Pod in spite of ``mayEnd(_:)``.
+  func permitted(_ actions: [KeyAction]) -> [KeyAction] {
+    guard actions.contains(where: { $0.endedPod != nil }) else { return actions }
+    let kept = Set(pods.filter { !mayEnd($0) }.map(\.reference.uid))
+    return actions.filter { !kept.contains($0.endedPod?.uid ?? "") }
+  }
+
+  /// The other workloads' Pods without the key for which a controller's new Pods wait. Nil until that is known.
+  ///
+  /// - Parameter controller: Nil for bare Pods.
+  func unguardedHolders(delaying controller: WorkloadReference?) -> UnguardedHolders? {
+    if let controller, incumbents.contains(controller.templateOwner) { return UnguardedHolders() }
+    return unguardedHolders?.besides(controller)
+  }
+
   /// The key in the store. With Leases and `allowsCached`, this usually costs no request.
   func record(allowsCached: Bool) throws(Query) -> KeyRecord? {
     if let current = reads.records[false] { return current }
@@ -111,7 +143,11 @@ struct KeyView: Sendable {
 
   /// Whether the store says that the revision with this ``GuardedWorkload/revisionID`` has had its try.
   func hasFailed(_ id: String) throws(Query) -> Bool? {
-    try require(reads.failures[id], .hasFailed(id))
+    try isPosted(Notice(.failed, key: key, subject: id))
+  }
+
+  func isPosted(_ notice: Notice) throws(Query) -> Bool? {
+    try require(reads.notices[notice], .isPosted(notice))
   }
 
   /// False while the Job controller could still delete a waiting Job's Pods, or count an earlier deadline.

@@ -12,6 +12,8 @@ enum Lookup: Sendable, Hashable {
   case unguardedPods(WorkloadReference)
   /// The name of the node that has a Pod's `ReadWriteOnce` volume, or ``Answer/no``.
   case volumeNode(ObjectReference)
+  /// What is wrong with a volume of a Pod that a second node must not mount, or ``Answer/no``.
+  case unsafeVolume(ObjectReference)
   /// The message of the last Warning Event about an object, or ``Answer/no``.
   ///
   /// - Parameters:
@@ -46,7 +48,7 @@ enum Lookup: Sendable, Hashable {
   var onlyExplains: Bool {
     switch self {
     case .warning, .hasObsoleteCA: true
-    case .isGone, .unguardedPods, .volumeNode: false
+    case .isGone, .unguardedPods, .volumeNode, .unsafeVolume: false
     }
   }
 

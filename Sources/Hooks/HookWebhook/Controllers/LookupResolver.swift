@@ -41,6 +41,8 @@ struct LookupResolver: Sendable {
       return .pods(try await unguardedPods(of: workload))
     case .volumeNode(let pod):
       return try await WorkloadClient(client).volumeNode(of: pod).map(Lookup.Answer.message) ?? .no
+    case .unsafeVolume(let pod):
+      return try await VolumeClient(client).unsafeVolume(of: pod).map(Lookup.Answer.message) ?? .no
     case .warning(let object, let filter, let since):
       let message = try await client.lastWarning(about: object, filter: filter, since: since)
       return message.map(Lookup.Answer.message) ?? .no

@@ -92,6 +92,8 @@ struct ManagedPod: Sendable, Hashable {
   let waitingReason: String?
   /// Whether its sidecar has found that another Pod has had the lock since this one ran.
   let isOutdated: Bool
+  /// Whether a supervisor has started nothing, because the sidecar could not see it.
+  let isHiddenFromSidecar: Bool
   /// Whether its application runs, provided that it holds its key.
   let mayRunApplication: Bool
   let runs: KubernetesPod.Runs
@@ -106,6 +108,8 @@ struct ManagedPod: Sendable, Hashable {
   /// Whether a rollout keeps it from being scheduled. The Pods of the queue have the same gate.
   let isGated: Bool
   let hasVolumeClaim: Bool
+  /// See ``KubernetesPod/hasPersistentVolume()``.
+  let hasPersistentVolume: Bool
   /// The node to which ``GateRule`` has tied it.
   let volumeNode: String?
   let eviction: Eviction
@@ -178,6 +182,10 @@ struct ManagedPod: Sendable, Hashable {
       ownCodes: [SupervisorDirectory.fencedExitCode, SupervisorDirectory.restartExitCode])
     waitingReason = pod.containers.first { $0.hasFailed }?.waitingReason?.truncated(toBytes: 63)
     isOutdated = sidecar?.latestTermination?.exitCode == Int(RunRecord.outdatedExitCode)
+    isHiddenFromSidecar = pod.containers.compactMap(\.latestTermination).contains {
+      $0.exitCode == SupervisorDirectory.hiddenExitCode
+        && $0.message == SupervisorDirectory.hiddenMessage
+    }
     isWithdrawable = isSidecarRunning || !pod.containers.contains { $0.state == .running }
     canComplete = !pod.restartsAlways
     isPermanent = pod.restartsAlways && !pod.isBeingDeleted && !pod.hasStopped && !isFailing
@@ -190,6 +198,7 @@ struct ManagedPod: Sendable, Hashable {
     isGated = try pod.label(identity.queueLabel) == nil ? pod.hasGate(identity.queueLabel) : false
     lacksApplication = try pod.hasAnnotation(where: HookIdentity.isPlaceholderAnnotation)
     hasVolumeClaim = try !pod.claimNames().isEmpty
+    hasPersistentVolume = try pod.hasPersistentVolume()
     volumeNode = try pod.annotation(Placement.nodeAnnotation)?.truncated(toBytes: 253)
     eviction = try Self.eviction(of: pod, identity)
   }
@@ -230,9 +239,11 @@ struct ManagedPod: Sendable, Hashable {
     // A longer toleration is the owner's decision to wait for the node, until the Pod is deleted.
     let toleration = try pod.tolerationSeconds(for: KubernetesNode.unreachableTaint)
     if toleration > defaultTolerationSeconds, !pod.isBeingDeleted { return .never }
-    if try pod.annotation(identity.forceDeleteAnnotation) == "true" { return .forced }
-    // Without attached volumes, nothing is gained by leaving the Pod terminating.
-    if controller == "ReplicaSet", try !pod.hasPersistentVolume() { return .forced }
+    // Kubernetes detaches the volumes of a Pod that is gone, even from a node that still writes to them.
+    if try !pod.hasPersistentVolume() {
+      let isRequested = try pod.annotation(identity.forceDeleteAnnotation) == "true"
+      if isRequested || controller == "ReplicaSet" { return .forced }
+    }
     // A StatefulSet waits until the Pod is gone.
     return controller == "StatefulSet" || pod.isBeingDeleted ? .never : .graceful
   }

@@ -127,6 +127,7 @@ struct NamespaceView {
   private func problems(_ explain: Explain) -> [(String, String)] {
     var found = view.explanations.filter { $0.key.namespace == namespace }
       .map { (Self.name(of: $0.key), $0.value) }.sorted(by: <)
+    found = pods.compactMap(volumeProblem) + found
     let jobs = turns.filter(\.lacksPod).map {
       (WorkloadReference(.job, $0.entry.reference), $0.entry.reference)
     }
@@ -148,12 +149,21 @@ struct NamespaceView {
         ))
     }
     var controllers: Set<WorkloadReference?> = []
-    let stalled = pods.filter { isStalled($0) && controllers.insert($0.controller).inserted }
+    let stalled = pods.filter {
+      isStalled($0) && volumeProblem(of: $0) == nil && controllers.insert($0.controller).inserted
+    }
     for pod in stalled.prefix(Self.limits.problems) {
       if let reason = reason(for: pod, explain) {
         found.append(("Pod/\(pod.reference.name)", reason))
       }
     }
+    let deferred = Dictionary(grouping: pods.filter { $0.condition == .deferred }, by: \.controller)
+    found += deferred.compactMap { controller, pods in
+      guard let holders = view.unguardedHolders(delaying: controller), !holders.isEmpty else {
+        return nil
+      }
+      return ("Pod/\(pods[0].reference.name)", "It waits. \(holders.explanation(for: namespace))")
+    }.sorted(by: <)
     let permanentCount = record.map(view.permanentCount) ?? 0
     for waiter in waiters.prefix(Self.limits.queue) {
       guard let entry = view.queue?.entries[waiter.podUID ?? ""],
@@ -174,9 +184,22 @@ struct NamespaceView {
     return found + notes.filter(\.0).map { ("Key", $0.1) }
   }
 
+  /// Says why the hook does not have a Pod of an unready node replaced.
+  private func volumeProblem(of pod: ManagedPod) -> (String, String)? {
+    guard let reason = view.volumeChecks[pod.reference.uid]?.message else { return nil }
+    return (
+      "Pod/\(pod.reference.name)",
+      "Its node \(pod.node ?? "") is not ready, and \(reason). A second mount could corrupt the "
+        + "data, so the Pod is left to Kubernetes."
+    )
+  }
+
   /// Says what is wrong with a stalled Pod, if that is known.
   private func reason(for pod: ManagedPod, _ explain: Explain) -> String? {
     if view.isStranded(pod) { return "Its node \(pod.node ?? "") is not ready." }
+    if pod.isHiddenFromSidecar {
+      return "Its application cannot start: see the Event SupervisorNotVisible."
+    }
     if isRunning(pod) { return "Its application runs, but is not Ready." }
     if let container = pod.crashedContainer { return "Its container \(container) has crashed." }
     if pod.isPrepared, waitsForOtherHook(pod) { return "It waits for the key of the other hook." }

@@ -10,6 +10,8 @@ struct PodEventReporter: Sendable {
     case lost
     case waiting(behind: [Holder])
     case deferred(behind: Lookup.UnguardedPods)
+    /// It waits for the Pods of other workloads.
+    case delayed(by: UnguardedHolders)
     /// The sidecar runs, but the store does not know it.
     case cutOff
     /// It is cut off because it trusts none of the webhook's present CAs.
@@ -22,10 +24,14 @@ struct PodEventReporter: Sendable {
     case outdated(Remedy)
     /// - Parameter isExempt: Whether a restart would not guard the Pod either.
     case noSidecar(isExempt: Bool)
+    /// A Pod or a workload of this kind names the key or the opt-in, but the Pod does not opt in.
+    case notOptedIn(BuiltInKind)
+    /// The container runtime hides the supervisors from the sidecar.
+    case hiddenFromSidecar
 
     fileprivate var severity: PodEvent.Severity {
       switch self {
-      case .acquired, .released, .waiting, .deferred: .normal
+      case .acquired, .released, .waiting, .deferred, .delayed: .normal
       default: .warning
       }
     }
@@ -38,8 +44,7 @@ struct PodEventReporter: Sendable {
   static let repeatInterval = Duration.seconds(1800)
 
   let recorder: PodEventRecorder
-  /// The name of the hook's installation.
-  let hook: String
+  let identity: HookIdentity
   let resource: ResourceKind
   /// The TCP ports at which sidecars reach the store.
   let storePorts: [Int]
@@ -100,10 +105,30 @@ struct PodEventReporter: Sendable {
           "Requesting a \(subject) once the workload's Pods without the key leave room: "
             + "\(Self.list(unguarded.names, of: unguarded.count))."
         )
+      case .delayed(let holders):
+        (
+          "WaitingForUnguardedPods", "Wait",
+          "Requesting a \(subject) once there is room. \(holders.explanation(for: pod.namespace))"
+        )
+      case .notOptedIn(let kind):
+        (
+          "NotGuarded", "Check",
+          "This \(kind.rawValue) names the key or the opt-in of \(identity.serviceName), but runs without "
+            + "the guard. Set \(identity.guardAnnotation) to \"true\" or \"false\" in the annotations of "
+            + "the Pod template."
+        )
+      case .hiddenFromSidecar:
+        (
+          "SupervisorNotVisible", "Start",
+          "The application does not start, because the sidecar could not see when it stops: the "
+            + "container runtime does not share the file locks of the volume \(identity.containerName)-grant. "
+            + "Under gVisor, give that volume the mount annotation share: pod, or use another runtime."
+        )
       case .noSidecar(let isExempt):
         (
           "NotGuarded", "Check",
-          "This Pod has the annotations of \(hook) but no sidecar, so it runs without holding its key. "
+          "This Pod has the annotations of \(identity.serviceName) but no sidecar, so it runs without "
+            + "holding its key. "
             + (isExempt
               ? "Static Pods, and those in kube-system or the hook's namespace, cannot be guarded."
               : "Restart its workload.")
@@ -137,7 +162,10 @@ struct PodEventReporter: Sendable {
           "Deleted the Pod, because its node is unreachable and the \(subject) has expired."
         )
       }
+    let object = if case .notOptedIn(let object) = kind { object } else { BuiltInKind.pod }
     recorder.report(
-      PodEvent(pod, reason: reason, action: action, severity: kind.severity, note: note))
+      PodEvent(
+        pod, kind: object, reason: reason, action: action, severity: kind.severity, note: note)
+    )
   }
 }

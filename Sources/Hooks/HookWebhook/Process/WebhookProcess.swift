@@ -120,7 +120,11 @@ package struct WebhookProcess {
       existingPods: { [control] in control?.cache.pods(of: $0) ?? [] },
       resourcePolicies: { [control] in control?.resourcePolicies(in: $0) ?? [] },
       searches: control?.searches,
-      isFullyGuarded: { [control] in control?.cache.isFullyGuarded($0, by: $1) == true })
+      isFullyGuarded: { [control] in control?.cache.isFullyGuarded($0, by: $1) == true },
+      unguardedHolders: { [control] key in
+        guard let control else { return UnguardedHolders() }
+        return control.cache.unguardedHolders(of: key)
+      })
 
     let storeChecks =
       api.map { [$0.monitor.healthCheck] } ?? stores.map { storeCheck($0, time).healthCheck }

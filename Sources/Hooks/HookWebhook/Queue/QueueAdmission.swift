@@ -102,7 +102,7 @@ struct QueueAdmission: Sendable {
   }
 
   /// The API server allows no gate in a Pod that names its node, and a standby has to run.
-  private func allowsGate(
+  func allowsGate(
     _ pod: JSONNode, _ annotations: PodAnnotations
   ) throws(JSONError) -> Bool {
     let node = try pod.field("spec", "nodeName")?.string ?? ""

@@ -106,6 +106,11 @@ struct QueueReportRule: KeyRule {
         "HolderNeverEnds", "It cannot start until a Pod that never ends by itself is deleted."
       )
     }
+    if let holders = view.unguardedHolders,
+      entry.size + permanentCount + holders.count > entry.length
+    {
+      return ("WaitingForUnguardedPods", holders.explanation(for: entry.reference.namespace))
+    }
     if entry.times.isRequeued {
       let note =
         "No application ran for as long as its start-timeout, so others go first. To restore its place, "

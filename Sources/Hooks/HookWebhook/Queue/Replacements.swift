@@ -1,7 +1,8 @@
 import Coordination
 import Kubernetes
 
-/// Counts the permits that the successors of a key's ``LostHolders`` need.
+/// Counts the permits that the successors of a key's ``LostHolders`` need. Each of its ``UnguardedHolders`` uses
+/// one too, and its successor must not queue behind the Jobs that wait for it to end.
 struct Replacements {
   /// Whether a successor is expected.
   private(set) var isPending = false
@@ -11,8 +12,8 @@ struct Replacements {
   private var unwanted: Set<String> = []
 
   mutating func update(_ record: KeyRecord, _ view: KeyView) {
-    isPending = false
-    reservedCount = 0
+    reservedCount = view.unguardedHolders?.count ?? 0
+    isPending = reservedCount > 0
     var losses = Dictionary(view.lostHolders.map { ($0.podUID, $0.workload) }) { $1 }
     for pod in view.pods where !pod.isBeingDeleted {
       // The store can show a loss before the Pod does.

@@ -14,10 +14,11 @@ def start(folder, program, *arguments):
 
 
 def install_disk_driver(plugins):
-    """Puts the FlexVolume driver `test/disk` into a folder of plugins."""
-    folder = pathlib.Path(plugins) / "test~disk"
-    folder.mkdir(parents=True, exist_ok=True)
-    shutil.copy(pathlib.Path(__file__).with_name("disk.sh"), folder / "disk")
+    """Puts the FlexVolume drivers `test/disk` and `test/ext4` into a folder of plugins."""
+    for name in ("disk", "ext4"):
+        folder = pathlib.Path(plugins) / f"test~{name}"
+        folder.mkdir(parents=True, exist_ok=True)
+        shutil.copy(pathlib.Path(__file__).with_name(f"{name}.sh"), folder / name)
 
 
 class Switch:

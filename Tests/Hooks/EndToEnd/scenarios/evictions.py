@@ -118,7 +118,7 @@ def dead_node(case):
 
 @scenario(alone=True, limit=1080)
 def attached_volume(case):
-    """Kubernetes detaches a volume from a dead node only once its Pod is gone, with or without the guard."""
+    """Kubernetes detaches a volume from a dead node only once its Pod is gone, and the hook never forces that."""
     def with_disk(claim):
         def build(template, replicas):
             spec = template["spec"]
@@ -131,19 +131,18 @@ def attached_volume(case):
               "guarded": lock("guarded", None, EXPIRATION), "unguarded": {}}
     start(case, {name: (with_disk(name), annotations) for name, annotations in guards.items()})
     with fault(case, "kill the node", case.cluster.kill_node, case.cluster.start_node) as killed:
-        forced = case.wait_for_heartbeat(key="forced", since=killed + 5, timeout=DETACH + 2 * LIMIT).start - killed
-        case.expect_alert("ExactlyOneNothingRuns", key="guarded")
+        case.expect_alert("ExactlyOneNothingRuns", key="guarded", timeout=DETACH + 2 * LIMIT)
         case.sleep(killed + EVICTION + DETACH + 45 - time.time())
         tainted = case.note("mark the node as out of service")
         case.cluster.kubectl("taint", "node", case.holder_node, OUT_OF_SERVICE)
         try:
             delays = {name: case.wait_for_heartbeat(key=name, since=killed + 5, timeout=180).start - tainted
-                      for name in ("guarded", "unguarded")}
+                      for name in guards}
         finally:
             case.cluster.kubectl("taint", "node", case.holder_node, f"{OUT_OF_SERVICE}-")
     figures = ", ".join(f"{name} {delay:.0f} s" for name, delay in delays.items())
-    require(min(delays.values()) > 0, f"the README says that both wait for the taint, but they ran after: {figures}")
-    return f"with force-delete {forced:.0f} s; the others waited {tainted - killed:.0f} s for the taint, and then: {figures}"
+    require(min(delays.values()) > 0, f"the README says that all wait for the taint, but they ran after: {figures}")
+    return f"all waited {tainted - killed:.0f} s for the taint, and then: {figures}"
 
 
 @scenario(alone=True, limit=420)

@@ -9,7 +9,7 @@ import Testing
 
 @Suite("Admission: workloads that still have unguarded Pods")
 struct DeferralTests {
-  private static let pod = Pods.pod(owner: "ReplicaSet/web-1")
+  private static let pod = Pods.pod(owner: "web-1")
 
   private func fixture(_ hasUnguardedPods: @escaping @Sendable () throws -> Bool)
     -> AdmissionFixture
@@ -43,6 +43,22 @@ struct DeferralTests {
     let admitted = try await fixture.admit(Self.pod)
     #expect(admitted.verdict.outcome == .granted)
     #expect(condition(of: admitted, fixture) == nil)
+  }
+
+  /// The workload with a Pod that lacks the key, if that is known, and whether the new Pod waits.
+  @Test(
+    arguments: [("StatefulSet/db", true), ("Deployment/web", false), (nil, true)]
+      as [(String?, Bool)])
+  func podIsDeferredBesideAnotherWorkloadsUnguardedPod(holder: String?, isDeferred: Bool)
+    async throws
+  {
+    var fixture = fixture { false }
+    fixture.hook.unguardedHolders = { key in
+      holder.map { UnguardedHolders(counts: [WorkloadReference($0, in: key.namespace): 1]) }
+    }
+    let admitted = try await fixture.admit(Self.pod)
+    #expect(condition(of: admitted, fixture) == (isDeferred ? "deferred" : nil))
+    #expect(fixture.store.calls.isEmpty == isDeferred)
   }
 
   @Test func labelThatAnotherWebhookHasRemovedIsSetAgain() async throws {

@@ -22,7 +22,8 @@ struct RuleRunner<Rule: KeyRule> {
   var volumeNode: Lookup.Answer = .no
   /// The unguarded Pods of the workloads with these names, in place of ``unguardedPods``.
   var unguardedPodsOf: [String: Lookup.UnguardedPods] = [:]
-  /// The revisions that the store has recorded as failed.
+  var unsafeVolume: Lookup.Answer = .no
+  /// The subjects of the leader's notices in the store, such as the revisions that have failed.
   var failures: Set<String> = []
   /// Whether the store has the notice `refused`.
   var wasRefused = false
@@ -59,7 +60,7 @@ struct RuleRunner<Rule: KeyRule> {
           continue
         }
         if !failing.contains(action.summary) { rule.didPerform(action, now: view.now) }
-        if case .post(let notice) = action, notice.kind == .failed {
+        if case .post(let notice) = action, [.failed, .incumbent].contains(notice.kind) {
           failures.insert(notice.subject)
         }
         if case .setStatus(let next) = action { reports = next }
@@ -100,8 +101,9 @@ struct RuleRunner<Rule: KeyRule> {
     switch query {
     case .record(let allowsCached): view.reads.records.updateValue(record, forKey: allowsCached)
     case .wasRefused: view.reads.wasRefused = wasRefused
-    case .hasFailed(let id):
-      view.reads.failures.updateValue(record == nil ? nil : failures.contains(id), forKey: id)
+    case .isPosted(let notice):
+      view.reads.notices.updateValue(
+        record == nil ? nil : failures.contains(notice.subject), forKey: notice)
     }
   }
 
@@ -112,6 +114,7 @@ struct RuleRunner<Rule: KeyRule> {
     case .unguardedPods(let workload):
       (unguardedPodsOf[workload.name] ?? unguardedPods).map(Lookup.Answer.pods) ?? .unknown
     case .volumeNode: volumeNode
+    case .unsafeVolume: unsafeVolume
     case .warning: warning.map(Lookup.Answer.message) ?? .no
     }
   }

@@ -124,6 +124,20 @@ enum WatchedPods {
     try pod(name, claim: claim, node: nil, phase: "Pending", sidecar: nil, application: nil)
   }
 
+  /// The Pod `a`, which names the key. Nil if it does not ask for the guard.
+  static func withoutSidecar(optIn: JSONValue? = "true", in namespace: String = "demo") throws
+    -> PodWithoutSidecar?
+  {
+    var metadata: JSONValue = [:]
+    let pod = try pod("a") {
+      $0["metadata"]?["namespace"] = .string(namespace)
+      $0["metadata"]?["annotations"]?[identity.guardAnnotation] = optIn
+      metadata = $0["metadata"] ?? [:]
+    }
+    return try PodWithoutSidecar(
+      pod, metadata: JSONDocument(parsing: metadata.encoded).root, owner: nil, of: identity)
+  }
+
   static func managed(_ pod: KubernetesPod) throws -> ManagedPod {
     guard let managed = try ManagedPod(pod, of: identity) else { throw Unmanaged() }
     return managed

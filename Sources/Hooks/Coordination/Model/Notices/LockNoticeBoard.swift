@@ -17,7 +17,7 @@ package struct LockNoticeBoard: NoticeBoard {
   }
 
   package func isPosted(_ notice: Notice, deadline: Duration) async throws(StoreError) -> Bool {
-    guard notice.kind == .stranded || notice.kind == .failed else {
+    guard notice.kind == .stranded || notice.kind.isForLeader else {
       return try await wasPosted(notice, deadline: deadline)
     }
     return try await store.inspect(notice.storageKey, deadline: deadline).owner != nil

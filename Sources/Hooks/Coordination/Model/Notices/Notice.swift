@@ -20,9 +20,14 @@ package struct Notice: Sendable, Hashable {
     case overdue
     /// A revision of a Deployment has had its try. Only the next leader reads this.
     case failed
+    /// A workload has been running while Pods lacked its key. Only a leader reads this.
+    case incumbent
+
+    /// Whether it is a leader's memory, and not for sidecars.
+    var isForLeader: Bool { self == .failed || self == .incumbent }
 
     /// How long a notice lasts after it was last posted.
-    var lifetime: Duration { self == .failed ? .seconds(3600) : Notice.lifetime }
+    var lifetime: Duration { isForLeader ? .seconds(3600) : Notice.lifetime }
   }
 
   package static let lifetime = Duration.seconds(20)
@@ -33,8 +38,9 @@ package struct Notice: Sendable, Hashable {
   package let key: NamespacedKey
   package let subject: String
 
-  /// - Parameter subject: The UID of the Pod that the notice is for. ``Kind/refused`` ignores it, and
-  ///   ``Kind/failed`` takes the UID of a ReplicaSet with its revision number.
+  /// - Parameter subject: The UID of the Pod that the notice is for. ``Kind/refused`` ignores it,
+  ///   ``Kind/failed`` takes the UID of a ReplicaSet with its revision number, and ``Kind/incumbent`` an ID of a
+  ///   workload and its key.
   package init(_ kind: Kind, key: NamespacedKey, subject: String = "") {
     self.kind = kind
     self.key = key

@@ -5,7 +5,7 @@ package protocol NoticeReader: Sendable {
   var lastReport: NoticeReport? { get }
 
   /// Returns whether a notice has been posted and has not expired. It may be a few seconds late,
-  /// unless it is ``Notice/Kind/stranded`` or ``Notice/Kind/failed``.
+  /// unless it is ``Notice/Kind/stranded`` or only a leader reads it.
   ///
   /// - Throws: ``StoreError`` if the store cannot tell before the deadline.
   func isPosted(_ notice: Notice, deadline: Duration) async throws(StoreError) -> Bool

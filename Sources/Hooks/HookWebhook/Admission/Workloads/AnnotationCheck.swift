@@ -2,8 +2,8 @@ import Core
 import JSON
 import PodContract
 
-/// Finds mistakes in a workload's annotations that cause no refusal, but leave its Pods unguarded
-/// or are ignored.
+/// Finds mistakes in a guarded workload's annotations that cause no refusal. The chart's opt-in policy refuses
+/// those that would leave its Pods unguarded.
 struct AnnotationCheck {
   let identity: HookIdentity
   let kind: WorkloadKind
@@ -17,47 +17,29 @@ struct AnnotationCheck {
   ///
   /// - Parameter old: The workload before an update; `nil` if it is being created.
   func warnings(for workload: JSONNode, replacing old: JSONNode?) -> [String] {
+    guard let key = guardedKey(of: workload) else { return [] }
     let annotations = templateAnnotations(of: workload)
-    let own = ownNames(in: annotations)
-    var warnings = identity.unknown(amongAnnotations: own).prefix(Self.unknownLimit).map {
+    let names = annotations?.members.map(\.key) ?? []
+    var warnings = identity.unknown(amongAnnotations: names).prefix(Self.unknownLimit).map {
       "unknown annotation \($0) is ignored; check its spelling"
     }
-    let advice = "set \(identity.guardAnnotation): \"true\" on the Pod template"
+    let timeout = identity.startTimeoutAnnotation
+    let outer = try? workload.field("metadata", "annotations")
+    if value(timeout, in: outer) != nil, value(timeout, in: annotations) == nil {
+      warnings.append("\(timeout) is ignored here: move it to the Pod template")
+    }
+    let concurrency = (try? workload.field("spec", "concurrencyPolicy"))?.string ?? "Allow"
+    if kind == .cronJob, concurrency == "Allow" {
+      warnings.append(
+        "while the key is held, this CronJob's runs pile up, and each starts however late: set "
+          + "concurrencyPolicy: Forbid")
+    }
+    // A workload's status omits terminating Pods, so it cannot show that none is left.
     let oldKey = old.flatMap(guardedKey)
-    switch value(identity.guardAnnotation, in: annotations) {
-    case "false": break
-    case "true":
-      let timeout = identity.startTimeoutAnnotation
-      let outer = try? workload.field("metadata", "annotations")
-      if value(timeout, in: outer) != nil, value(timeout, in: annotations) == nil {
-        warnings.append("\(timeout) is ignored here: move it to the Pod template")
-      }
-      let concurrency = (try? workload.field("spec", "concurrencyPolicy"))?.string ?? "Allow"
-      if kind == .cronJob, concurrency == "Allow" {
-        warnings.append(
-          "while the key is held, this CronJob's runs pile up, and each starts however late: set "
-            + "concurrencyPolicy: Forbid")
-      }
-      // A workload's status omits terminating Pods, so it cannot show that none is left.
-      if old != nil, oldKey != guardedKey(of: workload),
-        !canDefer || oldKey != nil && kind != .deployment
-      {
-        warnings.append(
-          "existing Pods are not guarded by this key, and can overlap with new Pods until they "
-            + "have terminated; ignore this warning if the workload has no Pods left")
-      }
-    default:
-      let outer = [
-        try? workload.field("metadata", "annotations"),
-        try? workload.field("spec", "jobTemplate", "metadata", "annotations"),
-      ]
-      if !own.isEmpty {
-        warnings.append("the Pods will not be guarded: \(advice)")
-      } else if !outer.flatMap(ownNames).isEmpty {
-        warnings.append(
-          "the Pods will not be guarded: move the annotations of \(identity.hookName) "
-            + "to the Pod template")
-      }
+    if old != nil, oldKey != key, !canDefer || oldKey != nil && kind != .deployment {
+      warnings.append(
+        "existing Pods are not guarded by this key, and can overlap with new Pods until they "
+          + "have terminated; ignore this warning if the workload has no Pods left")
     }
     return warnings.map { $0.truncated(toBytes: PodAdmission.maximumWarningBytes) }
   }
@@ -88,11 +70,6 @@ struct AnnotationCheck {
 
   private func value(_ name: String, in annotations: JSONNode?) -> String? {
     (try? annotations?.field(name))?.string
-  }
-
-  /// The names that are meant for this installation, including misspelled ones.
-  private func ownNames(in annotations: JSONNode?) -> [String] {
-    identity.intended(amongAnnotations: annotations?.members.map(\.key) ?? [])
   }
 
   /// Returns `nil` if the workload's Pods are not guarded.

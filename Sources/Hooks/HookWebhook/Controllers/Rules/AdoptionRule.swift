@@ -10,7 +10,8 @@ import PodContract
 /// 3. This rule deletes the placeholder. Its replacement is real, and ``DeferralRule`` lets it start once the old
 ///    Pod has ended.
 ///
-/// Nothing of this begins while other workloads fill the key. ``DeferralRule`` repeats the lookups.
+/// Nothing of this begins while other workloads fill the key, also with ``UnguardedHolders``. ``DeferralRule``
+/// repeats the lookups.
 struct AdoptionRule: KeyRule {
   /// How long the rule believes that another Deployment still has its Pods without the key.
   private static let rivalLifetime = Duration.seconds(15)
@@ -87,8 +88,13 @@ struct AdoptionRule: KeyRule {
     if old.wantedCount == 0 { return placeholders }
     holds.add(placeholders)
     holds.adoptions.insert(rollout.workload)
-    guard let deployment = rollout.deployment,
-      fits(deployment, capacity: capacity, among: rollouts, view, &decision)
+    // An adoption that has ended an old Pod needs its new one.
+    let hasBegun = pods.contains {
+      !$0.isPlaceholder && (!$0.isGated || chosen.contains(rollout.workload))
+    }
+    let others = hasBegun ? UnguardedHolders() : view.unguardedHolders?.besides(controller)
+    guard let deployment = rollout.deployment, let others,
+      fits(deployment, capacity: capacity, among: rollouts, beside: others, view, &decision)
     else {
       if holds.reasons[rollout.workload] != nil { chosen.remove(rollout.workload) }
       holds.add(deferred)
@@ -115,8 +121,8 @@ struct AdoptionRule: KeyRule {
 
   /// Whether the key has room for all Pods of a Deployment. Otherwise this notes why not.
   private mutating func fits(
-    _ deployment: GuardedWorkload, capacity: Int, among rollouts: [Rollout], _ view: KeyView,
-    _ decision: inout Decision
+    _ deployment: GuardedWorkload, capacity: Int, among rollouts: [Rollout],
+    beside others: UnguardedHolders, _ view: KeyView, _ decision: inout Decision
   ) -> Bool {
     guard deployment.hasStandbys || deployment.requiredCount <= capacity else {
       holds.reasons[deployment.workload] =
@@ -144,12 +150,16 @@ struct AdoptionRule: KeyRule {
     func rank(_ other: GuardedWorkload) -> (Int, String) {
       (started.contains(other.owner ?? other.workload) ? 0 : 1, other.reference.name)
     }
+    var uncounted = others
     for other in (present + former).sorted(by: { rank($0) < rank($1) }) where other != deployment {
       let rollout = rollouts.first { $0.workload == other.workload }
       guard let usesKey = rollout.map({ usesKey($0, view, &decision) }) ?? true else {
         return false
       }
-      if usesKey { room -= other.replicas }
+      if usesKey {
+        room -= other.replicas
+        uncounted = uncounted.besides(other.workload)
+      }
       guard room < 0 else { continue }
       let isVisible = other.reference.namespace == deployment.reference.namespace
       let name = isVisible ? "\(other.kind.rawValue) \(other.reference.name)" : "Another workload"
@@ -157,7 +167,10 @@ struct AdoptionRule: KeyRule {
         "\(name) has the key \(view.key), which leaves no room: give each workload its own key."
       return false
     }
-    return true
+    if room >= uncounted.count { return true }
+    holds.reasons[deployment.workload] =
+      "The key \(view.key) has no room. \(uncounted.explanation(for: deployment.reference.namespace))"
+    return false
   }
 
   /// Whether another Deployment depends on the key, even if it has no Pod now. Nil until that is known.

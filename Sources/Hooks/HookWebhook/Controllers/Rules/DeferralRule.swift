@@ -1,3 +1,4 @@
+import HookStatus
 import Kubernetes
 import PodContract
 
@@ -5,6 +6,8 @@ import PodContract
 ///
 /// - A Pod is admitted with it while its workload has Pods without the key. Each of those counts as a
 ///   holder, so a rollout can replace them one by one.
+/// - So is a Pod while the key has other ``UnguardedHolders``. They count too, unless ``IncumbentRule`` knows
+///   its workload.
 /// - So is a Pod while another revision of its Deployment has one. It keeps the condition until it is
 ///   prepared, so that a Pod that cannot start takes nothing from one that can.
 ///
@@ -12,9 +15,11 @@ import PodContract
 struct DeferralRule: KeyRule {
   private struct Progress {
     var unguarded = Lookup.UnguardedPods()
+    /// The other workloads' Pods without the key. Nil until they are known.
+    var others: UnguardedHolders?
     /// The UIDs of the Pods that lack nothing but room.
     var candidates: [String] = []
-    /// When either last changed.
+    /// When one of these last changed.
     var changedAt: Duration
     var dueAt = Duration.zero
   }
@@ -49,7 +54,9 @@ struct DeferralRule: KeyRule {
       var progress = known[owner] ?? Progress(changedAt: view.now)
       let waiting = pending.filter(isCandidate)
       let uids = waiting.map(\.reference.uid).sorted()
-      if exchange(&progress.candidates, with: uids) != uids {
+      let others = view.unguardedHolders(delaying: owner)
+      let hasOtherHolders = exchange(&progress.others, with: others) != others
+      if exchange(&progress.candidates, with: uids) != uids || hasOtherHolders {
         progress.changedAt = view.now
         if !uids.isEmpty { progress.dueAt = view.now }
       }
@@ -82,6 +89,7 @@ struct DeferralRule: KeyRule {
     _ progress: inout Progress, _ view: KeyView
   ) -> [KeyAction] {
     if exchange(&progress.unguarded, with: unguarded) != unguarded { progress.changedAt = view.now }
+    guard let others = progress.others else { return [] }
     // The Jobs of one CronJob look unrelated. They take up no room of another workload, or a long queue
     // would keep its rollout from finishing.
     let uids = Set(waiting.map(\.reference.uid))
@@ -91,18 +99,24 @@ struct DeferralRule: KeyRule {
       let isRelated =
         pod.controller?.workload == workload
         || pod.controller?.kind == "Job" && workload?.kind == "Job"
+      let isPermanentHolder = pod.isPermanent && pod.stage == .started
+      // The queue leaves room for the Pods without the key before it lets an entry go.
+      let isRival = !others.isEmpty && view.queue?.entries[uid]?.isWaiting != true
       return isRequesting && !pod.hasEnded && !pod.isPlaceholder
-        && (isRelated || pod.isPermanent && pod.stage == .started)
+        && (isRelated || isPermanentHolder || isRival)
     }
+    let unguardedCount = unguarded.count + others.count
     // Two leaders would choose the same Pods, and a patch that has failed is repeated.
     func rank(_ pod: ManagedPod) -> (Int, Int, String) {
       (pod.isPlaceholder ? 1 : 0, chosen.contains(pod.reference.uid) ? 0 : 1, pod.reference.name)
     }
     var actions: [KeyAction] = []
     for (index, pod) in waiting.sorted(by: { rank($0) < rank($1) }).enumerated() {
-      let hasRoom = unguarded.count == 0 || unguarded.count + guardedCount + index < pod.capacity
+      let hasRoom = unguardedCount == 0 || unguardedCount + guardedCount + index < pod.capacity
       guard hasRoom || pod.isPlaceholder else {
-        actions.append(.report(pod.reference, .deferred(behind: unguarded)))
+        actions.append(
+          .report(
+            pod.reference, others.isEmpty ? .deferred(behind: unguarded) : .delayed(by: others)))
         continue
       }
       chosen.insert(pod.reference.uid)

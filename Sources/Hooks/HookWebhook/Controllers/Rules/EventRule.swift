@@ -44,9 +44,12 @@ struct EventRule: KeyRule {
 
   /// By UID.
   private var histories: [String: History] = [:]
+  /// When each Pod that is hidden from its sidecar last had its Event.
+  private var hiddenReports: [String: Duration] = [:]
 
   mutating func decide(_ view: KeyView) throws(KeyView.Query) -> Decision {
     var decision = Decision()
+    reportHiddenPods(view, &decision)
     let known = exchange(&histories, with: [:])
     for pod in view.deletedPods {
       guard var history = known[pod.reference.uid] else { continue }
@@ -83,6 +86,16 @@ struct EventRule: KeyRule {
       histories[pod.reference.uid] = history
     }
     return decision
+  }
+
+  private mutating func reportHiddenPods(_ view: KeyView, _ decision: inout Decision) {
+    let known = exchange(&hiddenReports, with: [:])
+    for pod in view.pods + view.deletedPods where pod.isHiddenFromSidecar {
+      let last = known[pod.reference.uid]
+      let isDue = last.map { !pod.hasEnded && view.now >= $0 + PodEventReporter.repeatInterval }
+      if isDue ?? true { decision.actions.append(.report(pod.reference, .hiddenFromSidecar)) }
+      hiddenReports[pod.reference.uid] = isDue ?? true ? view.now : last
+    }
   }
 
   private static func update(

@@ -6,7 +6,7 @@ import PodContract
 ///
 /// Kubernetes waits five minutes, because the Pods may still be running. An expired lock shows that the
 /// supervisor has stopped the application. A Pod that still renews its lock, or its place in the wait
-/// queue, has lost only its kubelet, and stays.
+/// queue, has lost only its kubelet, and stays. So does one whose volumes ``VolumeRule`` has not found safe.
 ///
 /// An eviction counts as a failure of a Job, and a healthy node can count as unreachable after an outage
 /// of the API server. So a Pod that can complete is evicted only if its application may have been
@@ -35,7 +35,9 @@ struct EvictionRule: KeyRule {
       decision.actions.append(.wake(owner))
       wakes[owner] = nil
     }
-    let candidates = view.pods.filter { isEvictable($0, view) || isOrphanable($0, view) }
+    let candidates = view.pods.filter {
+      view.mayEnd($0) && (isEvictable($0, view) || isOrphanable($0, view))
+    }
     if candidates.isEmpty { absentSince = [:] }
     guard !candidates.isEmpty, decision.hasReached(dueAt, now: view.now) else { return decision }
     dueAt = view.now + Self.interval

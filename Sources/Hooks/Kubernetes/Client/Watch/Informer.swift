@@ -59,6 +59,7 @@ package final class Informer<Object: Sendable>: Service {
   }
 
   private let reflector: Reflector<Item>
+  private let excluded: @Sendable (Object) -> Object
   private let state = Mutex(State())
   private let subscribers = Mutex<[@Sendable (Change) -> Void]>([])
   private let restart = WakeupSignal()
@@ -73,13 +74,17 @@ package final class Informer<Object: Sendable>: Service {
   ///   - time: The clock of the retries.
   ///   - logger: Receives failed requests, and objects that cannot be read.
   ///   - onFailure: Called after each failed list or watch request.
+  ///   - excluded: Makes the payload of ``Change/deleted(_:)`` for an object that still exists, but that
+  ///     `decode` now ignores.
   ///   - decode: Returns the bounded fields to keep, or nil to ignore the object. An error counts as
   ///     nil, so that one object cannot stop the watch of all others.
   package init(
     _ client: KubernetesClient, _ selector: ObjectSelector, time: any TimeSource, logger: Logger,
     onFailure: @escaping @Sendable () -> Void = {},
+    excluded: @escaping @Sendable (Object) -> Object = { $0 },
     decode: @escaping @Sendable (JSONNode) throws -> Object?
   ) {
+    self.excluded = excluded
     reflector = Reflector(
       client: client, selector: selector, time: time, logger: logger
     ) { [wasForbidden] error in
@@ -149,14 +154,14 @@ package final class Informer<Object: Sendable>: Service {
   }
 
   private func receive(_ event: Reflector<Item>.Change) {
-    let changes = state.withLock { Self.apply(event, to: &$0) }
+    let changes = state.withLock { apply(event, to: &$0) }
     for subscriber in subscribers.withLock({ $0 }) {
       for case let change? in changes { subscriber(change) }
     }
     if case .listFinished = event { listCount.update { $0 += 1 } }
   }
 
-  private static func apply(_ event: Reflector<Item>.Change, to state: inout State) -> [Change?] {
+  private func apply(_ event: Reflector<Item>.Change, to state: inout State) -> [Change?] {
     switch event {
     case .listStarted:
       state.unlisted = Set(state.uids.keys)
@@ -168,7 +173,9 @@ package final class Informer<Object: Sendable>: Service {
       return [state.remove(item.id, last: item.object)]
     case .upserted(let item):
       state.unlisted?.remove(item.id)
-      guard let object = item.object else { return [state.remove(item.id)] }
+      guard let object = item.object else {
+        return [state.set(item.id, to: nil, uid: nil).map { .deleted(excluded($0)) }]
+      }
       // A list can show a name that was reused.
       let predecessor = state.uids[item.id] == item.uid ? nil : state.remove(item.id)
       return [predecessor, .updated(object, old: state.set(item.id, to: object, uid: item.uid))]

@@ -35,16 +35,6 @@ struct AnnotationCheckTests {
   }
 
   @Test(arguments: [
-    [prefix + "key": "k"], [optIn: "True"], [optIn: ""], [optIn + "s": "true"],
-    ["exactly-one-pod-hook.kaidoto.github.io/exactly-one-pod": "true"],
-    ["exactly-one-pod": "true"], ["hippocampus.io/exactly-one-pod": "true"],
-  ])
-  func missingOptIn(annotations: [String: String]) throws {
-    let found = try warnings(Self.workload(annotations))
-    #expect(found.last?.hasPrefix("the Pods will not be guarded: set \(Self.optIn)") == true)
-  }
-
-  @Test(arguments: [
     guarded, [optIn: "false", prefix + "key": "k"], [:], ["v." + optIn: "true"],
     ["at-least-semaphore-pod-hook.kaidotio.github.io/key": "k"],
   ])
@@ -67,7 +57,7 @@ struct AnnotationCheckTests {
     return typos.subtracting([text])
   }
 
-  @Test(arguments: [optIn, prefix + "key", prefix + "policy"])
+  @Test(arguments: [prefix + "key", prefix + "policy"])
   func anyTypoInAnAnnotationIsNamed(name: String) throws {
     let short = name.dropFirst(Self.prefix.count)
     let mistakes = Self.typos(of: name).union([
@@ -93,8 +83,10 @@ struct AnnotationCheckTests {
   }
 
   @Test func variantChecksOnlyItsOwnAnnotations() throws {
-    #expect(try warnings(Self.workload([Self.optIn: "True"]), variant: "v") == [])
-    #expect(try warnings(Self.workload(["v." + Self.optIn: "True"]), variant: "v").count == 1)
+    let annotations = ["v." + Self.optIn: "true", Self.prefix + "polcy": "wait"]
+    #expect(try warnings(Self.workload(annotations), variant: "v") == [])
+    let own = ["v." + Self.optIn: "true", "v." + Self.prefix + "polcy": "wait"]
+    #expect(try warnings(Self.workload(own), variant: "v").count == 1)
   }
 
   @Test(arguments: ["polcy", "length"])
@@ -105,17 +97,6 @@ struct AnnotationCheckTests {
       try warnings(Self.workload(annotations)) == [
         "unknown annotation \(Self.prefix)\(name) is ignored; check its spelling"
       ])
-  }
-
-  @Test func annotationsOutsideThePodTemplate() throws {
-    var deployment = Self.workload([:])
-    deployment["metadata"] = Self.metadata(Self.guarded)
-    #expect(try warnings(deployment).first?.contains("move the annotations") == true)
-    let cronJob: JSONValue = ["spec": ["jobTemplate": deployment]]
-    #expect(try warnings(cronJob, kind: .cronJob).first?.contains("move the annotations") == true)
-    // Kustomize's commonAnnotations sets both places.
-    deployment["spec"] = Self.workload(Self.guarded)["spec"]
-    #expect(try warnings(deployment) == [])
   }
 
   @Test(arguments: [(nil, true), ("Allow", true), ("Forbid", false), ("Replace", false)])

@@ -138,6 +138,28 @@ import Testing
     #expect(runner.rule.holds.reasons.values.first?.hasPrefix("\(kind.rawValue) api has") == true)
   }
 
+  @Test(arguments: [(1, false), (2, true)])
+  func anAdoptionBeginsOnlyIfOtherUnguardedPodsLeaveRoom(capacity: Int, begins: Bool) throws {
+    var runner = try runner([
+      .ofRevision(2, "p", capacity: capacity, isGated: true, isPlaceholder: true)
+    ])
+    runner.view.unguardedHolders?.counts = ["Deployment/web", "Pod/restored"].reduce(into: [:]) {
+      $0[WorkloadReference($1, in: "demo")] = 1
+    }
+    runner.view.workloads = try workloads()
+    let result = decide(&runner, beside: Self.old(1))
+    // With room, a real Pod takes the placeholder's place.
+    #expect(result == (begins ? ["delete p"] : [], []))
+    #expect(runner.rule.holds.reasons.values.contains { $0.contains("Pod restored") } == !begins)
+  }
+
+  @Test func anAdoptionThatHasBegunGoesOnBesideOtherUnguardedPods() throws {
+    var runner = try runner(
+      [.ofRevision(2, "real", isReady: true, capacity: 2), placeholder(capacity: 2)], replicas: 2)
+    runner.view.unguardedHolders?.counts = [WorkloadReference("Pod/restored", in: "demo"): 1]
+    #expect(decide(&runner, beside: Self.old(1)) == ([], ["p"]))
+  }
+
   /// The order of the watches' events must not matter.
   @Test(arguments: [["a", "b", "c"], ["c", "b", "a"], ["b", "c", "a"]])
   func ofSeveralDeploymentsOnlyTheFirstIsAdopted(names: [String]) throws {

@@ -42,6 +42,45 @@ import Testing
     #expect(runner.dueAt == .seconds(1))
   }
 
+  private static let database = WorkloadReference("StatefulSet/db", in: "demo")
+
+  @Test(arguments: [(1, ["a delayed", "b delayed"]), (2, ["a is normal", "b delayed"])])
+  func anotherWorkloadsUnguardedPodCountsAsAHolderToo(length: Int, expected: [String]) throws {
+    var runner = RuleRunner(
+      DeferralRule(), try [pod("b", length: length), pod("a", length: length)])
+    runner.view.unguardedHolders?.counts = [Self.database: 1]
+    #expect(runner.decide() == expected)
+  }
+
+  @Test func besideAnotherWorkloadsUnguardedPodEveryHolderTakesUpRoom() throws {
+    let job = try pod(
+      "job", isDeferred: false, length: 2, kind: "Job", owner: "j", restartPolicy: "Never")
+    var runner = RuleRunner(DeferralRule(), [try pod("a", length: 2), job])
+    runner.view.unguardedHolders?.counts = [Self.database: 1]
+    #expect(runner.decide() == ["a delayed"])
+  }
+
+  @Test func aPodGoesOnAsSoonAsTheOtherWorkloadsPodIsGone() throws {
+    var runner = RuleRunner(DeferralRule(), [try pod("a")])
+    runner.view.unguardedHolders?.counts = [Self.database: 1]
+    _ = runner.run(until: 600)
+    runner.view.unguardedHolders?.counts = [:]
+    #expect(runner.decide() == ["a is normal"])
+  }
+
+  @Test func anIncumbentDoesNotWaitForOtherWorkloads() throws {
+    var runner = RuleRunner(DeferralRule(), [try pod("a")])
+    runner.view.unguardedHolders?.counts = [Self.database: 1]
+    runner.view.incumbents = [WorkloadReference("Deployment/web", in: "demo")]
+    #expect(runner.decide() == ["a is normal"])
+  }
+
+  @Test func noPodGoesOnBeforeTheOtherWorkloadsAreKnown() throws {
+    var runner = RuleRunner(DeferralRule(), [try pod("a")])
+    runner.view.unguardedHolders = nil
+    #expect(runner.run(until: 10) == [])
+  }
+
   @Test func aLateWatchGivesTheRoomToNoOtherPod() throws {
     var runner = RuleRunner(DeferralRule(), [try pod("b", length: 3)])
     runner.unguardedPods = .init(count: 2)

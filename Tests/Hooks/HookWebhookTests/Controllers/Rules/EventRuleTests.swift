@@ -1,4 +1,5 @@
 import Coordination
+import GrantFile
 import JSON
 import Kubernetes
 import PodContract
@@ -7,6 +8,18 @@ import Testing
 @testable import HookWebhook
 
 @Suite struct EventRuleTests {
+  @Test(arguments: [SupervisorDirectory.hiddenMessage, "the application's own"])
+  func aSupervisorThatItsSidecarCannotSeeIsReportedOnce(message: String) throws {
+    let pod = try ManagedPod.running {
+      var status = WatchedPods.Report.crashing.status("app")
+      status["lastState"] = ["terminated": ["exitCode": 44, "message": .string(message)]]
+      $0["status"]?["containerStatuses"] = [status]
+    }
+    var runner = RuleRunner(EventRule(), [pod])
+    let expected = message == SupervisorDirectory.hiddenMessage ? ["a hiddenFromSidecar"] : []
+    #expect(runner.decide() + runner.decide(at: 60) == expected)
+  }
+
   /// The Events that a new leader reports for these states of a Pod.
   private func events(_ pods: KubernetesPod...) throws -> [String] {
     var runner = RuleRunner(EventRule())

@@ -123,12 +123,45 @@ import Testing
       try pod(isBeingDeleted: true) {
         $0["spec"]?["volumes"] = [["persistentVolumeClaim": ["claimName": "data"]]]
       })
+    runner.view.volumeChecks = ["uid-a": .no]
     runner.record = KeyRecord(held: ["a"])
     #expect(runner.run(until: 59) == [])
     runner.record = KeyRecord(held: [])
     #expect(runner.run(until: 60) == ["60: orphan a"])
     runner.view.pods = [try pod(controller: nil, isBeingDeleted: true)]
     #expect(runner.run(until: 90) == ["61: wake web-1"])
+  }
+
+  @Test(
+    arguments: [nil, Lookup.Answer.unknown, .message("its claim needs no attachment"), .no],
+    [true, false])
+  func aPodIsEvictedOrOrphanedOnlyOnceItsVolumesAreKnownToBeSafe(
+    answer: Lookup.Answer?, isBeingDeleted: Bool
+  ) throws {
+    let pod = try pod(isBeingDeleted: isBeingDeleted) {
+      $0["spec"]?["volumes"] = [["persistentVolumeClaim": ["claimName": "data"]]]
+    }
+    for resource in isBeingDeleted ? [ResourceKind.lock, .permit] : [.lock] {
+      var runner = runner(pod, resource: resource)
+      runner.view.volumeChecks["uid-a"] = answer
+      let action = isBeingDeleted ? "orphan a" : "evict a"
+      #expect(runner.decide(at: 20) == (answer == .no ? [action] : []))
+    }
+  }
+
+  @Test(
+    arguments: [
+      ["persistentVolumeClaim": ["claimName": "data"]], ["name": "a", "ephemeral": [:]],
+      ["name": "a", "iscsi": [:]],
+    ] as [JSONValue], ["ReplicaSet", "StatefulSet", "Job"])
+  func theAnnotationForcesOutNoPodWithAPersistentVolume(volume: JSONValue, controller: String)
+    throws
+  {
+    let pod = try pod(controller: controller) {
+      $0["metadata"]?["annotations"]?[WatchedPods.identity.forceDeleteAnnotation] = "true"
+      $0["spec"]?["volumes"] = [volume]
+    }
+    #expect(pod.eviction == (controller == "StatefulSet" ? .never : .graceful))
   }
 
   @Test func leavesPodsThatNothingWouldReplace() throws {

@@ -6,6 +6,29 @@ import Testing
 @testable import HookWebhook
 
 @Suite struct NoSidecarRuleTests {
+  @Test(arguments: [nil, "True", "", "false"] as [JSONValue?])
+  func aPodThatNamesTheKeyIsReportedUnlessItOptsOut(optIn: JSONValue?) throws {
+    var runner = RuleRunner(NoSidecarRule())
+    runner.view.podsWithoutSidecar = [try WatchedPods.withoutSidecar(optIn: optIn)].compactMap(
+      \.self)
+    #expect(runner.decide().contains("a notOptedIn") == (optIn != "false"))
+  }
+
+  @Test(arguments: [true, false])
+  func aWorkloadIsReportedIfOnlyItsOwnMetadataHasTheAnnotations(isInTemplate: Bool) throws {
+    let identity = WatchedPods.identity
+    let annotations: JSONValue = [identity.guardAnnotation: "true", identity.keyAnnotation: "k"]
+    let object: JSONValue = [
+      "metadata": ["namespace": "demo", "name": "web", "uid": "web", "annotations": annotations],
+      "spec": ["template": ["metadata": ["annotations": isInTemplate ? annotations : [:]]]],
+    ]
+    let request = try GuardRequest(
+      JSONDocument(parsing: object.encoded).root, kind: .deployment, of: identity)
+    var runner = RuleRunner(NoSidecarRule())
+    runner.view.guardRequests = [try #require(request)]
+    #expect(runner.decide().contains("web notOptedIn") == !isInTemplate)
+  }
+
   @Test func aKeyWhoseGuardIsOffIsReported() {
     var runner = RuleRunner(NoSidecarRule())
     runner.view.isGuardOff = true
@@ -14,13 +37,9 @@ import Testing
 
   @Test(arguments: [("demo", "k 1"), ("kube-system", "no series")])
   func aPodWithoutASidecarIsReported(namespace: String, series: String) throws {
-    let pod = try WatchedPods.pod("a") {
-      $0["metadata"]?["namespace"] = .string(namespace)
-      $0["metadata"]?["annotations"]?[WatchedPods.identity.guardAnnotation] = "true"
-    }
     var runner = RuleRunner(NoSidecarRule())
     runner.view.podsWithoutSidecar = [
-      try #require(try PodWithoutSidecar(pod, of: WatchedPods.identity))
+      try #require(try WatchedPods.withoutSidecar(optIn: "true", in: namespace))
     ]
     #expect(runner.decide() == ["a noSidecar", series, "no series"])
     #expect(runner.decide(at: 60) == [series, "no series"])

@@ -139,13 +139,8 @@ import Testing
   func aPodWithoutASidecarServesOnlyIfItIsAvailable(available: Int, series: String, state: String)
     throws
   {
-    let pod = try WatchedPods.pod {
-      $0["metadata"]?["annotations"]?[WatchedPods.identity.guardAnnotation] = "true"
-    }
     var runner = runner()
-    runner.view.podsWithoutSidecar = [
-      try #require(try PodWithoutSidecar(pod, of: WatchedPods.identity))
-    ]
+    runner.view.podsWithoutSidecar = [try #require(try WatchedPods.withoutSidecar())]
     runner.view.workloads = try Deployments.rollout(replicas: 1, pods: 1) {
       $0["status"]?["availableReplicas"] = .number(String(available))
     }

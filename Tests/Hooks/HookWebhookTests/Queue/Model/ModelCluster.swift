@@ -51,6 +51,7 @@ final class ModelCluster {
   var isExpectingSuccessor = false
   /// Whether a Pod with `policy: deny` wants the key.
   var isPodRefused = false
+  var unguardedHolders = UnguardedHolders()
   var events: [PodEvent] = []
   var checker = QueueChecker()
 

@@ -29,6 +29,7 @@ struct ModelLeader {
     hook.state.removeExpired(now: view.now)
     view.workloads = try cluster.workloads()
     view.hasAllWorkloads = true
+    view.unguardedHolders = cluster.unguardedHolders
     view.jobsOverQuota = cannotStart.jobsOverQuota
     var due = [try await Self.apply(&queue, &view, hook, cluster)]
     due.append(try await Self.apply(&condition, &view, hook, cluster))
@@ -51,7 +52,7 @@ struct ModelLeader {
       } catch {
         switch error {
         case .wasRefused: view.reads.wasRefused = cluster.isPodRefused
-        case .hasFailed(let id): view.reads.failures[id] = false
+        case .isPosted(let notice): view.reads.notices[notice] = false
         case .record(let allowsCached):
           view.reads.records[allowsCached] = try await hook.read(cluster.time)
         }

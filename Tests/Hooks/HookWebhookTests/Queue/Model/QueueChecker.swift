@@ -1,5 +1,7 @@
 import PodContract
 
+@testable import HookWebhook
+
 /// Checks what docs/concepts/queue.md promises, from what really happens in a ``ModelCluster``.
 ///
 /// Two promises conflict where a running Job lacks the quota that a waiting Pod has: the Job cannot keep all its
@@ -219,7 +221,8 @@ struct QueueChecker {
       let others = cluster.pods.count { pod in
         pod.job == nil && pod.phase < .ended && pod.hooks.contains { $0 === hook }
       }
-      let used = users.map { Self.demand(of: $0, in: hook) }.reduce(others, +)
+      let unguarded = cluster.unguardedHolders.count
+      let used = users.map { Self.demand(of: $0, in: hook) }.reduce(others + unguarded, +)
       return used + Self.size(of: job, in: hook) <= hook.limit && !cluster.isExpectingSuccessor
     }
     for hook in cluster.hooks {

@@ -1,0 +1,79 @@
+import Coordination
+import JSON
+import Kubernetes
+import Testing
+
+@testable import HookStatus
+@testable import HookWebhook
+
+@Suite struct VolumeRuleTests {
+  private static let problem =
+    "its claim data has the driver iscsi.example, which needs no attachment"
+
+  private func pod(_ name: String = "a", hasClaim: Bool = true) throws -> ManagedPod {
+    try .running(name) {
+      $0["spec"]?["volumes"] = [
+        hasClaim ? ["persistentVolumeClaim": ["claimName": "data"]] : ["emptyDir": [:]]
+      ]
+    }
+  }
+
+  @Test(arguments: [(true, true, 1), (true, false, 0), (false, true, 0)])
+  func onlyPersistentVolumesOnUnreadyNodesAreLookedUp(isUnready: Bool, hasClaim: Bool, count: Int)
+    throws
+  {
+    var runner = RuleRunner(VolumeRule(), [try pod(hasClaim: hasClaim)])
+    runner.view.unreadyNodes = isUnready ? ["node-1"] : []
+    _ = runner.run(until: 60)
+    #expect(runner.lookups.count == count)
+  }
+
+  @Test(arguments: [Lookup.Answer.unknown, .message(problem)])
+  func aLookupIsRepeatedUntilTheVolumesAreSafe(first: Lookup.Answer) throws {
+    var runner = RuleRunner(VolumeRule(), [try pod()])
+    runner.view.unreadyNodes = ["node-1"]
+    runner.unsafeVolume = first
+    _ = runner.run(until: 25)
+    #expect(runner.rule.answers == ["uid-a": first])
+    runner.unsafeVolume = .no
+    _ = runner.run(until: 30)
+    #expect(runner.rule.answers == ["uid-a": .no])
+  }
+
+  @Test func noRuleEndsAPodWhoseVolumesAreNotKnownToBeSafe() throws {
+    let pods = try [pod("unsafe"), pod("unchecked"), pod("safe"), pod("plain", hasClaim: false)]
+    var view = RuleRunner(VolumeRule(), pods).view
+    view.unreadyNodes = ["node-1"]
+    view.volumeChecks = ["uid-unsafe": .message(Self.problem), "uid-safe": .no]
+    let actions = pods.map(\.reference).flatMap { pod -> [KeyAction] in
+      [.evict(pod, isForced: false), .orphan(pod), .delete(pod, .misplaced), .fail(pod)]
+    }
+    #expect(view.permitted(actions) == Array(actions.suffix(8)))
+    let label = KeyAction.setHolderLabel(pods[0].reference, isHolder: false)
+    #expect(view.permitted([actions[0], label]) == [label])
+  }
+
+  @Test(arguments: [(Lookup.Answer.no, ["schedule gated anywhere"]), (.message(problem), [])])
+  func aRolloutSchedulesNoPodBesideAVolumeThatIsNotSafe(answer: Lookup.Answer, expected: [String])
+    throws
+  {
+    let gated = try ManagedPod.ofRevision(2, "gated", isGated: true) {
+      $0["spec"]?["volumes"] = [["persistentVolumeClaim": ["claimName": "data"]]]
+    }
+    var runner = RuleRunner(GateRule(), [try pod(), gated])
+    runner.view.unreadyNodes = ["node-1"]
+    runner.view.volumeChecks = ["uid-a": answer]
+    #expect(runner.decide() == expected)
+  }
+
+  @Test func theReportNamesTheClaimAndItsDriver() throws {
+    var runner = RuleRunner(StatusRule(), [try pod()])
+    runner.view.queue = KeyQueue()
+    runner.view.unreadyNodes = ["node-1"]
+    runner.view.volumeChecks = ["uid-a": .message(Self.problem)]
+    runner.decide()
+    let problems = try #require(runner.reports["demo"]).problems
+    #expect(problems.map(\.object) == ["Pod/a"])
+    #expect(problems.first?.message.contains(Self.problem) == true)
+  }
+}

@@ -1,0 +1,106 @@
+import TestSupport
+import Testing
+
+@testable import Kubernetes
+
+@Suite("Kubernetes: volumes that a second node may mount")
+struct VolumeClientTests {
+  private static let claimVolume = #"{"name":"v","persistentVolumeClaim":{"claimName":"data"}}"#
+  private static let csi = #""csi":{"driver":"disk.example"}"#
+  private static let flex = #""flexVolume":{"driver":"test/disk"}"#
+  private static let missing = StubAPIServer.Response.json(404, "{}")
+  private static let unattached =
+    "its claim data has the driver disk.example, which needs no attachment"
+
+  private static func claim(_ mode: String = "ReadWriteOnce") -> StubAPIServer.Response {
+    .json(#"{"spec":{"volumeName":"pv","accessModes":["\#(mode)"]}}"#)
+  }
+
+  private static func volume(_ source: String, modes: String = "ReadWriteOnce")
+    -> StubAPIServer.Response
+  {
+    .json(#"{"spec":{\#(source),"accessModes":["\#(modes.replacing(" ", with: "\",\""))"]}}"#)
+  }
+
+  private static func driver(attaches: Bool) -> StubAPIServer.Response {
+    .json(#"{"spec":{"attachRequired":\#(attaches)}}"#)
+  }
+
+  private static func node(attached name: String) -> StubAPIServer.Response {
+    .json(#"{"status":{"volumesAttached":[{"name":"\#(name)"}]}}"#)
+  }
+
+  /// Returns the answer, and the paths of the requests after that for the Pod.
+  private func check(_ volumes: String, _ responses: [StubAPIServer.Response]) async throws -> (
+    String?, [String]
+  ) {
+    let pod =
+      #"{"metadata":{"namespace":"shop","name":"a","uid":"u"},"spec":{"nodeName":"n","volumes":[\#(volumes)]}}"#
+    return try await StubAPIServer.with([.json(pod)] + responses) { client, api in
+      let problem = try await VolumeClient(client).unsafeVolume(
+        of: .init(namespace: "shop", name: "a", uid: "u"))
+      return (problem, api.requests.dropFirst().map { String($0.line.dropFirst("GET ".count)) })
+    }
+  }
+
+  static let safeClaims: [[StubAPIServer.Response]] = [
+    [claim(), volume(csi), driver(attaches: true)], [claim(), volume(csi), missing],
+    [claim("ReadWriteOncePod"), volume(csi, modes: "ReadWriteOncePod"), driver(attaches: true)],
+    [claim(), volume(#""awsElasticBlockStore":{}"#)], [claim(), volume(#""nfs":{}"#)],
+    [claim(), volume(#""csi":{"driver":"nfs.csi.k8s.io"}"#)],
+    [claim("ReadWriteMany"), volume(csi, modes: "ReadWriteMany")],
+    [claim("ReadOnlyMany"), volume(csi, modes: "ReadOnlyMany")],
+    [claim(), volume(flex), node(attached: "flexvolume-test/disk/pv")],
+  ]
+
+  @Test(arguments: safeClaims)
+  func aClaimIsSafeIfItNeedsAnAttachmentIsNFSOrIsForManyNodes(responses: [StubAPIServer.Response])
+    async throws
+  {
+    let (problem, paths) = try await check(Self.claimVolume, responses)
+    #expect(problem == nil)
+    #expect(paths.count == responses.count)
+  }
+
+  static let unsafeClaims: [([StubAPIServer.Response], String)] = [
+    ([claim(), volume(csi), driver(attaches: false)], unattached),
+    (
+      [claim(), volume(csi, modes: "ReadWriteOnce ReadOnlyMany"), driver(attaches: true)],
+      "several nodes can attach"
+    ),
+    ([claim(), volume(#""local":{}"#)], "has the driver local"),
+    ([claim(), volume(#""futureDisk":{}"#)], "has the driver unknown"),
+    (
+      [claim(), volume(flex), node(attached: "flexvolume-test/disk/other")],
+      "has the driver test/disk"
+    ),
+    ([missing], "has no PersistentVolume"), ([.json(#"{"spec":{}}"#)], "has no PersistentVolume"),
+    ([claim(), missing], "has no PersistentVolume"),
+    ([claim(), .json(403, "{}")], "cannot be checked"),
+    ([claim(), volume(csi), .json(500, "{}")], "cannot be checked"),
+  ]
+
+  @Test(arguments: unsafeClaims)
+  func anyOtherClaimIsNamed(responses: [StubAPIServer.Response], reason: String) async throws {
+    let problem = try #require(try await check(Self.claimVolume, responses).0)
+    #expect(problem.hasPrefix("its claim data "))
+    #expect(problem.contains(reason))
+  }
+
+  @Test func oneUnsafeVolumeAmongSafeOnesCounts() async throws {
+    let volumes = #"{"name":"c","configMap":{}},\#(Self.claimVolume),{"name":"lun","iscsi":{}}"#
+    let (problem, _) = try await check(volumes, Self.safeClaims[0])
+    #expect(problem?.hasPrefix("its volume lun (iscsi)") == true)
+  }
+
+  @Test func aGenericEphemeralVolumeIsAClaim() async throws {
+    let (problem, paths) = try await check(
+      #"{"name":"scratch","ephemeral":{}}"#, Self.safeClaims[0])
+    #expect(problem == nil)
+    #expect(
+      paths == [
+        "/api/v1/namespaces/shop/persistentvolumeclaims/a-scratch", "/api/v1/persistentvolumes/pv",
+        "/apis/storage.k8s.io/v1/csidrivers/disk.example",
+      ])
+  }
+}
