@@ -4,7 +4,7 @@ tables:
     note: "Set these on the Pod template, with the prefix `at-least-semaphore-pod-hook.kaidotio.github.io/`. With `--variant v`, put `v.` in front. The first three are required."
     columns: [Annotation, Meaning]
     rows:
-      at-least-semaphore-pod: "`\"true\"` guards the Pod. Any other value does not."
+      at-least-semaphore-pod: "`\"true\"` guards the Pod, and `\"false\"` does not. Any other value is refused."
       key: "The name of the semaphore, at most 4096 bytes. Keys are scoped to the namespace, unless a limit in the chart's values has `sharedWith`."
       length: "The number of permits, from 1 to 100000, or to 200 with Leases. It is optional, and ignored, for a key in the chart's `semaphore.limits`."
       expiration: "From 1 to 3600. The default is 10. It does not affect how long a permit lasts. With permits in Redis, the semaphore's internal lock expires 5 seconds after a webhook crash, or after this many if that is less."
@@ -24,8 +24,9 @@ tables:
       CannotUpdate: "The API server refused the webhook's update of the Job or gated Pod. The Event has its message."
       Paused: "The Job has `parallelism: 0`, so the queue skips it."
       ExceedsLimit: "The Indexed Job runs more Pods at once than its key allows."
-      WaitingForUnguardedPods: "The workload still has Pods without the sidecar. The Event names them."
-      NotGuarded: "The Pod has the annotations but no sidecar."
+      WaitingForUnguardedPods: "Pods that should have the key run without it, in this or another workload. The Event names them."
+      NotGuarded: "The Pod or workload names the key or the opt-in, but runs without the sidecar."
+      SupervisorNotVisible: "The container runtime hides the application from the sidecar, so it does not start."
       StoreUnreachable: "The sidecar runs, but has not reached the store."
       SidecarCAObsolete: "The sidecar trusts none of the webhook's present CAs. Delete the Pod."
       PermitAcquired: "The application can start."

@@ -4,12 +4,12 @@ tables:
     note: "Set these on the Pod template, with the prefix `exactly-one-pod-hook.kaidotio.github.io/`. With `--variant v`, put `v.` in front. The first three are required."
     columns: [Annotation, Meaning]
     rows:
-      exactly-one-pod: "`\"true\"` guards the Pod. Any other value does not."
+      exactly-one-pod: "`\"true\"` guards the Pod, and `\"false\"` does not. Any other value is refused."
       key: "The name of the lock, at most 4096 bytes. Keys are scoped to the namespace."
       expiration: "Seconds from the last renewal until the lock expires, from 1 to 31536000. With Leases, it is reduced to at most 3600. Values above 3600, below 10, or below 60 with Leases and no witness, cause a warning."
       outage-tolerance: "With Leases, seconds from 0 to the webhook's `--outage-tolerance-seconds`, which is the default. The Pod outlasts an outage of the API server of about five sixths of this. If it fails together with its witness, the failover takes up to this long."
       policy: "`deny` refuses the Pod while another Pod holds the lock. `wait` admits and queues it. The default is `wait` for Jobs and for the new Pods of a rolling update, and otherwise `deny`."
-      force-delete: "`\"true\"` lets the webhook force-delete the Pod when its node is unreachable and its lock has expired. A StatefulSet needs this to fail over. The default is `\"false\"`."
+      force-delete: "`\"true\"` lets the webhook force-delete the Pod when its node is unreachable and its lock has expired. A StatefulSet needs this to fail over. It has no effect on a Pod with a claim or an inline disk. The default is `\"false\"`."
       fencing-token: "Set by the webhook at admission, and never updated. Read `HIPPOCAMPUS_FENCING_TOKEN` or `/lock` instead."
   Endpoints:
     note: "The sidecar listens on port 65531, or the next lower free port. In a `hostNetwork` Pod it has no TCP port."
@@ -26,8 +26,9 @@ tables:
       CannotUpdate: "The API server refused the webhook's update of the Job or gated Pod. The Event has its message."
       Paused: "The Job has `parallelism: 0`, so the queue skips it."
       ExceedsLimit: "The Indexed Job runs more Pods at once than its key allows."
-      WaitingForUnguardedPods: "The workload still has Pods without the sidecar. The Event names them."
-      NotGuarded: "The Pod has the annotations but no sidecar."
+      WaitingForUnguardedPods: "Pods that should have the key run without it, in this or another workload. The Event names them."
+      NotGuarded: "The Pod or workload names the key or the opt-in, but runs without the sidecar."
+      SupervisorNotVisible: "The container runtime hides the application from the sidecar, so it does not start."
       StoreUnreachable: "The sidecar runs, but has not reached the store."
       SidecarCAObsolete: "The sidecar trusts none of the webhook's present CAs. Delete the Pod."
       LockAcquired: "The application can start."
