@@ -74,6 +74,10 @@ class StoreChanges(unittest.TestCase):
                 self.succeed(upgrade(prefix("b"), ALLOW))
                 self.refuse(upgrade(prefix("c"), "--reuse-values"), BY_HELM, USED)
                 self.succeed(upgrade(prefix("b")))
+                # A permission that comes without a change is not saved for a later one.
+                self.succeed(upgrade(prefix("b"), ALLOW))
+                self.assertIn(BY_POLICY, self.change([("args/-", "--key-prefix=other")]))
+                self.succeed(upgrade(prefix("b")))
                 self.succeed(upgrade(prefix("c"), ALLOW))
                 self.succeed(upgrade(prefix("c")))
                 # That revision had a permission of its own.

@@ -86,6 +86,14 @@ class OptIn(ChartCase):
         content = manifest("Deployment", guards([LOCK], "key", polcy="wait"))
         self.assertRegex(self.cluster.dry_run(content, self.namespace_a)[1], "unknown annotation .*polcy")
 
+    def test_annotating_a_workload_instead_of_its_template_gets_a_warning(self):
+        for hook, kind in itertools.product((LOCK, SEMAPHORE), ("Deployment", "StatefulSet", "DaemonSet", "CronJob")):
+            with self.subTest(kind, hook=hook):
+                name = self.create(manifest(kind, name=f"{kind.lower()}-{hook[:2]}"))["metadata"]["name"]
+                done = self.cluster.run("kubectl", "annotate", kind, name, f"--namespace={self.namespace_a}",
+                                        f"{opt_in(hook)}=true")
+                self.assertIn(f"move the annotations of {hook} to the Pod template", done.stdout)
+
     def test_true_is_refused_where_no_pod_can_be_guarded(self):
         for hook, kind in itertools.product((LOCK, SEMAPHORE), ("Pod", *WORKLOADS)):
             for namespace in ("kube-system", hook):

@@ -10,7 +10,7 @@ struct PodEventReporter: Sendable {
     case lost
     case waiting(behind: [Holder])
     case deferred(behind: Lookup.UnguardedPods)
-    /// It waits for the Pods of other workloads.
+    /// The Pod waits for the Pods of other workloads.
     case delayed(by: UnguardedHolders)
     /// The sidecar runs, but the store does not know it.
     case cutOff

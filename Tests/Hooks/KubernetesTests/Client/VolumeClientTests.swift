@@ -68,6 +68,14 @@ struct VolumeClientTests {
       [claim(), volume(csi, modes: "ReadWriteOnce ReadOnlyMany"), driver(attaches: true)],
       "several nodes can attach"
     ),
+    (
+      [claim(), volume(csi, modes: "ReadWriteOnce ReadWriteMany"), driver(attaches: false)],
+      unattached
+    ),
+    (
+      [claim(), volume(csi, modes: "ReadWriteOnce ReadWriteMany"), driver(attaches: true)],
+      "several nodes can attach"
+    ),
     ([claim(), volume(#""local":{}"#)], "has the driver local"),
     ([claim(), volume(#""futureDisk":{}"#)], "has the driver unknown"),
     (

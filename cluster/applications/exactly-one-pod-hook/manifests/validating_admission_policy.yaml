@@ -330,12 +330,12 @@ spec:
         [dyn(object)].exists(top, [top, top.spec.?template.orValue(top.spec.?jobTemplate.orValue({})),
         top.spec.?jobTemplate.?spec.?template.orValue({})].exists(level, has(level.metadata) &&
         [level.metadata.?annotations.orValue({}), level.metadata.?labels.orValue({})].exists(names, names.exists(name,
-        (name.lowerAscii().endsWith('/exactly-one-pod') || name == 'exactly-one-pod' ||
+        (name.lowerAscii().endsWith('/exactly-one-pod') || name.lowerAscii() == 'exactly-one-pod' ||
         (name.startsWith('exactly-one-pod-hook') && name.lowerAscii().endsWith('/key'))) &&
         !name.contains('.exactly-one-pod-hook.kaidotio.github.io/')))) ||
         top.spec.?volumeClaimTemplates.orValue([]).exists(level, has(level.metadata) &&
         [level.metadata.?annotations.orValue({}), level.metadata.?labels.orValue({})].exists(names, names.exists(name,
-        (name.lowerAscii().endsWith('/exactly-one-pod') || name == 'exactly-one-pod' ||
+        (name.lowerAscii().endsWith('/exactly-one-pod') || name.lowerAscii() == 'exactly-one-pod' ||
         (name.startsWith('exactly-one-pod-hook') && name.lowerAscii().endsWith('/key'))) &&
         !name.contains('.exactly-one-pod-hook.kaidotio.github.io/')))))
   variables:
@@ -685,8 +685,8 @@ spec:
       message: exactly-one-pod-hook may change only the labels holder and condition of exactly-one-pod-hook.kaidotio.github.io, note the queue's times, remove its own scheduling gate, choose that Pod's node, and fail an outdated Pod of a Job
       reason: Forbidden
 ---
-# Warns about an update that removes the guard, also while the webhook is down. It refuses nothing: see the policy
-# exactly-one-pod-hook-overlap for that.
+# Warns about an update that removes the guard, or that opts in outside the Pod template, also while the webhook is
+# down. It refuses nothing: see the policies exactly-one-pod-hook-overlap and exactly-one-pod-hook-opt-in for that.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -704,18 +704,30 @@ spec:
         operations: [UPDATE]
         resources: [cronjobs, daemonsets, deployments, statefulsets]
         scope: "*"
-  matchConditions:
-    - name: removes-the-guard
+  variables:
+    # Of the old Pod template, and of the new one.
+    - name: values
       expression: >-
         [dyn(oldObject), dyn(object)].map(each, (has(each.spec.jobTemplate) ? each.spec.jobTemplate : each)
-        .spec.template.?metadata.?annotations[?'exactly-one-pod-hook.kaidotio.github.io/exactly-one-pod'].orValue('') == 'true') == [true, false] &&
+        .spec.template.?metadata.?annotations[?'exactly-one-pod-hook.kaidotio.github.io/exactly-one-pod'].orValue(''))
+    - name: removesGuard
+      expression: >-
+        variables.values[0] == 'true' && variables.values[1] != 'true' &&
         !(request.namespace in ['kube-system', 'exactly-one-pod-hook'])
   validations:
-    - expression: request.kind.kind != 'CronJob' || dyn(object).spec.concurrencyPolicy != 'Allow'
+    - expression: >-
+        variables.values[1] != '' || !object.metadata.?annotations[?'exactly-one-pod-hook.kaidotio.github.io/exactly-one-pod'].hasValue() ||
+        oldObject.metadata.?annotations[?'exactly-one-pod-hook.kaidotio.github.io/exactly-one-pod'].hasValue()
+      message: >-
+        the Pods will not be guarded, and the next change of their template will be refused: move the annotations of
+        exactly-one-pod-hook to the Pod template
+    - expression: >-
+        !variables.removesGuard || request.kind.kind != 'CronJob' || dyn(object).spec.concurrencyPolicy != 'Allow'
       message: >-
         this removes the guard, so the next Job can overlap with one that runs: to avoid that, set
         concurrencyPolicy to Forbid
-    - expression: request.kind.kind != 'DaemonSet' && dyn(object).spec.?replicas.orValue(1) <= 1
+    - expression: >-
+        !variables.removesGuard || (request.kind.kind != 'DaemonSet' && dyn(object).spec.?replicas.orValue(1) <= 1)
       message: >-
         without the guard, all replicas run their application at once and overlap, and no Pod gets the holder label: to
         run one unguarded Pod instead, undo this and use the script `guard off`
@@ -809,12 +821,11 @@ spec:
       expression: "['LOCK_MODE=kubernetes'] in variables.settings[1]"
     - name: changes
       expression: variables.differences.filter(name, name != 'CERTIFICATE_MODE' || variables.usesLeases)
-    # A permission counts once. It either names the generation that it replaces, or comes with the change.
+    # A permission counts only in the update that adds it. Helm's also names the generation that it replaces.
     - name: isAllowed
       expression: >-
-        object.metadata.?labels[?'hippocampus.kaidotio.github.io/allow-store-change'].orValue('') == string(oldObject.metadata.generation) ||
-        (object.metadata.?labels[?'hippocampus.kaidotio.github.io/allow-store-change'].orValue('') == 'true' &&
-        !oldObject.metadata.?labels[?'hippocampus.kaidotio.github.io/allow-store-change'].hasValue())
+        !oldObject.metadata.?labels[?'hippocampus.kaidotio.github.io/allow-store-change'].hasValue() &&
+        object.metadata.?labels[?'hippocampus.kaidotio.github.io/allow-store-change'].orValue('') in ['true', string(oldObject.metadata.generation)]
   validations:
     - expression: size(variables.changes) == 0 || variables.isAllowed
       messageExpression: >-

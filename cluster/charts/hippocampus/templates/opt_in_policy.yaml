@@ -78,7 +78,7 @@ spec:
 {{- define "hippocampus.namesGuard" -}}
 has(level.metadata) &&
         [level.metadata.?annotations.orValue({}), level.metadata.?labels.orValue({})].exists(names, names.exists(name,
-        (name.lowerAscii().endsWith('/{{ .guard }}') || name == '{{ .guard }}' ||
+        (name.lowerAscii().endsWith('/{{ .guard }}') || name.lowerAscii() == '{{ .guard }}' ||
         (name.startsWith('{{ .name }}') && name.lowerAscii().endsWith('/key'))) &&
         !name.contains('.{{ .name }}.kaidotio.github.io/')))
 {{- end }}

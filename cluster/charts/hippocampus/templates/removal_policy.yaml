@@ -1,8 +1,8 @@
 {{- include "hippocampus.forEachHook" (list . "hippocampus.removal_policy") }}
 {{- define "hippocampus.removal_policy" -}}
 {{- $domain := print .name ".kaidotio.github.io" }}
-# Warns about an update that removes the guard, also while the webhook is down. It refuses nothing: see the policy
-# {{ .name }}-overlap for that.
+# Warns about an update that removes the guard, or that opts in outside the Pod template, also while the webhook is
+# down. It refuses nothing: see the policies {{ .name }}-overlap and {{ .name }}-opt-in for that.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -17,18 +17,30 @@ spec:
         operations: [UPDATE]
         resources: [cronjobs, daemonsets, deployments, statefulsets]
         scope: "*"
-  matchConditions:
-    - name: removes-the-guard
+  variables:
+    # Of the old Pod template, and of the new one.
+    - name: values
       expression: >-
         [dyn(oldObject), dyn(object)].map(each, (has(each.spec.jobTemplate) ? each.spec.jobTemplate : each)
-        .spec.template.?metadata.?annotations[?'{{ $domain }}/{{ .guard }}'].orValue('') == 'true') == [true, false] &&
+        .spec.template.?metadata.?annotations[?'{{ $domain }}/{{ .guard }}'].orValue(''))
+    - name: removesGuard
+      expression: >-
+        variables.values[0] == 'true' && variables.values[1] != 'true' &&
         !(request.namespace in ['kube-system', '{{ .name }}'])
   validations:
-    - expression: request.kind.kind != 'CronJob' || dyn(object).spec.concurrencyPolicy != 'Allow'
+    - expression: >-
+        variables.values[1] != '' || !object.metadata.?annotations[?'{{ $domain }}/{{ .guard }}'].hasValue() ||
+        oldObject.metadata.?annotations[?'{{ $domain }}/{{ .guard }}'].hasValue()
+      message: >-
+        the Pods will not be guarded, and the next change of their template will be refused: move the annotations of
+        {{ .name }} to the Pod template
+    - expression: >-
+        !variables.removesGuard || request.kind.kind != 'CronJob' || dyn(object).spec.concurrencyPolicy != 'Allow'
       message: >-
         this removes the guard, so the next Job can overlap with one that runs: to avoid that, set
         concurrencyPolicy to Forbid
-    - expression: request.kind.kind != 'DaemonSet' && dyn(object).spec.?replicas.orValue(1) <= 1
+    - expression: >-
+        !variables.removesGuard || (request.kind.kind != 'DaemonSet' && dyn(object).spec.?replicas.orValue(1) <= 1)
       message: >-
         without the guard, all replicas run their application at once and overlap, and no Pod gets the holder label: to
         run one unguarded Pod instead, undo this and use the script `guard off`

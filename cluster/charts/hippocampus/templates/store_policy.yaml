@@ -51,12 +51,11 @@ spec:
       expression: "['LOCK_MODE=kubernetes'] in variables.settings[1]"
     - name: changes
       expression: variables.differences.filter(name, name != 'CERTIFICATE_MODE' || variables.usesLeases)
-    # A permission counts once. It either names the generation that it replaces, or comes with the change.
+    # A permission counts only in the update that adds it. Helm's also names the generation that it replaces.
     - name: isAllowed
       expression: >-
-        object.metadata.?labels[?'{{ $label }}'].orValue('') == string(oldObject.metadata.generation) ||
-        (object.metadata.?labels[?'{{ $label }}'].orValue('') == 'true' &&
-        !oldObject.metadata.?labels[?'{{ $label }}'].hasValue())
+        !oldObject.metadata.?labels[?'{{ $label }}'].hasValue() &&
+        object.metadata.?labels[?'{{ $label }}'].orValue('') in ['true', string(oldObject.metadata.generation)]
   validations:
     - expression: size(variables.changes) == 0 || variables.isAllowed
       messageExpression: >-

@@ -58,14 +58,15 @@ struct GateRule: KeyRule {
   }
 
   /// Returns the UIDs of the gated Pods that are not held back. A Deployment's Pods with volume claims go one at
-  /// a time, so that the second can follow the first. None goes while another is left to Kubernetes for the sake
-  /// of its volumes.
+  /// a time, so that the second can follow the first. No Pod with a persistent volume goes while another is left
+  /// to Kubernetes for the sake of its volumes.
   private static func nextToSchedule(among pods: [ManagedPod], _ view: KeyView) -> Set<String> {
     let staying = pods.filter { !$0.isBeingDeleted }
     let unbound = staying.filter { $0.node == nil && !$0.isGated && !$0.isUnschedulable }
     var busy = Set(unbound.filter(\.hasVolumeClaim).map(\.deployment))
-    busy.formUnion(staying.filter { !view.mayEnd($0) }.map(\.deployment))
+    let blocked = Set(staying.filter { !view.mayEnd($0) }.map(\.deployment))
     let free = staying.filter { $0.isGated && !view.holds.pods.contains($0.reference.uid) }
+      .filter { !$0.hasPersistentVolume || !blocked.contains($0.deployment) }
     return Set(
       free.sorted { $0.reference.name < $1.reference.name }
         .filter { !$0.hasVolumeClaim || busy.insert($0.deployment).inserted }.map(\.reference.uid))

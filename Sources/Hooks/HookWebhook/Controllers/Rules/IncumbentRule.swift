@@ -32,20 +32,17 @@ struct IncumbentRule: KeyRule {
     for workload in Set(pods.keys.compactMap(\.self) + others.map(\.templateOwner)) {
       let notice = Self.notice(for: workload, view)
       var record = known[notice] ?? Record()
-      let own = pods[workload] ?? []
-      // A new workload with more replicas than there is room for has some of its Pods, and must get no more.
-      let replicas = view.workloads.first { $0.workload == workload }?.replicas ?? 1
-      let runs = own.count(where: \.isLetThrough) >= min(replicas, own.first?.capacity ?? 1)
-      if runs || unguarded.count(of: workload) > 0 {
-        record.isIncumbent = true
-        if decision.hasReached(record.postAt, now: view.now) {
-          decision.actions.append(.post(notice))
-          record.postAt = view.now + Self.retryInterval
-          decision.decideAgain(at: record.postAt)
-        }
-      } else if record.isIncumbent == nil {
-        record.isIncumbent = try view.isPosted(notice)
-        if record.isIncumbent == nil { decision.decideAgain(at: view.now + Self.retryInterval) }
+      let isRunning =
+        unguarded.count(of: workload) > 0 || Self.runs(workload, with: pods[workload] ?? [], view)
+      // This is decided once, because a new workload also runs if there is room for some of its Pods.
+      if record.isIncumbent == nil {
+        record.isIncumbent = isRunning ? true : try view.isPosted(notice)
+      }
+      if record.isIncumbent == nil { decision.decideAgain(at: view.now + Self.retryInterval) }
+      if isRunning, record.isIncumbent == true, decision.hasReached(record.postAt, now: view.now) {
+        decision.actions.append(.post(notice))
+        record.postAt = view.now + Self.retryInterval
+        decision.decideAgain(at: record.postAt)
       }
       if record.isIncumbent == true { workloads.insert(workload) }
       records[notice] = record
@@ -55,6 +52,15 @@ struct IncumbentRule: KeyRule {
 
   mutating func didPerform(_ action: KeyAction, now: Duration) {
     if case .post(let notice) = action { records[notice]?.postAt = now + Self.renewalInterval }
+  }
+
+  /// Whether a workload has Pods that may run, and lacks none for want of room.
+  private static func runs(_ workload: WorkloadReference, with pods: [ManagedPod], _ view: KeyView)
+    -> Bool
+  {
+    let count = pods.count(where: \.isLetThrough)
+    let replicas = view.workloads.first { $0.workload == workload }?.replicas ?? pods.count
+    return count > 0 && count >= min(replicas, pods.count, pods[0].capacity)
   }
 
   /// A workload that is deleted and created again is new. Only the name of a custom one is known.

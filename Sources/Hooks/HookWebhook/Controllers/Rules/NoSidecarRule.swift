@@ -41,7 +41,7 @@ struct PodWithoutSidecar: Sendable {
   /// Whether a restart would not guard it either.
   let isExempt: Bool
   let isOptedIn: Bool
-  /// Its workload, or the Pod itself if it has none.
+  /// The Pod's workload, or the Pod itself if it has none.
   let owner: WorkloadReference
 
   /// Returns nil if the Pod does not ask for the guard.

@@ -51,13 +51,22 @@ import Testing
     #expect(next.rule.workloads == [Self.web, Self.api])
   }
 
-  @Test func aNewWorkloadIsNoIncumbentWhileOnlySomeOfItsPodsHaveRoom() throws {
+  @Test func aNewWorkloadThatHasFoundRoomDoesNotBecomeAnIncumbent() throws {
+    var runner = runner([try .ofRevision(1, "a", capacity: 3, condition: .deferred)])
+    runner.decide()
+    runner.view.pods = [try .ofRevision(1, "a", isReady: true, capacity: 3)]
+    runner.decide()
+    #expect(runner.rule.workloads == [Self.api])
+  }
+
+  @Test(arguments: [true, false])
+  func aNewWorkloadIsNoIncumbentWhileOnlySomeOfItsPodsHaveRoom(isBuiltIn: Bool) throws {
     var runner = runner(
       try [
         .ofRevision(1, "a", isReady: true, capacity: 2),
         .ofRevision(1, "b", capacity: 2, condition: .deferred),
       ])
-    runner.view.workloads = try Deployments.rollout(replicas: 2, pods: 2)
+    if isBuiltIn { runner.view.workloads = try Deployments.rollout(replicas: 2, pods: 2) }
     runner.decide()
     #expect(runner.rule.workloads == [Self.api])
   }
