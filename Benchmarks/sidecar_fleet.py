@@ -84,10 +84,13 @@ class Fleet:
         fcntl.lockf(self.supervisors[-1], fcntl.LOCK_SH, 1, RUNNING if metadata["name"].startswith("holder") else WAITING)
         port = random.choice(self.cluster.store_ports)
         local = {"--store-address": f"127.0.0.1:{port}", "--store-token-file": folder / "token",
-                 "--store-state-file": folder / "credentials", "--api-server-ca-file": api.folder / "tls.crt"}
+                 "--store-state-file": folder / "credentials", "--api-server-ca-file": api.folder / "tls.crt",
+                 "--shared-directory": folder, "--probe-address": self.probe_address(pod)}
         arguments = [local.get(flag, word) for flag, word in zip(["", *container["args"]], container["args"], strict=False)]
+        if "--probe-address" not in arguments:
+            arguments += ["--probe-address", self.probe_address(pod)]
         self.sidecars.append(Process(
-            *IN_POD, self.program, *arguments, "--shared-directory", folder, "--probe-address", self.probe_address(pod),
+            *IN_POD, self.program, *arguments,
             environment={**{item["name"]: item.get("value", "") for item in container["env"]},
                          "POD_UID": metadata["uid"], "POD_NAME": metadata["name"], "POD_NAMESPACE": "default",
                          "NODE_NAME": pod["spec"].get("nodeName", ""),

@@ -142,7 +142,7 @@ class Server(Browsers):
         folder = pathlib.Path(folder or tempfile.mkdtemp(prefix="browsers-"))
         self._awaits_readiness = ready
         super().__init__(
-            *prefix, SERVER, "--address", f"{host}:0", "--monitor-address", "127.0.0.1:0",
+            *prefix, pathlib.Path(SERVER), "--address", f"{host}:0", "--monitor-address", "127.0.0.1:0",
             "--chromium", folder / "chromium", "--prewarm", "0", "--lameduck", "0s", "--termination-grace-period", "5s",
             "--queue-timeout", "1h", "--connect-timeout", "1h", "--idle-timeout", "1h", "--session-timeout", "1h",
             *self.data_options(folder), *sandbox(), *options, folder=folder)

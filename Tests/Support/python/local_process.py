@@ -13,6 +13,29 @@ from testbed import TIMEOUT, eventually
 
 _LIBC = ctypes.CDLL(None)
 _PR_SET_PDEATHSIG = 1
+_PROGRAMS = {"at-least-semaphore-pod-hook", "chrome-devtools-protocol-server", "cortex-api", "exactly-one-pod-hook",
+             "exporter-merger", "http-kvs", "redis-proxy"}
+# Their options that collect a value from each use.
+_REPEATABLE = {"--url", "--bearer-token-file", "--ca-file", "--certificate-file", "--key-file",
+               "--prerequisite-directory", "--helper-container"}
+
+
+def _without_overridden_options(command):
+    """Keeps only the last use of each option, if one of our programs is named by its path.
+
+    The programs refuse an option with two values, but tests override the defaults of their launchers that way.
+    """
+    words = [str(word) for word in command]
+    start = next((index for index, word in enumerate(command)
+                  if isinstance(word, pathlib.Path) and word.name in _PROGRAMS), len(words))
+    end = words.index("--", start) if "--" in words[start:] else len(words)
+    names = [word.partition("=")[0] for word in words[:end]]
+    for index in reversed(range(start, end)):
+        name = names[index]
+        if name.startswith("--") and name not in _REPEATABLE and name in names[index + 1:]:
+            has_value = "=" not in words[index] and not names[index + 1].startswith("--")
+            del words[index:index + 1 + has_value]
+    return words
 
 
 class Process:
@@ -27,7 +50,7 @@ class Process:
         if not shutil.which(command[0]):
             raise RuntimeError(f"{command[0]} is missing: list it in needs.toml, and use `make test` or `make test-all`")
         self.directory = pathlib.Path(tempfile.mkdtemp(prefix="process-"))
-        self._command, self._options = [str(word) for word in command], {"env": environment, **options}
+        self._command, self._options = _without_overridden_options(command), {"env": environment, **options}
         self.start()
 
     def __enter__(self):

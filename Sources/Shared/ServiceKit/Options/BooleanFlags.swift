@@ -3,7 +3,7 @@ import ArgumentParser
 /// Translates `--flag=true` and `--flag=false`, which Kubernetes programs accept, into the forms
 /// that ArgumentParser accepts: `--flag`, and `--no-flag` or no argument.
 enum BooleanFlags {
-  /// Returns `arguments` without values on Boolean flags. The last use of a flag wins.
+  /// Returns `arguments` without values on Boolean flags.
   ///
   /// Values of other options and everything after `--` are unchanged.
   ///

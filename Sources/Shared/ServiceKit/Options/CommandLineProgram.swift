@@ -67,7 +67,10 @@ package enum CommandLineProgram {
         var command = try await parseWithFlagValues(root, arguments)
         // For `--help`, the parser validates the options and then returns its own help command.
         let commandType = type(of: command)
-        if commandType.configuration.commandName != "help" { try context.finish(commandType) }
+        if commandType.configuration.commandName != "help" {
+          try RepeatedOptions.check(arguments, of: root)
+          try context.finish(commandType)
+        }
         if var asynchronous = command as? any AsyncParsableCommand {
           try await asynchronous.run()
         } else {

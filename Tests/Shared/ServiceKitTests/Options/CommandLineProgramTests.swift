@@ -128,8 +128,7 @@ private struct Serve: AsyncParsableCommand {
     ("--plain=false --invertible=false", "false false -"),
     ("-p=1 --no-invertible=true", "true false -"),
     ("--no-invertible=false", "false true -"),
-    ("-p --plain=true --plain=false --invertible --invertible=false", "false false -"),
-    ("--plain=false --plain --invertible=false --invertible", "true true -"),
+    ("-p --plain=true --no-invertible --invertible=false", "true false -"),
     ("--plain=true --text --plain=false", "true unset --plain=false"),
     ("--plain=true --text=false", "true unset false"),
     ("--plain=true plain=false -- --plain=false", "true unset - plain=false --plain=false"),
@@ -141,6 +140,27 @@ private struct Serve: AsyncParsableCommand {
       Root.self, arguments: ["flags"] + arguments.split(separator: " ").map(String.init),
       errors: { errors += $0 })
     #expect(errors == "error: \(expected)\n")
+  }
+
+  @Test(arguments: [
+    ("--port 1 --port 2", "--port"), ("serve --port=1 --ending a --port 2", "--port"),
+    ("flags --text a --text=b", "--text"), ("flags -p --plain=false", "--plain"),
+    ("flags --invertible --no-invertible", "--invertible"),
+  ])
+  func anOptionWithTwoValuesIsRefused(arguments: String, option: String) async {
+    var errors = ""
+    let code = await CommandLineProgram.run(
+      Root.self, arguments: arguments.split(separator: " ").map(String.init),
+      errors: { errors += $0 })
+    #expect(code == 64)
+    #expect(errors.hasPrefix("error: \(option): given more than once"))
+  }
+
+  @Test func anOptionMayRepeatItsValue() async {
+    #expect(await run("--port", "2", "--port=2") == (0, "", ""))
+    #expect(
+      await run("flags", "--text", "a", "--", "--text", "b").errors.hasPrefix(
+        "error: false unset a"))
   }
 
   @Test func flagValuesHaveTheSpellingsOfGo() async {
