@@ -1,4 +1,3 @@
-import Core
 package import NIOHTTP1
 
 /// A request to a ``MonitorServer``, which serves health probes and metrics. Its body is discarded.
@@ -19,10 +18,7 @@ package struct MonitorRequest: Sendable {
   /// Why a page for local clients must refuse the request, or nil if its `Host` is a loopback address.
   /// With any other, a web page could read it through DNS rebinding.
   package var hostRefusal: String? {
-    let url = headers.first(name: "host").flatMap { try? ServerURL("http://\($0)") }
-    guard let url, url.user == nil, url.path.isEmpty, url.query == nil, url.fragment == nil,
-      ListenAddress.tcp(host: url.host, port: 0).isLoopback
-    else {
+    guard let host = headers.first(name: "host"), BrowserGuard.isLoopback(host: host) else {
       return "the Host header must be localhost: open http://localhost with the forwarded port"
     }
     return nil

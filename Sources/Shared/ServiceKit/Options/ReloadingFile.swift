@@ -81,7 +81,11 @@ package final class ReloadingFile<Value: Sendable>: Service, CustomStringConvert
   /// Reloads the file if it has changed.
   package func refresh() {
     let previous = state.withLock { $0.files }
-    guard previous.hasChanged else { return }
+    if previous.hasChanged { reload() }
+  }
+
+  /// Reloads the file even if it is unchanged, because something else that decides on its validity has changed.
+  package func reload() {
     var files = WatchedFiles()
     do {
       let value = try load(&files)

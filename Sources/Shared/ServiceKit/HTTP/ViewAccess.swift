@@ -1,6 +1,4 @@
-import ServiceKit
-
-/// Which clients may access the webhook's status page (`--operator-view`).
+/// Which clients may open the operator's page of a ``MonitorServer`` (`--operator-view`).
 package enum ViewAccess: String, CaseIterable, Sendable {
   /// Connections from inside the Pod, which includes `kubectl port-forward`.
   case local
@@ -9,7 +7,7 @@ package enum ViewAccess: String, CaseIterable, Sendable {
   case off
 
   /// Why the request is forbidden, or `nil` if it is allowed.
-  func refusal(of request: MonitorRequest) -> String? {
+  package func refusal(of request: MonitorRequest) -> String? {
     guard self == .local else { return nil }
     guard request.isLocal else {
       return "access denied: use kubectl port-forward, or set --operator-view all"
