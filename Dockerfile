@@ -38,8 +38,10 @@ FROM image AS redis-proxy
 FROM image AS http-kvs
 ENV ADDRESS=0.0.0.0:8080
 
+# A container's files end with it, so budgets need Redis, or a state file on a volume.
 FROM image AS cortex-api
 ENV ADDRESS=0.0.0.0:8080
+ENV STATE_FILE=none
 
 FROM image AS chrome-devtools-protocol-server
 ENV ADDRESS=0.0.0.0:59222

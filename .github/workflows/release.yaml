@@ -42,6 +42,8 @@ jobs:
       - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
         with:
           persist-credentials: false
+          # `make test-dist` builds the last release from the history.
+          fetch-depth: 0
       - run: git config --global --add safe.directory "$PWD"
       - run: make test-dist
       # With PROGRAMS, nothing is compiled again.

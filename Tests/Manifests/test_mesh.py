@@ -21,6 +21,7 @@ from provider import Provider
 from servers import SERVER, Gateway
 
 PROMPT = json.dumps({"model": "gpt-4.1", "messages": [{"role": "user", "content": "Hello."}]}).encode()
+ADA = "ada@example.com"
 FORGED = {"X-Auth-Request-User": "root", "X-Auth-Request-Team": "admins"}
 
 
@@ -43,7 +44,7 @@ class Cortex(MeshCase):
         self.addCleanup(self.provider.stop)
         self.keys("team", "staff")
         self.keys("team", "admins")
-        self.key, self.token = self.keys("create", "--owner=ci", "--team=staff"), self.issuer.token(team="staff")
+        self.key, self.token = self.keys("create", "--owner=ci", "--team=staff"), self.issuer.token(email=ADA, team="staff")
         container, = overlay(self.component, "patches/cortex_api")["spec"]["template"]["spec"]["containers"]
         variables = {entry["name"]: entry["value"] for entry in container["env"] if entry["name"] != "REDIS_ADDRESS"}
         self.gateway = self.serve(**variables | {"JWT_KEYS": f"{self.issuer.url}/keys?p=1"})
@@ -64,12 +65,12 @@ class Cortex(MeshCase):
 
     def test_keys_and_tokens_work_in_each_header_and_forged_headers_change_nothing(self):
         for address in self.addresses:
-            for secret, status in (self.key, 200), (self.token, 200), ("", 401), (self.issuer.token(), 403):
+            for secret, status in (self.key, 200), (self.token, 200), ("", 401), (self.issuer.token(email=ADA), 403):
                 bearer, plain = {"Authorization": f"Bearer {secret}"}, {"x-api-key": secret}
                 for headers in bearer, plain, {"api-key": secret}, bearer | plain:
                     self.assertEqual([self.status(address, headers | more) for more in ({}, FORGED)], [status] * 2)
             self.assertEqual(self.status(address, {"X-Mesh-Token": self.token}), 401)
-        self.assertEqual(self.callers(66), {("ci", "staff"), ("ada", "staff")})
+        self.assertEqual(self.callers(66), {("ci", "staff"), (ADA, "staff")})
 
     def test_a_preflight_reaches_the_gateway(self):
         for address in self.addresses:
@@ -93,7 +94,7 @@ class Cortex(MeshCase):
                         "CLAUDE_CODE_DISABLE_NONESSENTIAL_TRAFFIC": "1", "CLAUDE_CODE_MAX_RETRIES": "0"},
                     stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=TIMEOUT)
                 self.assertEqual(done.stdout.strip(), "Paris", done.stderr)
-        self.assertEqual(self.callers(4), {("ci", "staff"), ("ada", "staff")})
+        self.assertEqual(self.callers(4), {("ci", "staff"), (ADA, "staff")})
 
 
 class KeyValueStore(MeshCase):

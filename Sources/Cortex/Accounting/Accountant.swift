@@ -34,9 +34,11 @@ package final class Accountant: Sendable {
   package let spendReport: SpendReport
   /// They reload the files, renew holds and retry settlements. Stop them after the last request.
   package let services: [ServiceRunner.Entry]
+  /// Fails until the data in Redis is up to date. Nil without Redis.
+  package let readinessCheck: HealthCheck?
   let tokens: TokenLimiter
   let spend: SpendLimiter
-  let metrics = UsageMetrics()
+  let metrics: UsageMetrics
   let prompts = PromptHistory()
   let rates = ReasoningRates()
   private let table: ReloadingFile<PriceTable>?
@@ -45,41 +47,57 @@ package final class Accountant: Sendable {
   /// - Parameters:
   ///   - options: The limits and the prices file.
   ///   - catalog: Has the prices that the file lacks.
-  ///   - verifier: Identifies the users of tokens.
+  ///   - issuers: Identifies the users of tokens.
   ///   - stores: Where budgets and spend are kept.
   ///   - providers: Knows which upstreams, and so which prices, a model can have.
   ///   - logger: Reports outages of the stores, and missing prices.
-  /// - Throws: If the keys or the prices file is invalid.
+  /// - Throws: If the keys or the prices file is invalid, or a budget in money would not outlast a restart.
   package init(
-    _ options: UserOptions, catalog: CatalogSource? = nil, verifier: TokenVerifier? = nil,
+    _ options: UserOptions, catalog: CatalogSource? = nil, issuers: TokenIssuers? = nil,
     stores: BudgetStores,
     providers: ProviderSet, logger: Logger
   ) throws(FatalError) {
+    if options.budget != nil, let missing = stores.missingStorage {
+      throw FatalError("--budget requires \(missing)")
+    }
     let table = try options.pricesFile.map { path throws(FatalError) in
       try ReloadingFile(
         "prices file", path: path, limit: PriceTable.maximumBytes, logger: logger,
-        parse: { try PriceTable(parsing: $0, hasCatalog: catalog != nil) })
+        parse: {
+          try PriceTable(
+            parsing: $0, hasCatalog: catalog != nil, upstreams: providers.all.map(\.name))
+        })
     }
     self.table = table
     self.catalog = catalog
     let keys = try options.keysFile.map { path throws(FatalError) in
-      try KeyRing(path: path, hasPrices: options.hasPrices, logger: logger)
+      try KeyRing(
+        path: path,
+        budgetsRequire: options.hasPrices ? stores.missingStorage : "--model-catalog or --prices",
+        userPrefixes: issuers?.userPrefixes ?? [], logger: logger)
     }
-    if let file = keys?.current, !options.tokensNameTeams,
+    let file = keys?.current ?? .empty
+    try issuers?.check(against: file, logger: logger)
+    let limit = TokenLimit(tokens: options.tokensPerInterval, interval: options.interval)
+    let migration = stores.shared.map {
+      RedisMigration($0, tokenLimit: limit, addresses: file.capitalizedAddresses, logger: logger)
+    }
+    readinessCheck = migration?.readinessCheck
+    let owners = OwnershipRecords(store: stores.owners)
+    users = UserDirectory(
+      options, keys: keys, tokens: issuers, records: owners, migration: migration)
+    if !users.remembersTeams,
       let key = file.all.first(where: { $0.userHeader == nil && file.lacksTeam($0.owner) })
     {
       logger.warning(
         "An API key is refused, because its owner has no team and there is no default team",
         metadata: ["owner": "\(key.owner)"])
     }
-    let owners = OwnershipRecords(store: stores.owners)
-    users = UserDirectory(options, keys: keys, tokens: verifier, records: owners)
+    metrics = UsageMetrics(namesUsers: options.namesUsersInMetrics)
     storedObjects = StoredObjects(records: owners, refusesUnknownIDs: options.hasSeveralUsers)
     let settlements = DeferredSettlements(store: stores.tokens, logger: logger)
     tokens = TokenLimiter(
-      store: stores.tokens, settlements: settlements,
-      limit: TokenLimit(tokens: options.tokensPerInterval, interval: options.interval),
-      logger: logger)
+      store: stores.tokens, settlements: settlements, limit: limit, logger: logger)
     let prices: @Sendable () -> PriceList? = {
       guard table != nil || catalog != nil else { return nil }
       let loaded = catalog?.catalog
@@ -89,7 +107,9 @@ package final class Accountant: Sendable {
     spend = SpendLimiter(
       options, prices: prices, providers: providers, store: stores.money,
       logger: logger)
-    spendReport = SpendReport(limiter: spend, ledger: stores.ledger, users: users)
+    spendReport = SpendReport(
+      limiter: spend, ledger: stores.ledger, users: users,
+      namesUsersInMetrics: options.namesUsersInMetrics)
     var services: [ServiceRunner.Entry] = [
       .init(settlements, name: "settlements"), .init(spend.settlements, name: "spend"),
       .init(tokens, name: "token holds"), .init(spend.limiter, name: "money holds"),
@@ -98,7 +118,17 @@ package final class Accountant: Sendable {
     if let table { services.append(.init(table)) }
     if let catalog { services.append(.init(catalog, name: "model catalog")) }
     if let keys { services.append(.init(keys.file)) }
-    if let verifier { services.append(.init(verifier.keys, name: "issuer's keys")) }
+    for verifier in issuers?.verifiers ?? [] {
+      services.append(.init(verifier.keys, name: "issuer's keys"))
+    }
+    if let totals = stores.shared?.highestTotals { services.append(.init(totals, name: "totals")) }
+    if let migration {
+      services.append(.init(migration, name: "stored data", whenFinished: .keepRunning))
+    }
+    let names = NameCheck(
+      keys: keys, prices: table, catalog: catalog, providers: providers, ledger: stores.ledger,
+      logger: logger)
+    services.append(.init(names, name: "name check"))
     self.services = services
   }
 

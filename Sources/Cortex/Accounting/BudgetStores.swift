@@ -1,20 +1,42 @@
 package import Core
+package import Logging
 package import Redis
 
 /// Where the budgets in tokens and money, the record of what was spent, and the owners of IDs are kept.
 package struct BudgetStores: Sendable {
+  /// The stores in Redis.
+  struct Shared: Sendable {
+    let tokens: RedisTokenBudgetStore
+    let money: RedisTokenBudgetStore
+    let ledger: RedisSpendLedger
+    let owners: RedisOwnershipStore
+    let highestTotals: HighestTotals
+  }
+
   let tokens: any TokenBudgetStore
   let money: any TokenBudgetStore
   let ledger: any SpendLedger
   let owners: any OwnershipStore
+  /// Nil without Redis.
+  let shared: Shared?
+  /// What a ``StateFile`` must save, by its name there. Empty with Redis.
+  package let tables: [String: any SavedTable]
+  /// What the operator must set for spend to outlast a restart. Nil if it does.
+  package var missingStorage: String?
 
   /// Keeps them in memory, for one replica.
   package init() {
+    let configuration = MemoryTokenBudgetStore.Configuration(countsFromUnixEpoch: true)
     let ledger = MemorySpendLedger()
+    let tokens = MemoryTokenBudgetStore(configuration: configuration)
+    let money = MemoryTokenBudgetStore(configuration: configuration, ledger: ledger)
+    let owners = MemoryOwnershipStore()
     self.ledger = ledger
-    tokens = MemoryTokenBudgetStore()
-    money = MemoryTokenBudgetStore(ledger: ledger)
-    owners = MemoryOwnershipStore()
+    self.tokens = tokens
+    self.money = money
+    self.owners = owners
+    shared = nil
+    tables = ["tokens": tokens, "money": money, "spend": ledger, "owner": owners]
   }
 
   /// Shares them through Redis.
@@ -22,11 +44,20 @@ package struct BudgetStores: Sendable {
   /// - Parameters:
   ///   - clients: A request uses the client of its own event loop.
   ///   - reportClient: Reads the ledger, and keeps the owners.
-  package init(clients: PerEventLoop<RedisClient>, reportClient: RedisClient) {
-    tokens = RedisTokenBudgetStore(clients: clients)
-    money = RedisTokenBudgetStore(
+  ///   - logger: Reports that Redis has lost data.
+  package init(clients: PerEventLoop<RedisClient>, reportClient: RedisClient, logger: Logger) {
+    let budgets = RedisTokenBudgetStore(
       clients: clients, configuration: .init(keyPrefix: RedisSpendLedger.keyPrefix))
-    ledger = RedisSpendLedger(client: reportClient)
-    owners = RedisOwnershipStore(client: reportClient)
+    let shared = Shared(
+      tokens: RedisTokenBudgetStore(clients: clients), money: budgets,
+      ledger: RedisSpendLedger(client: reportClient),
+      owners: RedisOwnershipStore(client: reportClient),
+      highestTotals: HighestTotals(budgets, client: reportClient, logger: logger))
+    self.shared = shared
+    tokens = shared.tokens
+    money = shared.highestTotals
+    ledger = shared.ledger
+    owners = shared.owners
+    tables = [:]
   }
 }

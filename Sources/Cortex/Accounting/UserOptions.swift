@@ -1,22 +1,26 @@
 package import ArgumentParser
+import LLMProtocols
 import ServiceKit
 
 /// The options for authentication, prices and budgets.
 package struct UserOptions: ParsableArguments, Sendable {
   private static var text: OptionFormat<String> {
-    OptionFormat(allowed: APIKeysReader.allowedName) { APIKeysReader.name($0) }
+    OptionFormat(allowed: ConfiguredName.allowed) { ConfiguredName.checked($0) }
   }
 
   @Option(
     "jwt-issuer", UserOptions.text,
     help: """
-      Accept the JSON Web Tokens of this issuer wherever an API key works. It must equal their claim iss, \
-      such as https://login.example.com/realms/staff.
+      Accept the JSON Web Tokens of this issuer from the users, patterns and teams in --api-keys-file. It \
+      must equal their claim iss, such as https://login.example.com/realms/staff. Name further issuers \
+      in --jwt-issuers.
       """)
   var issuer: String?
 
-  @Option("jwt-audience", UserOptions.text, help: "What a token's claim aud must be or contain.")
-  var audience: String?
+  @Option(
+    "jwt-audience", .list(of: "audiences", parse: ConfiguredName.checked),
+    help: "What a token's claim aud must be or contain. Separate alternatives with commas.")
+  var audiences: [String]?
 
   @Option(
     "jwt-keys", .string,
@@ -28,16 +32,27 @@ package struct UserOptions: ParsableArguments, Sendable {
 
   @Option(
     "jwt-user-claim", UserOptions.text,
-    help: "The claim that names the user, such as email. Dots lead into nested objects.")
-  var userClaim = "sub"
+    help: """
+      The claim that names the user as keys and front ends do, such as email. Dots lead into nested \
+      objects. Required with --jwt-issuer.
+      """)
+  var userClaim: String?
 
   @Option(
     "jwt-team-claim", UserOptions.text,
     help: """
       The claim that names the user's team, such as groups. Of a list, the alphabetically first team \
-      in --api-keys-file counts.
+      in --api-keys-file counts, and the default team comes last.
       """)
   var teamClaim: String?
+
+  @Option(
+    "jwt-issuers", .file,
+    help: """
+      A JSON file of further issuers, each with its own claims, a prefix for its users, and the teams \
+      that it may name.
+      """)
+  var issuersFile: String?
 
   @Flag(
     "trust-user-header",
@@ -124,6 +139,11 @@ package struct UserOptions: ParsableArguments, Sendable {
   @Option("budget-period", .choice, help: "The period of --budget: day or month, in UTC.")
   var budgetPeriod = Period.Length.month
 
+  @Flag(
+    "metrics-user-names",
+    help: "Name users and their keys in the labels of metrics, which need no authentication.")
+  var namesUsersInMetrics = false
+
   package init() {}
 
   /// Whether only the loopback address protects the server. Any local process may then use it, but
@@ -133,29 +153,35 @@ package struct UserOptions: ParsableArguments, Sendable {
   /// Without authentication there is only one user.
   package var hasSeveralUsers: Bool { trustsUserHeader || checksCredentials }
 
-  /// Whether the gateway itself checks API keys or tokens.
-  package var checksCredentials: Bool { keysFile != nil || issuer != nil }
-
-  package var tokensNameTeams: Bool { teamClaim != nil || teamHeader != nil }
+  /// Whether the gateway itself checks API keys, and perhaps tokens.
+  package var checksCredentials: Bool { keysFile != nil }
 
   package var hasPrices: Bool { catalog != nil || pricesFile != nil }
 
   package func validate() {
-    if issuer == nil, audience != nil || issuerKeys != nil || teamClaim != nil {
+    if issuer == nil, audiences != nil || issuerKeys != nil || userClaim != nil || teamClaim != nil
+    {
       OptionContext.reject(
         "jwt-issuer", value: nil, allowed: "the issuer, because the other --jwt options require it")
     }
-    if issuer != nil, audience == nil {
+    if issuer != nil, audiences == nil {
       OptionContext.reject(
         "jwt-audience", value: nil,
         allowed:
           "the name that this gateway has at the issuer, so that tokens for other services are refused"
       )
     }
-    if teamClaim != nil, keysFile == nil {
+    if issuer != nil, userClaim == nil {
       OptionContext.reject(
-        "jwt-team-claim", value: teamClaim,
-        allowed: "none, unless you set an --api-keys-file with the teams")
+        "jwt-user-claim", value: nil,
+        allowed: "the claim with the name that keys and front ends use, such as email, or else sub")
+    }
+    if issuer != nil || issuersFile != nil, keysFile == nil {
+      OptionContext.reject(
+        "api-keys-file", value: nil,
+        allowed: "a file that says whose tokens are admitted: create it with "
+          + "`cortex-api keys user '*@example.com'`, or with '*' for everyone whom the issuer signs for"
+      )
     }
     if teamHeader != nil, !trustsUserHeader || keysFile == nil {
       OptionContext.reject(

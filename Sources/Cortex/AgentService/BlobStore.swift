@@ -1,3 +1,7 @@
+import Accounting
+import Core
+import FoundationEssentials
+package import JSON
 import NIOCore
 package import Redis
 import Synchronization
@@ -56,10 +60,16 @@ package struct RedisBlobStore: BlobStore {
 }
 
 /// Stores values in memory and evicts the oldest.
-package final class MemoryBlobStore: BlobStore {
+package final class MemoryBlobStore: BlobStore, SavedTable {
   private struct Entry {
     let value: [UInt8]
-    let expiry: ContinuousClock.Instant
+    /// Unix milliseconds.
+    let expiry: Int
+
+    /// The name, the expiry, and the value in Base64.
+    func record(named name: String) -> [JSONValue] {
+      [.string(name), .whole(expiry), .string(Data(value).base64EncodedString())]
+    }
   }
 
   private struct Entries {
@@ -67,6 +77,8 @@ package final class MemoryBlobStore: BlobStore {
     /// Oldest first.
     var names: [String] = []
     var bytes = 0
+    /// The names whose values are not saved yet. Nil unless they are saved.
+    var changed: [String]?
 
     mutating func remove(_ name: String) {
       if let old = all.removeValue(forKey: name) { bytes -= old.value.count }
@@ -81,18 +93,50 @@ package final class MemoryBlobStore: BlobStore {
 
   package func read(_ name: String) async -> [UInt8]? {
     entries.withLock { entries in
-      guard let entry = entries.all[name], entry.expiry > .now else { return nil }
+      guard let entry = entries.all[name], entry.expiry > SystemTime().unixMilliseconds else {
+        return nil
+      }
       return entry.value
     }
   }
 
   package func write(_ value: [UInt8], under name: String, for time: Duration) async {
+    keep(
+      Entry(value: value, expiry: SystemTime().unixMilliseconds + Int(time.inMilliseconds)),
+      as: name)
+  }
+
+  package func takeChanges(_ body: ([JSONValue]) -> Void) {
+    let (names, all) = entries.withLock { (exchange(&$0.changed, with: []), $0.all) }
+    for name in names ?? [] {
+      if let entry = all[name] { body(entry.record(named: name)) }
+    }
+  }
+
+  package func forEachRecord(_ body: ([JSONValue]) -> Void) {
+    let (names, all) = entries.withLock { ($0.names, $0.all) }
+    let now = SystemTime().unixMilliseconds
+    for name in names {
+      if let entry = all[name], entry.expiry > now { body(entry.record(named: name)) }
+    }
+  }
+
+  package func restore(_ fields: [JSONNode]) -> Bool {
+    guard fields.count == 3, let name = fields[0].string, let expiry = fields[1].integer,
+      let text = fields[2].string, let value = Data(base64Encoded: text)
+    else { return false }
+    keep(Entry(value: Array(value), expiry: expiry), as: name)
+    return true
+  }
+
+  private func keep(_ entry: Entry, as name: String) {
     entries.withLock { entries in
       entries.remove(name)
-      entries.all[name] = Entry(value: value, expiry: .now + time)
+      entries.all[name] = entry
+      entries.changed?.append(name)
       entries.names.removeAll { $0 == name }
       entries.names.append(name)
-      entries.bytes += value.count
+      entries.bytes += entry.value.count
       while entries.bytes > limit, !entries.names.isEmpty {
         entries.remove(entries.names.removeFirst())
       }

@@ -22,7 +22,9 @@ package struct ServerSearch: Sendable {
   /// Returns nil for any other request, or if `error` has another cause than the search tool.
   package init?(_ request: GenerationRequest, refusedWith error: APIError) {
     guard request.api == .messages, error.isUntranslatable,
-      error.error.param?.hasPrefix("tools") == true
+      error.error.param?.hasPrefix("tools") == true,
+      // The search server can be anywhere.
+      PriceVariant(request.root).region == nil
     else { return nil }
     self.request = request
     refusal = error

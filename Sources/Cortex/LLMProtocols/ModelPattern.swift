@@ -4,9 +4,15 @@ package struct ModelPattern: Sendable, Hashable, CustomStringConvertible {
 
   package var description: String { text }
 
-  /// Fails if `text` is empty or has a `*` before its end.
+  /// Describes a valid pattern, for error messages.
+  package static let allowed =
+    "without a comma or whitespace around it, and with at most one *, at its end"
+
+  /// Fails unless `text` is a ``ConfiguredName`` without a comma, and without a `*` before its end.
   package init?(_ text: String) {
-    guard !text.isEmpty, !text.utf8.dropLast().contains(UInt8(ascii: "*")) else { return nil }
+    guard ConfiguredName.checked(text) != nil, !text.utf8.contains(UInt8(ascii: ",")),
+      !text.utf8.dropLast().contains(UInt8(ascii: "*"))
+    else { return nil }
     self.text = text
   }
 

@@ -66,14 +66,14 @@ class Wire(RawConnection):
         if not isinstance(body, bytes):
             body = json.dumps(body).encode()
         more = [f"{name.replace('_', '-')}: {value}" for name, value in more.items()]
-        lines = [f"{method} {path} HTTP/1.1", "Host: gateway", "Content-Type: application/json",
+        lines = [f"{method} {path} HTTP/1.1", "Host: localhost", "Content-Type: application/json",
                  f"Content-Length: {len(body)}", *headers, *more, "", ""]
         return self.send("\r\n".join(lines).encode() + body)
 
     def would_accept(self, path, length, *headers):
         """Returns whether the server asks for a body of this length, and closes the connection."""
         with self:
-            self.send("\r\n".join([f"POST {path} HTTP/1.1", "Host: gateway", "Content-Type: application/json",
+            self.send("\r\n".join([f"POST {path} HTTP/1.1", "Host: localhost", "Content-Type: application/json",
                                    f"Content-Length: {length}", "Expect: 100-continue", *headers, "", ""]))
             return self.read_head().status == 100
 

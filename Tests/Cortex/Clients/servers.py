@@ -26,9 +26,12 @@ AGENTS = {"AGENT_MODELS": "*", "AGENT_TOOLS": "web,search"}
 
 
 class Gateway(Process):
-    """A gateway process on ephemeral ports, in front of a provider."""
+    """A gateway process on ephemeral ports, in front of a provider.
 
-    def __init__(self, provider, *options, redis=None, ready=True, **variables):
+    Without Redis, its state file is in its own directory, so that gateways can share a keys file.
+    """
+
+    def __init__(self, provider, *options, redis=None, ready=True, program=SERVER, **variables):
         environment = {
             "PATH": os.environ["PATH"], "ADDRESS": "127.0.0.1:0",
             "MONITOR_ADDRESS": "127.0.0.1:0", "OPENAI_BASE_URL": provider.url,
@@ -36,16 +39,22 @@ class Gateway(Process):
             "LAMEDUCK": "0s", **variables}
         if redis:
             environment |= {"REDIS_ADDRESS": redis.address}
-        super().__init__(SERVER, *options, environment=environment)
+        if "REDIS_ADDRESS" not in environment and not any("--redis-address" in str(option) for option in options):
+            environment.setdefault("STATE_FILE", "state")
+        super().__init__(program, *options, environment=environment)
         try:
-            serving = self.wait_until(self.serving, "the gateway is listening")
-            self.address, self.monitor = serving["address"], serving["monitor"]
-            if ready:
-                self.wait_until_ready()
+            self.connect(ready)
         except BaseException:
             self.stop()
             raise
+
+    def connect(self, ready=True):
+        """Waits until the process serves, and notes its addresses."""
+        serving = self.wait_until(self.serving, "the gateway is listening")
+        self.address, self.monitor = serving["address"], serving["monitor"]
         self.url = f"http://{self.address}/v1"
+        if ready:
+            self.wait_until_ready()
 
     def serving(self):
         for line in self.output.splitlines():

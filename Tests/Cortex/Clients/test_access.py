@@ -23,7 +23,7 @@ class Access(CostCase):
     def send(self, gateway, method, path, body=b"", user="ada", kind="application/json", headers=""):
         body = body if isinstance(body, bytes) else shapes.dump(body)
         return self.wire(gateway).send(
-            f"{method} {path} HTTP/1.1\r\nHost: here\r\nX-Api-Key: {user}\r\n{headers}"
+            f"{method} {path} HTTP/1.1\r\nHost: localhost\r\nX-Api-Key: {user}\r\n{headers}"
             f"Content-Type: {kind}\r\nContent-Length: {len(body)}\r\n\r\n".encode() + body)
 
     def statuses(self, gateway, user, model):

@@ -1,15 +1,18 @@
 """Changes of keys, warnings about budgets, and the export."""
 
+import contextlib
 import csv
 import datetime
+import http.client
 import io
 import json
 
 import http_client
 import shapes
-from costs import key
+from costs import PRICE, key
+from test_errors import CHAT, PROMPT
 from test_teams import TeamCase
-from testbed import eventually
+from testbed import TIMEOUT, eventually
 
 HEADER = "X-OpenWebUI-User-Email"
 
@@ -73,6 +76,59 @@ class Commands(TeamCase):
         self.assertIn(b"earlier keys still work", gateway.monitor_page("/").body)
 
 
+class Names(TeamCase):
+    def test_unknown_users_and_models_get_a_warning(self):
+        self.create("ada", "--models=gpt-4.1,gpt-41,own")
+        self.keys("user", "Ada", "--budget=1")
+        catalog = self.directory / "catalog.json"
+        catalog.write_text(json.dumps({"gpt-4.1": {"mode": "chat", "input_cost_per_token": 1e-6, "output_cost_per_token": 1e-6}}))
+        upstreams = self.write("upstreams", [{"name": "a", "base_url": self.provider.url, "models": ["gpt-4*", "own", "gtp-5"]}])
+        gateway = self.serve("--model-catalog", catalog, "--upstreams", upstreams,
+                             prices=[PRICE | {"model": name} for name in ("own", "o33")])
+
+        def warnings():
+            return {line["message"].partition(" file")[0]: line["names"]
+                    for line in map(json.loads, gateway.output.splitlines()) if "names" in line}
+
+        eventually(lambda: len(warnings()) == 4, "all files are checked")
+        self.assertEqual(warnings(), {"Users in the keys": "Ada", "Models in the keys": "gpt-41",
+                                      "Models in the prices": "o33", "Models in the upstreams": "gtp-5"})
+
+    def test_a_price_needs_its_upstream_whichever_file_changes_first(self):
+        self.create("ada")
+        main, other = ({"name": name, "base_url": self.provider.url} for name in ("main", "other"))
+        with self.assertRaisesRegex(AssertionError, '"upstream" must be one of main'):
+            self.serve("--upstreams", self.write("upstreams", [main]), prices=[PRICE | {"upstream": "Main"}])
+        gateway = self.serve("--upstreams", self.directory / "upstreams.json")
+        for name, entries, outdated in (("prices", [PRICE | {"upstream": "other"}], 1), ("upstreams", [main, other], 0),
+                                        ("upstreams", [main], 1)):
+            self.write(name, entries)
+            eventually(lambda wanted=outdated: gateway.metrics()['cortex_prices_outdated{source="file"}'] == wanted, name)
+
+    def test_a_block_applies_with_a_byte_order_mark_and_a_space(self):
+        file = {"users": {"ada ": {"blocked": True}}, "keys": [key("ada"), key("bob")]}
+        (self.directory / "keys.json").write_text(json.dumps(file), encoding="utf-8-sig")
+        gateway = self.serve()
+        self.assertEqual([self.status(gateway, one) for one in ("ada", "bob")], [403, 200])
+        self.assertEqual(self.keys("unblock", "ada"), "unblocked ada")
+        for command in ("user", "ada "), ("team", " a"), ("create", "--owner=ada "), ("create", "--owner=*"):
+            self.assertIn("was not changed", self.keys(*command, check=False))
+
+
+class Browsers(TeamCase):
+    def test_without_credentials_a_page_needs_an_allowed_origin_and_a_loopback_host(self):
+        anonymous = self.start("--allow-anonymous", "--cors-origins=https://app.example")
+        secret, keyed = self.create("ada"), self.serve()
+        for gateway, headers, status in (
+                (self.gateway, {"Host": "rebound.example"}, 403), (self.gateway, {"Origin": "http://127.0.0.1:1"}, 403),
+                (anonymous, {"Host": "proxy.example"}, 200), (anonymous, {"Origin": "https://other.example"}, 403),
+                (keyed, {"Host": "proxy.example", "Origin": "https://other.example", "X-Api-Key": secret}, 200),
+                (anonymous, {"Origin": "https://app.example"}, 200)):
+            response = http_client.request("POST", f"http://{gateway.address}{CHAT}", json.dumps(PROMPT).encode(), headers)
+            self.assertEqual(response.status, status, headers)
+        self.assertEqual(response.headers["access-control-allow-origin"], "https://app.example")
+
+
 class Reports(TeamCase):
     def test_a_web_page_cannot_read_them_through_its_own_host_name(self):
         for path in "/", "/spend", "/spend.csv":
@@ -85,11 +141,30 @@ class Reports(TeamCase):
         secret = self.create("ada", "--team=search")
         self.create("bob")
         redis = self.redis()
-        serving, idle = (self.serve("--budget=0.498", redis=redis) for _ in range(2))
+        serving, naming = (self.serve("--budget=0.498", *more, redis=redis) for more in ([], ["--metrics-user-names"]))
         self.chat(serving, secret)
-        self.assertEqual({name: value for name, value in idle.metrics().items() if "budget_used" in name}, {
-            'cortex_budget_used_ratio{name="ada",scope="user",team="search"}': 0.5,
-            'cortex_budget_used_ratio{name="Team search",scope="team",team="search"}': 0.25})
+        team = {'cortex_budget_used_ratio{name="Team search",scope="team",team="search"}': 0.25}
+        for gateway, name in (serving, ""), (naming, 'name="ada",'):
+            self.assertEqual({name: value for name, value in gateway.metrics().items() if "budget_used" in name},
+                             team | {f'cortex_budget_used_ratio{{{name}scope="user",team="search"}}': 0.5})
+
+    def test_remote_clients_get_only_probes_and_metrics_that_name_nobody(self):
+        secret = self.create("ada@example.com", "--name=laptop", "--budget=9")
+        for view, status in ([], 403), (["--operator-view=all"], 200), (["--operator-view=off"], 404):
+            gateway = self.serve("--budget=9", *view)
+            self.status(gateway, secret)
+
+            def remote(path, gateway=gateway):
+                # A service mesh forwards the requests of other Pods from this address.
+                with contextlib.closing(http.client.HTTPConnection(
+                        gateway.monitor, timeout=TIMEOUT, source_address=("127.0.0.6", 0))) as connection:
+                    connection.request("GET", path)
+                    return connection.getresponse().status
+
+            self.assertEqual([remote(path) for path in ("/", "/spend", "/spend.csv", "/readyz", "/metrics")],
+                             [status] * 3 + [200] * 2)
+            self.assertIn('cortex_spend_total{model="gpt-4.1"}', gateway.metrics())
+            self.assertNotRegex(gateway.monitor_page("/metrics").text, "ada@|laptop")
 
     def test_the_page_links_to_the_export_of_any_month(self):
         self.keys("team", "search")

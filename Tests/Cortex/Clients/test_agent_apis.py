@@ -87,4 +87,5 @@ class APIs(AgentCase):
                 self.assertEqual([hit.url for hit in found.content], ["https://nospam.test/"])
                 self.assertIn("Knead it.", text.text)
                 self.assertEqual(message.usage.server_tool_use.web_search_requests, 1)
+        self.assertRaises(anthropic.BadRequestError, messages.create, **request, extra_body={"inference_geo": "eu"})
         self.assertEqual(self.provider.requests, [])

@@ -28,7 +28,7 @@ class BodyBudget(Case):
 
     def announce(self, path, length):
         return self.wire().send(
-            f"POST {path} HTTP/1.1\r\nHost: a\r\nContent-Type: application/json\r\n"
+            f"POST {path} HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"
             f"Content-Length: {length}\r\n\r\n".encode())
 
     def held(self):
@@ -60,7 +60,7 @@ class BodyBudget(Case):
         self.provider.enqueue([gate, *shapes.buffered(shapes.completion(PROMPT, []))])
         first = self.wire().post(CHAT, filled(PROMPT, HELD))
         gate.wait()
-        wire = self.wire().send(f"POST {CHAT} HTTP/1.1\r\nHost: a\r\n"
+        wire = self.wire().send(f"POST {CHAT} HTTP/1.1\r\nHost: localhost\r\n"
                                 "Transfer-Encoding: chunked\r\n\r\n".encode())
         try:
             for _ in range(16):

@@ -76,7 +76,7 @@ class Cancellation(Case):
                    anthropic_version="2023-06-01")
 
     def test_disconnect_during_the_upload(self):
-        wire = self.wire().send(f"POST {CHAT} HTTP/1.1\r\nHost: a\r\nContent-Length: 1000\r\n\r\n"
+        wire = self.wire().send(f"POST {CHAT} HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1000\r\n\r\n"
                                 "{".encode())
         wire.reset()
         self.assertEqual(self.wire().post(CHAT, PROMPT).response()[0], 200)
@@ -133,7 +133,7 @@ class ClosingAnSDKStream(CostCase):
                 yield self.gate()
 
     def tokens(self, gateway, usage):
-        name = f'processed_tokens_total{{model="gpt-4.1",usage="{usage}",user="ada"}}'
+        name = f'processed_tokens_total{{model="gpt-4.1",usage="{usage}"}}'
         return eventually(lambda: gateway.metrics().get(name), f"the {usage} is counted")
 
     def remaining(self, gateway):

@@ -33,7 +33,7 @@ class Cost(CostCase):
             self.chat(gateway)
         self.assertEqual(self.spend(gateway, query="?period=day")["cost"], 1.494)
         self.assertAlmostEqual(
-            gateway.metrics()['cortex_spend_total{model="gpt-4.1",user="ada"}'], 1.494)
+            gateway.metrics()['cortex_spend_total{model="gpt-4.1"}'], 1.494)
         self.assertEqual(self.spend(gateway, "bob")["models"], [])
         self.assertEqual(self.spend(gateway, query="?period=2020-01")["cost"], 0)
         self.assertEqual(self.spend(gateway, query="?period=2027-02-30"), {"status": 400})
@@ -140,7 +140,7 @@ class Cost(CostCase):
         gateway = self.priced(keys=[key("ada", budget=5), key("bob")])
         self.chat(gateway, "bob", "o3")
         self.assertEqual(
-            gateway.metrics()['cortex_unpriced_requests_total{model="o3",user="bob"}'], 1)
+            gateway.metrics()['cortex_unpriced_requests_total{model="o3"}'], 1)
         self.write("prices", [{"model": "o3"}])
         eventually(lambda: "File is invalid" in gateway.output, "the file is rejected")
         self.chat(gateway)

@@ -44,14 +44,14 @@ class HostileCase(Case):
 class Clients(HostileCase):
     def test_a_body_that_is_too_large_by_its_length(self):
         wire = self.wire().send(
-            f"POST {CHAT} HTTP/1.1\r\nHost: a\r\nContent-Length: {100 * MIB}\r\n\r\n".encode())
+            f"POST {CHAT} HTTP/1.1\r\nHost: localhost\r\nContent-Length: {100 * MIB}\r\n\r\n".encode())
         # Rejected before the body is sent.
         self.assert_error(wire, 413)
 
     def test_a_body_that_grows_too_large(self):
         for path in (CHAT, "/v1/responses", "/v1/messages"):
             with self.subTest(path):
-                wire = self.wire().send(f"POST {path} HTTP/1.1\r\nHost: a\r\n"
+                wire = self.wire().send(f"POST {path} HTTP/1.1\r\nHost: localhost\r\n"
                                         "Transfer-Encoding: chunked\r\n\r\n".encode())
                 self.send(wire, shapes.http_chunk(b" " * MIB), 100)
                 self.assertIn(self.status(wire), (413, None))
@@ -82,7 +82,7 @@ class Clients(HostileCase):
 
     def test_floods_of_headers(self):
         for flood in ((b"X-%06d: " % 7) + b"x" * 100 + b"\r\n", b"x" * 64_000):
-            wire = self.wire().send(f"POST {CHAT} HTTP/1.1\r\nHost: a\r\nX: ".encode())
+            wire = self.wire().send(f"POST {CHAT} HTTP/1.1\r\nHost: localhost\r\nX: ".encode())
             self.send(wire, flood, 2_000)
             self.assertIn(self.status(wire), (431, 400, None))
             # This times out unless the gateway closes the connection.
@@ -94,13 +94,13 @@ class Clients(HostileCase):
                        b"Content-Length: 5\r\nContent-Length: 6\r\n", b"Content-Length: -5\r\n",
                        b"Transfer-Encoding: chunked, identity\r\n", b"Content-Length: 5 5\r\n"):
             with self.subTest(headers):
-                wire = self.wire().send(b"POST " + CHAT.encode() + b" HTTP/1.1\r\nHost: a\r\n"
+                wire = self.wire().send(b"POST " + CHAT.encode() + b" HTTP/1.1\r\nHost: localhost\r\n"
                                         + headers + b"\r\n" + body)
                 self.assertIn(self.status(wire), (400, 411, 501, None))
         self.assertEqual(self.provider.requests, [])
 
     def test_lines_in_header_values_do_not_become_headers_upstream(self):
-        wire = self.wire().send(b"GET /v1/models HTTP/1.1\r\nHost: a\r\nX-A: b\rX-Evil: 1\r\n\r\n")
+        wire = self.wire().send(b"GET /v1/models HTTP/1.1\r\nHost: localhost\r\nX-A: b\rX-Evil: 1\r\n\r\n")
         self.status(wire)
         self.wire().request("GET", "/v1/models/a%0d%0aX-Evil:%201").response()
         self.wire().request("GET", "/v1/models%0d%0aX-Evil:%201").response()
@@ -120,7 +120,7 @@ class Clients(HostileCase):
     def test_absolute_form_targets(self):
         # A server must accept absolute-form targets (RFC 9112, section 3.2.2).
         for target, status in (
-                ("http://gateway/v1/models", 200), ("HTTPS://other:1/v1/models", 200),
+                ("http://localhost/v1/models", 200), ("HTTPS://127.0.0.1:1/v1/models", 200), ("http://other/v1/models", 403),
                 ("http://gateway/healthz", 200), ("http://gateway/v1/../a", 404),
                 ("ftp://gateway/v1/models", 400), ("http:///v1/models", 400),
                 ("http://a@gateway/v1/models", 400)):

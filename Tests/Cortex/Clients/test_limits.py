@@ -142,7 +142,7 @@ class Budgets(LimitCase):
                     if script:
                         self.provider.enqueue(script)
                     wire = self.wire(gateway).send(
-                        f"POST /v1/{path} HTTP/1.1\r\nHost: here\r\nX-Auth-Request-User: ada\r\n"
+                        f"POST /v1/{path} HTTP/1.1\r\nHost: localhost\r\nX-Auth-Request-User: ada\r\n"
                         f"Content-Type: {kind}\r\nContent-Length: {len(body)}\r\n\r\n".encode()
                         + body)
                     self.assertEqual(wire.response()[0], 200)
@@ -312,7 +312,7 @@ class Keys(LimitCase):
         body = body if isinstance(body, bytes) else json.dumps(body).encode()
         headers = f"Content-Type: {kind}\r\n" if kind else ""
         return self.wire(gateway).send(
-            f"POST {path} HTTP/1.1\r\nHost: here\r\nAuthorization: Bearer {key}\r\n{headers}"
+            f"POST {path} HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer {key}\r\n{headers}"
             f"Content-Length: {len(body)}\r\n\r\n".encode() + body)
 
     def test_models_that_a_key_may_use(self):
@@ -395,7 +395,7 @@ class Costs(LimitCase):
                     before = self.left(gateway)
                     self.provider.enqueue(response)
                     wire = self.wire(gateway).send(
-                        f"POST {COMPLETIONS} HTTP/1.1\r\nHost: here\r\nX-Auth-Request-User: ada\r\n"
+                        f"POST {COMPLETIONS} HTTP/1.1\r\nHost: localhost\r\nX-Auth-Request-User: ada\r\n"
                         f"Content-Type: {kind}\r\nContent-Length: {len(body)}\r\n\r\n".encode()
                         + body)
                     self.assertEqual(wire.response()[0], 200)
@@ -441,7 +441,7 @@ class Costs(LimitCase):
 
     def test_disconnect_after_a_partial_image_costs_an_image(self):
         partial_image = shapes.event({"type": "image_generation.partial_image", "b64_json": "AAAA"})
-        counted = 'processed_tokens_total{model="i",usage="output",user="ada"}'
+        counted = 'processed_tokens_total{model="i",usage="output"}'
         with self.limited(1_000_000) as gateway:
             self.provider.enqueue(
                 [shapes.head(kind="text/event-stream") + shapes.http_chunk(partial_image),

@@ -81,7 +81,7 @@ class Requests(Case):
     def test_bodies_in_chunks(self):
         body = json.dumps(PROMPT).encode()
         wire = self.wire().send(
-            f"POST {CHAT} HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n"
+            f"POST {CHAT} HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n"
             "Content-Type: application/json\r\n\r\n".encode()
             + b"".join(shapes.http_chunk(bytes([byte])) for byte in body) + shapes.LAST)
         self.assertEqual(wire.response()[0], 200)

@@ -115,7 +115,7 @@ class Observability(ProcessCase):
             self.assertNotIn(secret, output)
 
     def test_tokens_are_counted_by_model_user_and_kind(self):
-        gateway = self.start_gateway("--trust-user-header")
+        gateway = self.start_gateway("--trust-user-header", "--metrics-user-names")
         for body in (PROMPT, STREAM, {**STREAM, "stream_options": {"include_usage": True}}):
             wire = self.wire(gateway).post(CHAT, body, X_Auth_Request_User="ada")
             self.assertEqual(wire.response()[0], 200)
@@ -134,7 +134,7 @@ class Observability(ProcessCase):
         self.assertIn(3 * 23.0, found.values())
 
     def test_each_user_has_its_own_series(self):
-        gateway = self.start_gateway("--trust-user-header")
+        gateway = self.start_gateway("--trust-user-header", "--metrics-user-names")
         for number in range(300):
             self.wire(gateway).post(CHAT, PROMPT, X_Auth_Request_User=f"u{number}").response()
 

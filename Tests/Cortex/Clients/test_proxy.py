@@ -55,7 +55,7 @@ class Proxies(Case):
         proxy = self.proxy(403)
         gateway = self.behind(proxy)
         wire = self.wire(gateway).send(
-            b"GET /v1/realtime?model=m HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\n"
+            b"GET /v1/realtime?model=m HTTP/1.1\r\nHost: localhost\r\nConnection: Upgrade\r\n"
             b"Upgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"
             b"Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n")
         self.assert_error(wire, 502)

@@ -48,7 +48,7 @@ class Realtime(Case):
     def request(self, **headers):
         lines = [f"{name}: {value}" for name, value in {**UPGRADE, **headers}.items()]
         return "\r\n".join(
-            [f"GET {self.path} HTTP/1.1", "Host: here", *lines, "", ""]).encode()
+            [f"GET {self.path} HTTP/1.1", "Host: localhost", *lines, "", ""]).encode()
 
     def test_invalid_handshakes_are_rejected(self):
         for headers, status in (({"Sec-WebSocket-Version": "8"}, 426),

@@ -44,8 +44,8 @@ class StalledRedis(Case):
         """Returns how many admissions Redis has run since it was stopped, or since the last call."""
         self.redis("ECHO", "so far")
         scripts = re.findall(rb' \[0 127[^\]]*\] "EVALSHA" (.*)\r\n', self.monitor.until(b'"so far"'))
-        # An admission has four keys and eleven arguments.
-        return sum(len(line.split(b" ")) == 2 + 4 + 11 for line in scripts)
+        # An admission has four keys and twelve arguments.
+        return sum(len(line.split(b" ")) == 2 + 4 + 12 for line in scripts)
 
     def test_few_requests_wait_for_redis(self):
         self.stop()

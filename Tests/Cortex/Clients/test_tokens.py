@@ -12,7 +12,7 @@ from websockets.sync.client import connect
 
 from issuer import AUDIENCE, Issuer
 from raw import ConnectionLost
-from servers import SERVER, Gateway
+from servers import SERVER
 from test_errors import CHAT, OPEN, PROMPT, STREAM
 from test_users import ADA, HEADER, LARGE, UserCase
 from testbed import TIMEOUT, eventually
@@ -23,11 +23,10 @@ class TokenCase(UserCase):
         super().setUp()
         self.issuer = self.enterContext(Issuer())
 
-    def plain(self, *options):
-        """Starts a gateway without a keys file."""
-        gateway = Gateway(self.provider, *self.issuer.options, *options)
-        self.addCleanup(gateway.stop)
-        return gateway
+    def plain(self, *options, claim="sub"):
+        """Starts a gateway that admits everyone whom the issuer signs for."""
+        self.keys("user", "*")
+        return self.serve(*self.issuer.options, f"--jwt-user-claim={claim}", *options)
 
 
 class Verification(TokenCase):
@@ -50,7 +49,7 @@ class Verification(TokenCase):
             self.assertEqual(self.status(gateway, token), 401)
 
     def test_wrong_claims_are_refused_with_the_reason_and_no_token_is_logged_or_forwarded(self):
-        gateway, now = self.plain("--jwt-user-claim=email"), int(time.time())
+        gateway, now = self.plain(claim="email"), int(time.time())
         for claims, reason in (({"exp": now - 1}, "expired"), ({"nbf": now + 600}, "not valid yet"), ({"iss": "x"}, "issuer"),
                                ({"aud": "x"}, "audience"), ({"exp": None}, "no expiry"), ({"email": None}, "claim email"),
                                ({"email_verified": False}, "not verified")):
@@ -88,7 +87,8 @@ class Verification(TokenCase):
         self.assertEqual(self.status(gateway, self.issuer.token("bob", key="second")), 200)
 
     def test_keys_come_from_a_url_or_a_file_that_is_followed(self):
-        file = self.write("keys", self.issuer.keys).rename(self.directory / "set.json")
+        file = self.directory / "set.json"
+        file.write_text(json.dumps({"keys": self.issuer.keys}))
         token = self.issuer.token()
         gateways = [self.plain("--jwt-keys", location) for location in (f"{self.issuer.url}/keys?p=1", file)]
         self.assertEqual([self.status(gateway, token) for gateway in gateways], [200, 200])
@@ -96,11 +96,12 @@ class Verification(TokenCase):
         file.write_text("{")
         eventually(lambda: gateways[1].metrics()["cortex_issuer_keys_outdated"] == 1, "the file is refused")
         self.assertEqual(self.status(gateways[1], token), 200)
-        self.write("keys", []).rename(file)
+        file.write_text('{"keys": []}')
         eventually(lambda: self.status(gateways[1], token) == 401, "the token ends with its key")
 
     def test_api_keys_work_while_the_issuer_has_never_responded_properly(self):
-        secret, options = self.create("ada"), self.issuer.options
+        self.keys("user", "ada")
+        secret, options = self.create("ada"), (*self.issuer.options, "--jwt-user-claim=sub")
         token, self.issuer.name = self.issuer.token(), "https://other.example"
         gateway = self.serve(*options)
         self.assertEqual([self.status(gateway, one) for one in (token, secret)], [503, 200])
@@ -110,11 +111,14 @@ class Verification(TokenCase):
 
     def test_incomplete_options_are_refused(self):
         issuer, audience = "--jwt-issuer=https://issuer.example", f"--jwt-audience={AUDIENCE}"
-        for options, text in (([issuer], "jwt-audience"), ([issuer, "--jwt-audience", ""], "jwt-audience"),
-                              ([audience], "jwt-issuer"),
-                              (["--jwt-issuer=name", audience], "jwt-keys"),
-                              ([issuer, audience, "--jwt-team-claim=groups"], "api-keys-file"),
-                              ([issuer, audience, "--jwt-keys=/missing"], "/missing")):
+        self.keys("user", "*")
+        claim, keys = "--jwt-user-claim=email", f"--api-keys-file={self.directory}/keys.json"
+        for options, text in (([issuer, claim, keys], "jwt-audience"),
+                              ([issuer, claim, keys, "--jwt-audience", ""], "jwt-audience"), ([audience], "jwt-issuer"),
+                              ([issuer, audience, keys], "jwt-user-claim"), ([issuer, audience, claim], "keys user"),
+                              (["--jwt-issuer=name", audience, claim, keys], "jwt-keys"),
+                              ([issuer, "--jwt-issuer=https://b.example", audience, claim, keys], "more than once"),
+                              ([issuer, audience, claim, keys, "--jwt-keys=/missing"], "/missing")):
             done = subprocess.run([SERVER, *options], env={"OPENAI_API_KEY": "x"}, capture_output=True, text=True,
                                   timeout=TIMEOUT)
             self.assertNotEqual(done.returncode, 0)
@@ -128,7 +132,7 @@ class Teams(TokenCase):
         self.secret, self.chat_key = self.create(ADA), self.front_end("--budget=9")
 
     def start_with_teams(self, **more):
-        return self.serve(*self.issuer.options, "--jwt-team-claim=groups", **more)
+        return self.serve(*self.issuer.options, "--jwt-user-claim=sub", "--jwt-team-claim=groups", **more)
 
     def test_the_latest_token_names_the_team_on_every_replica_and_follows_the_file(self):
         redis = self.redis()
@@ -143,9 +147,53 @@ class Teams(TokenCase):
         self.keys("team", "eng")
         eventually(lambda: statuses(LARGE) == [200] * 3, "the alphabetically first team counts")
         self.keys("team", "sales", "--default")
-        eventually(lambda: self.status(first, self.issuer.token("bob")) == 200, "the default team counts")
-        for groups in ["everyone"], 7:
-            self.assertIn("keys team", self.error(first, self.issuer.token("bob", groups=groups), 403))
+        self.keys("user", "cy")
+        eventually(lambda: self.status(first, self.issuer.token("cy")) == 200, "the default team counts")
+        for groups in ["everyone"], 7, None:
+            self.assertIn("not admitted bob", self.error(first, self.issuer.token("bob", groups=groups), 403))
+
+    def test_a_refused_token_takes_a_team_away_and_leaves_the_default_team(self):
+        self.keys("team", "open", "--default")
+        gateway = self.start_with_teams()
+        self.assertEqual([self.status(gateway, self.issuer.token(ADA, groups="sales")),
+                          self.status(gateway, self.secret, LARGE)], [200, 403])
+        self.assertEqual(self.status(gateway, self.issuer.token(ADA, groups=["Everyone"])), 403)
+        self.assertEqual([self.status(gateway, self.secret, LARGE), *self.speak(gateway, self.chat_key, ADA, body=LARGE)],
+                         [200, 200])
+
+    def test_an_unblocked_outsider_stays_out_and_a_deleted_record_ends_a_stream(self):
+        self.keys("team", "sales", "--default")
+        self.keys("user", "cy")
+        for command in "block", "unblock":
+            for name in "cy", " eve ":
+                self.keys(command, name)
+        gateway = self.start_with_teams()
+        self.assertEqual([self.status(gateway, self.issuer.token(name)) for name in ("cy", "eve")], [200, 403])
+        self.provider.script_model("gpt-4.1", [OPEN, self.gate()])
+        stream = self.wire(gateway).post(CHAT, STREAM, X_Api_Key=self.issuer.token("cy"))
+        self.assertEqual(stream.head(), 200)
+        self.keys("user", "cy", "--delete")
+        self.assertRaises(ConnectionLost, stream.body)
+
+    def test_people_and_pods_sign_in_with_their_own_issuers(self):
+        self.keys("team", "open")
+        self.keys("user", "*@example.com", "--team=open")
+        cluster = self.enterContext(Issuer())
+        entry = {"issuer": cluster.name, "audiences": ["gateway", AUDIENCE], "user_claim": "sub", "user_prefix": "pod:",
+                 "team_claim": "kubernetes.io.namespace", "teams": ["sales"]}
+        gateway = self.start_with_teams(JWT_ISSUERS=str(self.write("issuers", [entry])))
+
+        def pod(name, namespace):
+            return cluster.token(name, aud="gateway", **{"kubernetes.io": {"namespace": namespace}})
+
+        self.assertEqual(self.spend(gateway, self.issuer.token(ADA))["user"], ADA)
+        self.assertEqual(self.spend(gateway, pod(ADA, "sales"))["user"], f"pod:{ADA}")
+        self.assertEqual([self.status(gateway, one, LARGE) for one in (self.issuer.token(ADA), pod("a", "sales"))], [200, 403])
+        for token, status in ((pod(ADA, "open"), 403), (self.issuer.token("pod:a", groups="sales"), 401),
+                              (cluster.token(ADA, iss=self.issuer.name), 401)):
+            self.assertEqual(self.status(gateway, token), status)
+        with self.assertRaisesRegex(AssertionError, "the team slaes, which the keys file lacks"):
+            self.start_with_teams(JWT_ISSUERS=str(self.write("issuers", [entry | {"teams": ["slaes"]}])))
 
     def test_an_older_token_does_not_restore_a_team_and_a_replica_restores_what_redis_has_lost(self):
         self.keys("team", "open", "--default")

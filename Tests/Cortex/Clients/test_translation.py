@@ -338,7 +338,7 @@ class ThroughGateway(Conversations, Routes):
                        ("mcp_servers", [{"type": "url", "name": "a", "url": "https://a.example"}]),
                        ("messages", user({"type": "container_upload", "file_id": "file_1"}))]}
         with self.assert_charged(0):
-            for name, value in fields[self.client.api]:
+            for name, value in *fields[self.client.api], ("inference_geo", "eu"):
                 with self.assertRaisesRegex(ERRORS, rf"\b{name}\b[.:]", msg=name) as raised:
                     self.send(ANSWER, extra={name: value})
                 self.assertEqual((raised.exception.status_code, self.provider.requests), (400, []))

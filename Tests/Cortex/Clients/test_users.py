@@ -44,7 +44,7 @@ class OneRecord(UserCase):
         self.assertEqual([(one["user"], one["cost"]) for one in report["data"] + report["teams"][0]["users"]], [(ADA, 0.747)] * 2)
         rows = csv.DictReader(io.StringIO(gateways[0].monitor_page("/spend.csv").body.decode()))
         self.assertEqual({(row["user"], row["team"]) for row in rows}, {(ADA, "search")})
-        self.assertEqual(gateways[0].metrics()[f'cortex_budget_used_ratio{{name="{ADA}",scope="user",team="search"}}'], 1)
+        self.assertEqual(gateways[0].metrics()['cortex_budget_used_ratio{scope="user",team="search"}'], 1)
         self.keys("user", ADA, "--budget=2")
         for gateway in gateways:
             eventually(lambda one=gateway: self.spend(one, secret)["budget"]["limit"] == 2, "the file is reloaded")
@@ -155,7 +155,7 @@ class FrontEnds(UserCase):
             report = gateway.monitor_page("/spend").json()
             for users in report["data"], report["teams"][0]["users"]:
                 self.assertEqual({one["user"]: one["cost"] for one in users}, dict.fromkeys(("ada", "bob", "cy"), 0.498))
-            self.assertEqual(gateway.metrics()['cortex_budget_used_ratio{name="cy",scope="user",team="search"}'], 1)
+            self.assertEqual(gateway.metrics()['cortex_budget_used_ratio{scope="user",team="search"}'], 1)
 
     def test_the_limits_of_the_key_apply_and_other_keys_speak_for_nobody(self):
         secret, limited = self.front_end("--models=small"), self.front_end("--requests-per-minute=1", owner="bot")
@@ -207,7 +207,7 @@ class FrontEnds(UserCase):
         self.assertTrue(self.openai(gateway, plain).models.list().data)
         self.keys("team", "ads", "--default")
         eventually(lambda: self.speak(gateway, plain, "new") == [200], "the file is reloaded")
-        self.assertEqual(statuses(), [[403, 403, 403, 200], [200, 200, 403, 403], [200, 200, 403, 200]])
+        self.assertEqual(statuses(), [[403, 403, 200, 200], [200, 200, 403, 403], [200] * 4])
         self.assertEqual(statuses(LARGE), [[403] * 4, [200, 200, 403, 403], [200, 200, 403, 403]])
         self.assertEqual(self.status(gateway, ads, **{HEADER: "recorded", "X-Team": "ads"}), 403)
         self.keys("block", "c")

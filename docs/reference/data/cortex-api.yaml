@@ -9,7 +9,7 @@ metrics:
   gen_ai_server_request_duration_seconds{gen_ai_operation_name,gen_ai_request_model,error_type}: "Time from the request's headers to the end of the response. `error_type` is empty or `failed`."
   gen_ai_server_time_to_first_token_seconds{gen_ai_operation_name,gen_ai_request_model}: "Time from the request's headers to the first part of the response."
   gen_ai_client_token_usage{gen_ai_operation_name,gen_ai_request_model,gen_ai_token_type}: "Tokens per request. The type is `input` or `output`."
-  processed_tokens_total{usage,model,user}: "Tokens used. `usage` is `input`, `cached_input`, `output` or `reasoning`. Beyond 200 models, 2,000 users or 4,000 pairs, the label is `other`."
+  processed_tokens_total{usage,model,user}: "Tokens used. `usage` is `input`, `cached_input`, `output` or `reasoning`. Without `--metrics-user-names`, only `anonymous` has the label `user`, here and below. Beyond 200 models, 2,000 users or 4,000 pairs, the label is `other`."
   cortex_provider_answers_total{provider,outcome}: "Requests to providers, by status or transport error, such as `not_connected`, `timed_out`, `closed`, `malformed`, `busy` or `cancelled`."
   cortex_provider_failovers_total{provider}: "Failovers, by the provider that failed."
   cortex_provider_skips_total{provider,reason}: "Requests that passed over a provider. `reason` is `missing_model` (it said so) or `unpriced` (the user has a budget)."
@@ -23,19 +23,21 @@ metrics:
   cortex_spend_total{model,user}: "Money spent, in USD or the currency of the prices file."
   cortex_unpriced_requests_total{model,user}: "Requests served without a price."
   cortex_estimated_charges_total: "Charges whose usage was estimated, or for which the price of another model or tier stood in. Their log lines have `estimated`."
-  cortex_budget_used_ratio{name,scope,team}: "The part of a budget that is spent in its period, once it has been used. `scope` is `user`, `key` or `team`."
-  cortex_issuer_keys_outdated: "1 while the keys of the token issuer cannot be loaded, or none of them is usable."
+  cortex_budget_used_ratio{name,scope,team}: "The part of a budget that is spent in its period, once it has been used. `scope` is `user`, `key` or `team`. Without `--metrics-user-names`, users and keys have no `name`, and the value is the highest in their team."
+  cortex_issuer_keys_outdated: "1 while the keys of a token issuer cannot be loaded, or none of them is usable."
   cortex_keys_outdated: "1 while the keys file is missing or invalid, and the last good keys apply."
   cortex_prices_outdated{source}: "1 while the latest version of the `catalog` or the prices `file` cannot be loaded, and the last good one applies."
   cortex_budget_refusals_total{reason}: "Requests rejected by a spending limit. `reason` is `spent`, `reserved` (by requests in flight) or `unpriced` (the model has no price)."
   cortex_unshared_requests_total: "Budget checks that a replica made alone, because Redis was unavailable."
   cortex_budgets_shared: "1 while Redis accepts writes. It exists only with `--redis-address`."
+  cortex_redis_losses_total: "Times that this replica found Redis empty or behind."
+  cortex_state_unsaved: "1 while the state file cannot be written. It exists only with such a file."
   cortex_tool_duration_seconds{tool,outcome}: "Duration of agents' tool calls."
 tables:
   Endpoints:
     columns: ["Request", "Purpose"]
     note: >-
-      Request bodies are limited to 32 MiB, and file uploads to 512 MiB. Other paths get status 404. If API keys or tokens are required, web pages may call it too (CORS).
+      Request bodies are limited to 32 MiB, and file uploads to 512 MiB. Other paths get status 404. If API keys or tokens are required, web pages may call it too (CORS). Without credentials, a page's origin must be in `--cors-origins`. The page and the reports on the monitor address follow `--operator-view`.
     rows:
       POST /v1/chat/completions: "OpenAI's Chat Completions API."
       POST /v1/responses: "OpenAI's Responses API."
@@ -62,11 +64,11 @@ tables:
   Error codes:
     columns: ["Code", "Status", "Meaning"]
     rows:
-      untranslatable: ["400", "The provider's API has no equivalent for the field in `param`, such as `previous_response_id`, `logprobs` or a provider-run tool."]
+      untranslatable: ["400", "The provider's API has no equivalent for the field in `param`, such as `previous_response_id`, `logprobs`, `inference_geo` or a provider-run tool."]
       context_length_exceeded: ["400", "The prompt exceeds the model's context."]
       invalid_api_key: ["401", "The key is missing, unknown, revoked or expired."]
       insufficient_quota: ["402", "The spending limit is reached."]
-      permission_denied: ["403", "The user may not use this model or path."]
+      permission_denied: ["403", "The user is blocked or not admitted, or may not use this model or path."]
       model_not_priced: ["403", "The user has a spending limit, and no upstream has a price for the model, or for the tier, speed or region in `param`."]
       not_found: ["404", "The ID in the path or in `param` is not one that this user has received."]
       model_not_found: ["404", "No upstream serves the model."]
@@ -141,7 +143,7 @@ tables:
   API keys file:
     columns: ["Key", "Meaning"]
     note: >-
-      `cortex-api keys` edits this file, which has the form `{"teams": {"NAME": TEAM}, "users": {"NAME": USER}, "keys": [KEY, …]}`. A user's fields replace those of the team. A key's apply in addition to the user's. If a new version has an invalid entry, only its revocations and blocks apply.
+      `cortex-api keys` edits this file, which has the form `{"teams": {"NAME": TEAM}, "users": {"NAME": USER}, "keys": [KEY, …]}`. A user's name can be [a pattern](../how-to/llm-sign-in.md#say-who-may-enter) with one `*`. Two spellings of an address are one user, with the stricter limits and the first team. A user's fields replace those of the team. A key's apply in addition to the user's. If a new version has an invalid entry, only its revocations and blocks apply.
     rows:
       budget: "The spending limit of a user, of a key, or of a team's members together."
       budget_period: "`day` or `month`, in UTC."
@@ -150,7 +152,9 @@ tables:
       user_budget: "Of a team: each member's spending limit. The default is `--budget`."
       team: "Of a user: one of `teams`. In a key, it sets the team of the owner."
       blocked: "Of a user: `true` refuses them on every way in."
-      default_team: "Beside `teams`: the team of everyone whose record and token name none."
+      admitted: "Of a blocked user: `keys block` sets it in a record that has no other field, so that `keys unblock` keeps the record."
+      default_team: "Beside `teams`: the team of everyone whose record and token name none. It admits no token."
+      version: "Beside `teams`: the file's format, 1 by default. A later one is refused."
       sha256: "The key's SHA-256 hash in hexadecimal. This and the following are fields of a key."
       owner: "The user's name."
       name: "Identifies the key in logs and reports. The default is the start of its hash."
@@ -158,13 +162,25 @@ tables:
       token_limit: "This key's tokens per interval."
       user_header: "Makes it the key of a front end, which must name a user in this header."
       expires: "The last valid day in UTC (`2027-01-31`), or a timestamp (`2027-01-31T12:00:00Z`)."
+  Issuers file:
+    columns: ["Key", "Meaning"]
+    note: >-
+      `--jwt-issuers` names a file of the form `{"issuers": [ENTRY, …]}`. See [Add another issuer](../how-to/llm-sign-in.md#add-another-issuer).
+    rows:
+      issuer: "What a token's claim `iss` must be."
+      audiences: "A list, of which the claim `aud` must have one."
+      keys: "The URL or file of its JSON Web Key Set. The default is the URL in its discovery document."
+      user_claim: "The claim that names the user."
+      user_prefix: "Put before its users' names: lowercase letters, digits, dots or hyphens, and then a colon."
+      team_claim: "The claim that names the user's teams. Optional, and requires `teams`."
+      teams: "The teams of the keys file that it may name."
   Prices file:
     columns: ["Key", "Meaning"]
     note: >-
-      `--prices` names a file of the form `{"currency": "USD", "prices": [ENTRY, …]}`. Prices are per million tokens. With a model catalog, the currency must be USD, and a price that an entry omits comes from the catalog before any default below applies. See the [example](../../cluster/applications/cortex-api/examples/prices.json).
+      `--prices` names a file of the form `{"currency": "USD", "prices": [ENTRY, …]}`. Prices are per million tokens. Other than 0, they must be at least 0.001, or 0.0001 for cache reads. With a model catalog, the currency must be USD, and a price that an entry omits comes from the catalog before any default below applies. See the [example](../../cluster/applications/cortex-api/examples/prices.json).
     rows:
       model: "A name, or a prefix followed by `*`. The most specific match wins."
-      upstream: "Limits the entry to one upstream, where it overrides general entries. Without an upstreams file, the only upstream is `default`."
+      upstream: "Limits the entry to one upstream, which must exist, and where it overrides general entries. Without an upstreams file, the only upstream is `default`."
       input: "Input tokens. Required without a catalog."
       output: "Output tokens. Required without a catalog. If both are 0, the model is free."
       cached_input: "Cache reads. Defaults to `input`."

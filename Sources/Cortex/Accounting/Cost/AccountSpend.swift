@@ -23,7 +23,7 @@ package struct AccountSpend: Sendable {
     writer.field(isTeam ? "team" : "user", name)
     writer.field("cost", total.cost)
     write("model", totals(by: \.model), to: &writer)
-    if isTeam { return write("user", totals(by: \.endUser), to: &writer) }
+    if isTeam { return write("user", totals { UserName.normalized($0.endUser) }, to: &writer) }
     write("key", totals(by: \.key), to: &writer)
     write("end_user", totals(by: \.endUser), to: &writer)
   }

@@ -14,4 +14,15 @@ struct MoneyBudget: Sendable, Hashable {
   /// The account of the ledger that records it.
   let account: String
   var scope = Scope.user
+
+  /// Returns a reservation that any rest of the budget admits.
+  func reservation(of amount: Money, in period: Period) -> TokenReservation {
+    let limit = limit ?? .maximum
+    var reservation = TokenReservation(
+      "\(period.name):\(id)", account: account,
+      limit: TokenLimit(tokens: limit.billionths, interval: period.length.maximum),
+      estimate: min(amount, limit).billionths, required: 1)
+    reservation.period = period
+    return reservation
+  }
 }

@@ -51,6 +51,11 @@ struct Period: Sendable, Hashable {
     return Period(.month, containing: max(secondDay - 2 * 86_400, 0))
   }
 
+  /// The days of the month in which this period lies.
+  var daysOfMonth: [Period] {
+    (1...31).compactMap { Period(parsing: "\(name.prefix(7))-\($0 < 10 ? "0" : "")\($0)", now: 0) }
+  }
+
   /// The Unix time at which the period that contains `time` ends.
   static func end(of length: Length, containing time: Int64) -> Int64 {
     let period = Period(length, containing: time)

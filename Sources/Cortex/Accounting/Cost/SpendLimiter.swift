@@ -250,14 +250,8 @@ final class SpendLimiter: Sendable {
 
   private var now: Int64 { Int64(time.unixSeconds) }
 
-  /// Any rest of the budget admits it.
   private func reservation(in budget: MoneyBudget, of amount: Money) -> TokenReservation {
-    let period = Period(budget.period ?? defaultPeriod, containing: now)
-    return TokenReservation(
-      "\(period.name):\(budget.id)", account: budget.account,
-      limit: TokenLimit(
-        tokens: (budget.limit ?? .maximum).billionths, interval: period.length.maximum),
-      estimate: min(amount, budget.limit ?? .maximum).billionths, required: 1)
+    budget.reservation(of: amount, in: Period(budget.period ?? defaultPeriod, containing: now))
   }
 
   private func exhausted(_ budget: MoneyBudget) -> APIError {

@@ -29,6 +29,7 @@ package struct SpendReport: Sendable {
   let limiter: SpendLimiter
   let ledger: any SpendLedger
   let users: UserDirectory
+  let namesUsersInMetrics: Bool
 
   /// Returns one caller's spend and budget as JSON.
   ///
@@ -65,16 +66,19 @@ package struct SpendReport: Sendable {
     return overview
   }
 
-  /// Returns `cortex_budget_used_ratio` for each budget that has been used in its period. It is empty
-  /// if Redis does not respond within two seconds.
+  /// Returns `cortex_budget_used_ratio` for each budget that has been used in its period. Without names,
+  /// it is the highest of each scope and team. It is empty if Redis does not respond within two seconds.
   package func metrics() async -> [MetricFamily] {
     guard limiter.currency != nil else { return [] }
     let balances = try? await withDeadline(.now + .seconds(2)) { try await self.balances() }
     let name = MetricName(sanitizing: "cortex_budget_used_ratio")
     var shares: [[MetricLabel]: Double] = [:]
     for budget in balances ?? [] where budget.balance.share > 0 {
-      let labels = [("name", budget.name), ("scope", budget.scope.rawValue), ("team", budget.team)]
-        .compactMap { try? MetricLabel($0, $1 ?? "") }
+      var pairs = [("scope", budget.scope.rawValue), ("team", budget.team ?? "")]
+      if namesUsersInMetrics || budget.scope == .team || budget.name == Caller.anonymous.name {
+        pairs.insert(("name", budget.name), at: 0)
+      }
+      let labels = pairs.compactMap { try? MetricLabel($0, $1) }
       // Keys that were written by hand can have the same name.
       shares[labels] = max(shares[labels] ?? 0, budget.balance.share)
     }
@@ -97,7 +101,7 @@ package struct SpendReport: Sendable {
       }
       let name = "\(key.owner) · \(key.label)"
       readers.append {
-        try await balance(of: budget, named: name, team: file.users[key.owner]?.team)
+        try await balance(of: budget, named: name, team: file.record(of: key.owner)?.team)
       }
     }
     let owners = file.keys.values.filter { $0.userHeader == nil }.map {

@@ -1,4 +1,3 @@
-import Core
 import LLMProtocols
 
 /// The contents of the API keys file: who may use the gateway, and with which limits.
@@ -17,23 +16,41 @@ struct APIKeys: Sendable {
   struct User: Sendable {
     var team: String?
     var limits = Limits()
+
+    /// Returns this record, with each missing field taken from `other`.
+    func completed(by other: User) -> User {
+      User(team: team ?? other.team, limits: limits.completed(by: other.limits))
+    }
   }
 
   static let empty = APIKeys()
   /// The start of every key that `cortex-api keys` creates.
   static let prefix = "sk-cortex-"
+  /// The newest format that this gateway reads. A file without `version` has the first.
+  static let version = 1
   static let maximumBytes = 8 << 20
   static let maximumKeys = 10_000
   /// Longer keys are rejected without hashing them.
   static let maximumKeyLength = 1024
 
+  /// Differs between two versions of the file.
+  let revision = RandomID()
   var teams: [String: Team] = [:]
   var users: [String: User] = [:]
+  /// The records for patterns of users, the longest pattern first.
+  var patterns: [(pattern: UserPattern, record: User)] = []
   var keys: [SHA256Hash: APIKey] = [:]
-  /// The names of the blocked users, in lower case.
-  var blocked: Set<String> = []
-  /// The team of everyone whose record and token name none.
+  /// The owners of `keys`.
+  var owners: Set<String> = []
+  var blocked = BlockList()
+  /// The team of everyone whose record and token name none. It admits nobody.
   var defaultTeam: String?
+  /// What the names of the further issuers' users start with.
+  var userPrefixes: [String] = []
+  /// The addresses that the file spells with capitals.
+  var capitalizedAddresses: Set<String> = []
+  /// The users who have several entries, with different spellings.
+  var mergedUsers: Set<String> = []
 
   /// The keys in file order.
   var all: [APIKey] { keys.values.sorted { $0.entryNumber < $1.entryNumber } }
@@ -47,39 +64,53 @@ struct APIKeys: Sendable {
     return keys[SHA256Hash(of: key)]
   }
 
+  /// Returns a user's own record, completed by those of the patterns that match; nil if there is neither.
+  ///
+  /// A pattern matches only the users of one issuer, so that no other issuer can claim an address in its domain.
+  func record(of name: String) -> User? {
+    var record = users[name]
+    for (pattern, other) in patterns
+    where pattern.matches(name) && userPrefix(of: pattern.text) == userPrefix(of: name) {
+      record = record?.completed(by: other) ?? other
+    }
+    return record
+  }
+
+  /// Whether the operator has named a token's user: by a record, a pattern, or a team that the token has.
+  func admits(_ user: SignedInUser) -> Bool {
+    record(of: user.name) != nil || user.teams?.contains { teams[$0] != nil } == true
+  }
+
   /// Returns a person's team: that of their record, else that of their latest token, else the default team.
   ///
-  /// - Parameter claimed: The teams of that token, in alphabetical order. Nil unless tokens name teams.
-  /// - Returns: Nil only if neither this file nor tokens name teams.
-  /// - Throws: Status 403 for anyone else, and if the token names only teams that this file lacks.
+  /// - Parameter claimed: The groups of that token. Of those that are teams, the alphabetically first counts, and
+  ///   the default team comes last. Nil unless tokens name teams.
+  /// - Returns: Nil only if this file has no teams.
+  /// - Throws: Status 403 for anyone else.
   func team(of name: String, claimed: [String]?) throws(APIError) -> String? {
-    if let team = users[name]?.team { return team }
-    if let claimed, let last = claimed.last {
-      if let team = claimed.first(where: { teams[$0] != nil }) { return team }
-      let found =
-        last == SignedInUser.invalidTeam
-        ? "Its claim for teams is no name or list of names, or the issuer has left it out for its size"
-        : "It names \"\(last.oneLine())\""
-          + (claimed.count > 1 ? " and \(claimed.count - 1) more" : "")
-      throw .forbidden(
-        "Your token names no team that is known here. \(found). The operator can add a team with "
-          + "`cortex-api keys team`, or set that of \(name) with `cortex-api keys user`.")
-    }
-    guard defaultTeam == nil, claimed != nil || !teams.isEmpty else { return defaultTeam }
+    if let team = record(of: name)?.team { return team }
+    let named = claimed?.filter { teams[$0] != nil && $0 != defaultTeam }
+      .min { ($0.lowercased(), $0) < ($1.lowercased(), $1) }
+    if let team = named ?? defaultTeam { return team }
+    if teams.isEmpty { return nil }
     throw .forbidden(
       "Your team is not known. "
         + (claimed == nil ? "" : "Make one request with a token that names it. ")
-        + "The operator can set that of \(name) with `cortex-api keys user`, or name a default team."
-    )
+        + "The operator can set that of \(name) with `cortex-api keys user`, or add a team or a "
+        + "default team with `cortex-api keys team`.")
   }
 
   /// Whether a user is refused unless a token names their team.
   func lacksTeam(_ name: String) -> Bool {
-    !teams.isEmpty && users[name]?.team ?? defaultTeam == nil
+    !teams.isEmpty && record(of: name)?.team ?? defaultTeam == nil
   }
 
   /// Returns the limits in a user's record, completed by the defaults of a team.
   func limits(ofUser name: String, in team: String?) -> Limits {
-    (users[name]?.limits ?? Limits()).completed(by: team.flatMap { teams[$0]?.defaults })
+    (record(of: name)?.limits ?? Limits()).completed(by: team.flatMap { teams[$0]?.defaults })
+  }
+
+  private func userPrefix(of name: String) -> String? {
+    userPrefixes.first { name.utf8.starts(with: $0.utf8) }
   }
 }

@@ -5,8 +5,6 @@ import ServiceKit
 
 /// Reads the file that `APIKeys` describes.
 struct APIKeysReader {
-  /// The limit on the names of users, teams and models, in bytes.
-  private static let maximumNameLength = 256
   /// The limit on model patterns per entry.
   private static let maximumModels = 1000
 
@@ -16,19 +14,28 @@ struct APIKeysReader {
     "sha256", "owner", "name", "team", "expires", "requests_per_minute", "token_limit",
     "user_header", "user_budget", "budget_since",
   ]
-  static let allowedName =
-    "a string of 1 to \(maximumNameLength) bytes without control characters"
+  private static let allowedName = ConfiguredName.allowed
 
-  private let hasPrices: Bool
+  /// What the gateway lacks for budgets in money; nil if it has everything.
+  private let budgetsRequire: String?
   private var file = APIKeys()
+  /// The team that the file gives each spelling of a user's name.
+  private var teamsBySpelling: [String: String] = [:]
 
-  /// - Parameter hasPrices: Whether a price table is configured, which money budgets need.
+  /// - Parameter budgetsRequire: The options that budgets in money need, if they are not set.
   /// - Throws: Every problem in the file. No entry of an invalid file is used.
-  static func read(_ bytes: [UInt8], hasPrices: Bool = true) throws(ConfigurationError) -> APIKeys {
-    var reader = APIKeysReader(hasPrices: hasPrices)
+  static func read(
+    _ bytes: [UInt8], budgetsRequire: String? = nil
+  ) throws(ConfigurationError) -> APIKeys {
+    var reader = APIKeysReader(budgetsRequire: budgetsRequire)
     try ConfigurationObject.read(
-      bytes, fields: ["keys", "teams", "users", "default_team"], quotesUnknownFields: false
+      bytes, fields: ["keys", "teams", "users", "default_team", "version"],
+      quotesUnknownFields: false
     ) { root in
+      _ = root.optional("version", toBe: "\(APIKeys.version): a later one needs a later cortex-api")
+      {
+        (version: Int) in version == APIKeys.version ? version : nil
+      }
       if root.has("teams") {
         root.forEachMember("teams", label: "team", fields: limitFields + ["user_budget"]) {
           reader.addTeam($0, named: $1)
@@ -36,14 +43,14 @@ struct APIKeysReader {
       }
       reader.file.defaultTeam = reader.team(of: root, field: "default_team")
       if root.has("users") {
-        root.forEachMember("users", label: "user", fields: limitFields + ["team", "blocked"]) {
-          reader.addUser($0, named: $1)
-        }
+        let fields = limitFields + ["team", "blocked", "admitted"]
+        root.forEachMember("users", label: "user", fields: fields) { reader.addUser($0, named: $1) }
       }
       root.forEach("keys", count: 0...APIKeys.maximumKeys, fields: keyFields + limitFields) {
         reader.addKey($0, number: $1)
       }
     }
+    reader.separatePatterns()
     return reader.file
   }
 
@@ -58,15 +65,40 @@ struct APIKeysReader {
     file.teams[name] = APIKeys.Team(budget: budget, defaults: defaults)
   }
 
-  private mutating func addUser(_ entry: ConfigurationObject, named name: String) {
-    if Self.name(name) == nil { entry.report("its name must be \(Self.allowedName)") }
-    if entry.optional("blocked", as: Bool.self, toBe: "true or false") == true {
-      file.blocked.insert(name.lowercased())
+  private mutating func addUser(_ entry: ConfigurationObject, named written: String) {
+    let isBlocked = entry.optional("blocked", as: Bool.self, toBe: "true or false") == true
+    // It only keeps `keys unblock` from removing a record that has no other field.
+    _ = entry.optional("admitted", toBe: "true") { (isAdmitted: Bool) in isAdmitted ? true : nil }
+    // Refusing a block would let its user in.
+    let spelling = isBlocked ? ConfiguredName.trimmed(written) : written
+    if Self.name(spelling) == nil { entry.report("its name must be \(Self.allowedName)") }
+    if spelling.contains("*"), UserPattern(spelling) == nil {
+      entry.report("its name must have at most one *")
     }
-    let user = APIKeys.User(team: team(of: entry), limits: limits(of: entry))
-    if file.users.updateValue(user, forKey: UserName.normalized(name)) != nil {
-      entry.report("another entry has the same address, apart from case")
+    if isBlocked { file.blocked.insert(spelling) }
+    let name = normalized(spelling)
+    var user = APIKeys.User(team: team(of: entry), limits: limits(of: entry))
+    teamsBySpelling[spelling] = user.team
+    if let earlier = file.users[name] {
+      user.team = earlier.team ?? user.team
+      user.limits = earlier.limits.restricted(by: user.limits)
+      file.mergedUsers.insert(name)
     }
+    file.users[name] = user
+  }
+
+  private mutating func separatePatterns() {
+    for name in file.users.keys.sorted(by: { ($1.utf8.count, $0) < ($0.utf8.count, $1) }) {
+      guard let pattern = UserPattern(name), let record = file.users.removeValue(forKey: name)
+      else { continue }
+      file.patterns.append((pattern, record))
+    }
+  }
+
+  private mutating func normalized(_ spelling: String) -> String {
+    let name = UserName.normalized(spelling)
+    if name != spelling { file.capitalizedAddresses.insert(spelling) }
+    return name
   }
 
   private mutating func addKey(_ entry: ConfigurationObject, number: Int) {
@@ -76,7 +108,8 @@ struct APIKeysReader {
     if entry.has("user_budget") {
       entry.report("user_budget", #"belongs to the key's team: move it to its entry in "teams""#)
     }
-    let owner = entry.required("owner", toBe: Self.allowedName, Self.name).map(UserName.normalized)
+    let spelling = entry.required("owner", toBe: Self.allowedName, Self.name)
+    if spelling?.contains("*") == true { entry.report("owner", "must be one user, without *") }
     let label = entry.optional("name", toBe: Self.allowedName, Self.name)
     let team = team(of: entry)
     let limits = limits(of: entry)
@@ -87,9 +120,16 @@ struct APIKeysReader {
     let expiry = entry.optional(
       "expires", toBe: "a date such as 2027-01-31 or a timestamp such as 2027-01-31T12:00:00Z",
       Self.unixTime(endOf:))
-    guard let keyHash, let owner else { return }
-    if let team, exchange(&file.users[owner, default: .init()].team, with: team) ?? team != team {
-      entry.report("team", "is not that of the owner \(owner), who can have only one")
+    guard let keyHash, let spelling else { return }
+    let owner = normalized(spelling)
+    file.owners.insert(owner)
+    if let team {
+      if teamsBySpelling.updateValue(team, forKey: spelling) ?? team != team {
+        entry.report("team", "is not that of the owner \(owner), who can have only one")
+      }
+      let first = file.users[owner]?.team ?? team
+      if first != team { file.mergedUsers.insert(owner) }
+      file.users[owner, default: .init()].team = first
     }
     // A front end is not the user of its requests, so its own record limits its key.
     let key = APIKey(
@@ -118,8 +158,9 @@ struct APIKeysReader {
     }
     let models = entry.optional(
       "models",
-      toBe: "a list of names, each with at most one *, at its end; without the field all "
-        + "models are allowed", Self.patterns)
+      toBe:
+        "a list of names, each \(ModelPattern.allowed); without the field all models are allowed",
+      Self.patterns)
     let tools = entry.optional("tools", toBe: "a list of \(ToolGrant.allowed)") {
       (names: [String]) in
       let grants = names.compactMap(ToolGrant.init)
@@ -132,7 +173,7 @@ struct APIKeysReader {
   }
 
   private func amount(_ field: String, of entry: ConfigurationObject) -> Money? {
-    if !hasPrices, entry.has(field) { entry.report(field, "requires --model-catalog or --prices") }
+    if let budgetsRequire, entry.has(field) { entry.report(field, "requires \(budgetsRequire)") }
     return entry.optional(field, as: Money.self, toBe: "\(Money.allowed), without quotes")
   }
 
@@ -144,7 +185,7 @@ struct APIKeysReader {
   }
 
   private static func patterns(_ texts: [String]) -> [ModelPattern]? {
-    let patterns = texts.compactMap { name($0).flatMap(ModelPattern.init) }
+    let patterns = texts.compactMap(ModelPattern.init)
     return (1...maximumModels).contains(texts.count) && patterns.count == texts.count
       ? patterns : nil
   }
@@ -163,10 +204,5 @@ struct APIKeysReader {
     return Int64(date.timeIntervalSince1970) + (isDate ? 86_400 : 0)
   }
 
-  static func name(_ text: String) -> String? {
-    guard (1...maximumNameLength).contains(text.utf8.count),
-      text.unicodeScalars.allSatisfy({ $0.properties.generalCategory != .control })
-    else { return nil }
-    return text
-  }
+  private static func name(_ text: String) -> String? { ConfiguredName.checked(text) }
 }

@@ -22,6 +22,8 @@ package final class Caller: Sendable {
   let key: APIKey?
   /// The teams in the user's latest token. Nil unless tokens name teams.
   let claimedTeams: [String]?
+  /// The user of the token, if nothing but a token has identified the caller.
+  let token: SignedInUser?
   let teamBudget: MoneyBudget?
   /// The user's own limits, completed by those of the team.
   let limits: Limits
@@ -36,6 +38,7 @@ package final class Caller: Sendable {
     frontEnd = nil
     key = nil
     claimedTeams = nil
+    token = nil
     teamBudget = nil
     limits = Limits()
   }
@@ -44,13 +47,21 @@ package final class Caller: Sendable {
   ///   - person: The user. Nil if a front end asks for itself, which needs no team.
   ///   - key: The request's API key, whose owner may be someone else.
   ///   - claimedTeams: See ``APIKeys/team(of:claimed:)``.
+  ///   - token: The user of the token, if that is the request's only credential.
   ///   - file: The records of users and teams.
   ///   - defaultTools: The grants of a caller without a key, if neither the user nor the team has any.
-  /// - Throws: Status 403 if the user has no team, or if the key may not speak for this user.
+  /// - Throws: Status 403 if the token does not admit the user, if the user has no team, or if the key
+  ///   may not speak for this user.
   init(
-    _ person: String?, key: APIKey?, claimedTeams: [String]?, in file: APIKeys,
-    defaultTools: Set<ToolGrant>
+    _ person: String?, key: APIKey?, claimedTeams: [String]?, token: SignedInUser? = nil,
+    in file: APIKeys, defaultTools: Set<ToolGrant>
   ) throws(APIError) {
+    if let token, !file.admits(token) {
+      throw .forbidden(
+        "Your token is valid, but the operator has not admitted \(token.name). The operator can add you "
+          + "or a pattern such as *@example.com with `cortex-api keys user`, or a team that your "
+          + "token names with `cortex-api keys team`.")
+    }
     let name = person ?? key?.owner ?? ""
     frontEnd = key.flatMap { $0.userHeader == nil ? nil : $0.owner }
     let keysTeam = frontEnd.flatMap { file.users[$0]?.team }
@@ -63,6 +74,7 @@ package final class Caller: Sendable {
     self.name = name
     self.key = key
     self.claimedTeams = claimedTeams
+    self.token = token
     self.team = team
     account = Self.account(of: name)
     budgetKey = key.flatMap { $0.tokenLimit == nil ? nil : "key:\($0.keyHash.text)" } ?? account

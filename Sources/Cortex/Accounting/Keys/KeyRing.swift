@@ -12,14 +12,19 @@ package final class KeyRing: Sendable {
   let file: ReloadingFile<APIKeys>
   /// The hashes in the latest version that had a list of keys, valid or not.
   private let listed = Observed<Set<SHA256Hash>>([])
-  /// The users whom invalid versions have blocked since the last valid one, in lower case.
-  private let blocked = Observed<Set<String>>([])
+  /// The users whom invalid versions have blocked since the last valid one.
+  private let blocked = Observed(BlockList())
 
-  init(path: String, hasPrices: Bool, logger: Logger) throws(FatalError) {
+  /// - Parameters:
+  ///   - budgetsRequire: The options that budgets in money need, if they are not set.
+  ///   - userPrefixes: What the names of the further issuers' users start with.
+  init(
+    path: String, budgetsRequire: String? = nil, userPrefixes: [String] = [], logger: Logger
+  ) throws(FatalError) {
     file = try ReloadingFile(
       "keys file", path: path, limit: APIKeys.maximumBytes, logger: logger,
       parse: { [listed, blocked] bytes in
-        let root = try? JSONDocument(parsing: bytes).root
+        let root = try? ConfigurationObject.root(of: bytes)
         if let entries = root?.member("keys"), entries.isArray {
           let hashes = Set(
             entries.elements.compactMap {
@@ -28,14 +33,15 @@ package final class KeyRing: Sendable {
           listed.update { $0 = hashes }
         }
         do {
-          let keys = try APIKeysReader.read(bytes, hasPrices: hasPrices)
+          var keys = try APIKeysReader.read(bytes, budgetsRequire: budgetsRequire)
+          keys.userPrefixes = userPrefixes
           // Those of `keys` stay, because it is not in use yet.
-          blocked.update { $0.formIntersection(keys.blocked) }
+          blocked.update { [latest = keys.blocked] in $0.formIntersection(latest) }
           return keys
         } catch {
           let names = (root?.member("users")?.members ?? [])
-            .filter { $0.value.member("blocked")?.bool == true }.map { $0.key.lowercased() }
-          blocked.update { $0.formUnion(names) }
+            .filter { $0.value.member("blocked")?.bool == true }.map(\.key)
+          blocked.update { list in for name in names { list.insert(name) } }
           throw error
         }
       })
@@ -51,9 +57,8 @@ package final class KeyRing: Sendable {
     secret.hasPrefix(APIKeys.prefix) ? SHA256Hash(of: secret).abbreviation : nil
   }
 
-  /// Whether a user is blocked. Case is ignored, because issuers and front ends differ in that of an address.
   func blocks(_ name: String) -> Bool {
-    [current.blocked, blocked.current].contains { !$0.isEmpty && $0.contains(name.lowercased()) }
+    current.blocked.contains(name) || blocked.current.contains(name)
   }
 
   /// Whether a secret is or was meant as an API key of this gateway.

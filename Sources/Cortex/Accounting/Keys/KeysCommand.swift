@@ -20,11 +20,20 @@ package struct KeysCommand: ParsableCommand {
 
   private static func warnOfMissingTeams(of owners: [String], in contents: KeysFile.Contents) {
     guard !contents.teams.members.isEmpty, contents.defaultTeam == nil else { return }
-    for owner in Set(owners).sorted() where contents.users[owner]?["team"] == nil {
+    let patterns = contents.users.members.filter { $0.value["team"] != nil }
+      .compactMap { UserPattern($0.key) }
+    for owner in Set(owners).sorted()
+    where contents.users[owner]?["team"] == nil && !patterns.contains(where: { $0.matches(owner) })
+    {
       warn(
         "\(owner) has no team, and is refused unless a token names one; "
           + "use `keys user --team` or `keys team --default`")
     }
+  }
+
+  private static func warnOfUnknownUser(_ name: String) {
+    guard UserPattern(name) == nil else { return }
+    warn("\(name) has no record and no key; compare the name with the one in the log")
   }
 
   /// Returns the key that `text` names, or all keys of the owner that it names.
@@ -195,12 +204,14 @@ package struct KeysCommand: ParsableCommand {
     var userBudget: String?
     @Flag(
       name: .customLong("default"), inversion: .prefixedNo,
-      help: "Make it the team of everyone whose record and token name none.")
+      help: "Make it the team of everyone whose record and token name none. It admits nobody.")
     var isDefault: Bool?
     @OptionGroup var options: SharedKeyOptions
 
     func run() throws {
+      var isNew = false
       try file.edit { contents, keys in
+        isNew = contents.teams[name] == nil
         var entry = contents.teams[name]?.object ?? JSONObject()
         try options.write(to: &entry)
         if let userBudget {
@@ -214,32 +225,48 @@ package struct KeysCommand: ParsableCommand {
           warnOfMissingTeams(of: keys.filter { $0.userHeader == nil }.map(\.owner), in: contents)
         }
       }
+      // A mistyped name makes a new team, and leaves the intended one without its limits.
+      print(isNew ? "added \(name)" : "updated \(name)")
     }
   }
 
   struct User: ParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Add or change a user. The limits replace those that the team gives its members.")
+      abstract: """
+        Add or change a user, whose tokens are then admitted. The limits replace those that the team \
+        gives its members.
+        """)
 
     @OptionGroup var file: KeysFile
     @Argument(
-      help: "The name that the user has as a key's owner, in tokens and in front ends.",
+      help: """
+        The name that the user has as a key's owner, in tokens and in front ends. One * stands for any \
+        text, as in *@example.com.
+        """,
       transform: UserName.normalized)
     var name: String
     @Option(help: "The user's team. It overrides a team in the user's token.")
     var team: String?
+    @Flag(help: "Delete the user's record. Their keys and a block stay.")
+    var delete = false
     @OptionGroup var options: SharedKeyOptions
 
     func run() throws {
+      var entry = JSONObject()
       var isNew = false
       try file.edit { contents, keys in
         isNew = contents.users[name] == nil && !keys.contains { $0.owner == name }
-        var entry = contents.users[name]?.object ?? JSONObject()
+        let before = contents.users[name]?.object
+        entry = before ?? JSONObject()
         try options.write(to: &entry)
         if let team { entry["team"] = .string(team) }
-        contents.users[name] = entry.members.isEmpty ? nil : .object(entry)
+        guard delete else { return contents.setRecord(entry, for: name) }
+        guard before != nil else { throw FatalError("\(name) has no record") }
+        guard entry == before else { throw FatalError("--delete takes no other options") }
+        contents.deleteRecord(of: name)
       }
-      print(isNew ? "added \(name)" : "updated \(name)")
+      if isNew, !entry.members.isEmpty { warnOfUnknownUser(name) }
+      print("\(delete ? "deleted" : isNew ? "added" : "updated") \(name)")
     }
   }
 
@@ -250,17 +277,16 @@ package struct KeysCommand: ParsableCommand {
 
     @OptionGroup var file: KeysFile
     @Argument(
-      help: "The user's name, as the log and the operator's page show it. Case is ignored.",
-      transform: UserName.normalized)
+      help:
+        "The user's name, as the log and the operator's page show it, or a pattern. Case is ignored.",
+      transform: { UserName.normalized(ConfiguredName.trimmed($0)) })
     var name: String
 
     func run() throws {
       // A block in a new file, because of a wrong path, would stop nobody.
       let (_, before) = try file.read()
-      if before.users[name] == nil, !before.all.contains(where: { $0.owner == name }) {
-        warn("\(name) has no record and no key; compare the name with the one in the log")
-      }
-      try file.edit { contents, _ in contents.set("blocked", to: true, for: name) }
+      if before.users[name] == nil, !before.owners.contains(name) { warnOfUnknownUser(name) }
+      try file.edit { contents, _ in contents.block(name) }
       print("blocked \(name)")
     }
   }
@@ -276,10 +302,10 @@ package struct KeysCommand: ParsableCommand {
     func run() throws {
       try file.edit { contents, _ in
         let matches = contents.users.members.filter {
-          $0.key.lowercased() == name.lowercased() && $0.value["blocked"] == true
+          BlockList.comparable($0.key) == BlockList.comparable(name) && $0.value["blocked"] == true
         }
         guard !matches.isEmpty else { throw FatalError("\(name) is not blocked") }
-        for match in matches { contents.set("blocked", to: nil, for: match.key) }
+        for match in matches { contents.unblock(match.key) }
       }
       print("unblocked \(name)")
     }

@@ -15,12 +15,44 @@ struct KeysFile: ParsableArguments {
     var users = JSONObject()
     var defaultTeam: JSONValue?
 
-    /// Changes a field of a user's record. A record without fields is removed.
+    /// Changes a field of a user's record, which is created if there is none.
     mutating func set(_ field: String, to value: JSONValue?, for user: String) {
       var record = users[user]?.object ?? JSONObject()
       record[field] = value
-      users[user] = record.members.isEmpty ? nil : .object(record)
+      setRecord(record, for: user)
     }
+
+    /// Stores a record that admits its user, now or once they are unblocked.
+    mutating func setRecord(_ record: JSONObject, for user: String) {
+      var record = record
+      record["admitted"] = nil
+      if record["blocked"] == true, record.members.count == 1 { record["admitted"] = true }
+      users[user] = .object(record)
+    }
+
+    mutating func block(_ user: String) {
+      if users[user] == nil || users[user] == Self.bareBlock {
+        users[user] = Self.bareBlock
+      } else {
+        set("blocked", to: true, for: user)
+      }
+    }
+
+    /// Someone who had no record before the block has none after it, so that unblocking admits no outsider.
+    mutating func unblock(_ user: String) {
+      if users[user] == Self.bareBlock {
+        users[user] = nil
+      } else {
+        set("blocked", to: nil, for: user)
+      }
+    }
+
+    /// Removes a user's record, except for a block.
+    mutating func deleteRecord(of user: String) {
+      users[user] = users[user]?["blocked"] == true ? Self.bareBlock : nil
+    }
+
+    private static let bareBlock: JSONValue = ["blocked": true]
 
     /// One line for each team, user and key, so that the file is easy to read and to compare.
     var encoded: [UInt8] {
@@ -44,17 +76,26 @@ struct KeysFile: ParsableArguments {
     do {
       let bytes = try SmallFile.read(path, limit: APIKeys.maximumBytes)
       let keys = try APIKeysReader.read(bytes)
-      let root = try JSONValue(JSONDocument(parsing: bytes).root)
+      let root = try JSONValue(ConfigurationObject.root(of: bytes))
       var contents = Contents(
         keys: root["keys"]?.array ?? [], teams: root["teams"]?.object ?? JSONObject(),
         defaultTeam: root["default_team"])
       for member in root["users"]?.object?.members ?? [] {
-        contents.users[UserName.normalized(member.key)] = member.value
+        let name = UserName.normalized(ConfiguredName.trimmed(member.key))
+        guard let earlier = contents.users[name] else {
+          contents.users[name] = member.value
+          continue
+        }
+        let merged = keys.users[name] ?? keys.patterns.first { $0.pattern.text == name }?.record
+        var record = Self.fields(of: merged ?? APIKeys.User())
+        if earlier["blocked"] == true || member.value["blocked"] == true {
+          record["blocked"] = true
+        }
+        contents.setRecord(record, for: name)
       }
       // A user keeps the team that a key has named when that key is revoked.
-      for key in keys.all {
-        guard let team = contents.keys[key.entryNumber - 1]["team"] else { continue }
-        contents.set("team", to: team, for: key.owner)
+      for key in keys.all where contents.keys[key.entryNumber - 1]["team"] != nil {
+        contents.set("team", to: keys.users[key.owner]?.team.map(JSONValue.string), for: key.owner)
         contents.keys[key.entryNumber - 1]["team"] = nil
       }
       return (contents, keys)
@@ -82,6 +123,19 @@ struct KeysFile: ParsableArguments {
     } catch {
       throw FatalError("\(path) was not changed: \(error)")
     }
+  }
+
+  private static func fields(of user: APIKeys.User) -> JSONObject {
+    let limits = user.limits
+    var record = JSONObject()
+    record["team"] = user.team.map(JSONValue.string)
+    record["budget"] = limits.budget.map { .number($0.description) }
+    record["budget_period"] = limits.period.map { .string($0.rawValue) }
+    record["models"] = limits.models.map { .array($0.map { .string($0.text) }) }
+    record["tools"] = limits.tools.map {
+      .array($0.map(\.description).sorted().map(JSONValue.string))
+    }
+    return record
   }
 
   /// Keeps the mode and, where that is permitted, the owner. Foundation's atomic write keeps neither.

@@ -16,6 +16,28 @@ struct Limits: Sendable {
       models: models ?? defaults?.models, tools: tools ?? defaults?.tools)
   }
 
+  /// Returns the stricter of each limit. Of two lists of models with none in common, the first applies.
+  func restricted(by other: Limits) -> Limits {
+    var limits = completed(by: other)
+    if budget != nil || other.budget != nil {
+      let lower = other.budgetPerMonth < budgetPerMonth ? other : self
+      limits.budget = lower.budget
+      limits.period = lower.period
+    }
+    if let tools, let others = other.tools { limits.tools = tools.intersection(others) }
+    if let models, let others = other.models {
+      let common =
+        models.filter { other.allows(model: $0.text) }
+        + others.filter { allows(model: $0.text) && !models.contains($0) }
+      if !common.isEmpty { limits.models = common }
+    }
+    return limits
+  }
+
+  private var budgetPerMonth: Int {
+    budget.map { $0.billionths * (period == .day ? 31 : 1) } ?? .max
+  }
+
   func allows(model: String?) -> Bool {
     guard let models else { return true }
     guard let model else { return false }

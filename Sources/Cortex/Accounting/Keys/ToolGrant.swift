@@ -1,3 +1,5 @@
+import LLMProtocols
+
 /// A tool or an account that an agent may use for a caller.
 package enum ToolGrant: Sendable, Hashable, CustomStringConvertible {
   /// Public pages, and the browser. It includes ``listedHosts``.
@@ -19,8 +21,10 @@ package enum ToolGrant: Sendable, Hashable, CustomStringConvertible {
   init?(_ name: String) {
     if let grant = Self.builtIn.first(where: { $0.description == name }) {
       self = grant
-    } else if name.hasPrefix("mcp:"), name != "mcp:" {
-      self = .mcp(String(name.dropFirst("mcp:".count)))
+    } else if name.hasPrefix("mcp:"), !name.contains(","),
+      let server = ConfiguredName.checked(String(name.dropFirst("mcp:".count)))
+    {
+      self = .mcp(server)
     } else {
       return nil
     }

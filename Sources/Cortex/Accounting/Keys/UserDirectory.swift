@@ -7,16 +7,26 @@ package final class UserDirectory: Sendable {
   /// Nil without a keys file.
   package let keys: KeyRing?
   /// Nil without an issuer.
-  package let tokens: TokenVerifier?
+  package let tokens: TokenIssuers?
   /// Nil unless tokens name teams.
   private let remembered: RememberedTeams?
+  /// Nil without Redis.
+  private let migration: RedisMigration?
 
-  init(_ options: UserOptions, keys: KeyRing?, tokens: TokenVerifier?, records: OwnershipRecords) {
+  init(
+    _ options: UserOptions, keys: KeyRing?, tokens: TokenIssuers?, records: OwnershipRecords,
+    migration: RedisMigration? = nil
+  ) {
     anonymous = Caller(anonymousWith: Set(options.defaultTools))
     self.keys = keys
     self.tokens = tokens
-    remembered = options.tokensNameTeams ? RememberedTeams(records: records) : nil
+    self.migration = migration
+    let hasTeams = options.teamHeader != nil || tokens?.namesTeams == true
+    remembered = hasTeams ? RememberedTeams(records: records) : nil
   }
+
+  /// Whether tokens or a proxy name teams.
+  var remembersTeams: Bool { remembered != nil }
 
   var file: APIKeys { keys?.current ?? .empty }
 
@@ -27,8 +37,8 @@ package final class UserDirectory: Sendable {
   ///   - proxied: The user whom a trusted proxy has identified. A token takes precedence.
   ///   - named: Returns the user whom a front end has named in a header, or nil if it asks for itself.
   /// - Returns: Nil if nothing identifies a user.
-  /// - Throws: Status 401 for an invalid key or token, 403 if the user is blocked or has no team or if the key
-  ///   refuses them, or 503 if the team or the issuer's keys cannot be read.
+  /// - Throws: Status 401 for an invalid key or token, 403 if the user is blocked, not admitted or without a team
+  ///   or if the key refuses them, or 503 if the team or the issuer's keys cannot be read.
   package func caller(
     credentials: [String], proxied: SignedInUser?,
     named: (_ header: String) throws(APIError) -> String?
@@ -47,6 +57,8 @@ package final class UserDirectory: Sendable {
       holder = user
     }
     let signedIn = holder ?? proxied
+    // Before any refusal, so that a person who has left a team cannot keep it through a key.
+    if let signedIn { await remember(signedIn, isKnown: holder == nil || isKnown(signedIn)) }
     var key: APIKey?
     // Beside a token, SDKs send a placeholder or the token itself as their key.
     if let secret, let keys, signedIn == nil || keys.recognizes(secret) {
@@ -54,31 +66,32 @@ package final class UserDirectory: Sendable {
     }
     guard var person = signedIn?.name ?? key?.owner else { return nil }
     try refuseBlocked(person, key)
-    if let signedIn { await remembered?.remember(signedIn) }
     if let header = key?.userHeader {
       guard let name = try named(header) else {
         return try caller(nil, key: key, claimedTeams: nil)
       }
       person = UserName.normalized(name)
       try refuseBlocked(person, nil)
+      if name != person { await migration?.adoptRecords(of: name) }
     } else if let key, key.owner != person {
       throw .forbidden("This API key belongs to someone else than \(person), who has signed in.")
     }
     var teams = person == signedIn?.name ? signedIn?.teams : nil
     if teams == nil { teams = try await claimedTeams(of: person) }
-    return try caller(person, key: key, claimedTeams: teams)
+    return try caller(person, key: key, claimedTeams: teams, token: key == nil ? holder : nil)
   }
 
   /// Returns a caller with the limits that the keys file has now, for a response that goes on. It outlasts its
   /// token, which may have only seconds left.
   ///
-  /// - Throws: Status 401 if the key is revoked or expired, or 403 if the caller is blocked, or has lost their
-  ///   team or the model.
+  /// - Throws: Status 401 if the key is revoked or expired, or 403 if the caller is blocked, is no longer
+  ///   admitted, or has lost their team or the model.
   package func refreshed(_ caller: Caller, using model: String?) throws(APIError) -> Caller {
     guard let keys, !caller.isAnonymous else { return caller }
     let key = try caller.key.map { key throws(APIError) in try keys.key(withHash: key.keyHash) }
     try refuseBlocked(caller.name, key)
-    let refreshed = try self.caller(caller.name, key: key, claimedTeams: caller.claimedTeams)
+    let refreshed = try self.caller(
+      caller.name, key: key, claimedTeams: caller.claimedTeams, token: caller.token)
     guard model == nil || refreshed.mayUse(model) else {
       throw .forbidden("You are no longer allowed to use this model.")
     }
@@ -92,7 +105,9 @@ package final class UserDirectory: Sendable {
     let file = file
     // No user has the empty name, which so stands for a member without a record.
     let members = (file.teams.isEmpty ? [nil] : file.teams.keys.map { [$0] }).map { ("", $0) }
-    let others = file.users.filter { keys?.blocks($0.key) != true }.filter {
+    // A pattern matches its own text, which so stands for its users.
+    let records = file.users.merging(file.patterns.map { ($0.pattern.text, $0.record) }) { $1 }
+    let others = records.filter { keys?.blocks($0.key) != true }.filter {
       $0.value.limits.models != nil || $0.value.limits.tools != nil
     }
     .flatMap { name, user in user.team == nil ? members.map { (name, $0.1) } : [(name, nil)] }
@@ -104,7 +119,18 @@ package final class UserDirectory: Sendable {
   /// - Throws: Status 503 if they cannot be read.
   func claimedTeams(of user: String) async throws(APIError) -> [String]? {
     guard let remembered else { return nil }
-    return file.users[user]?.team == nil ? try await remembered.teams(of: user) : []
+    return file.record(of: user)?.team == nil ? try await remembered.teams(of: user) : []
+  }
+
+  private func isKnown(_ user: SignedInUser) -> Bool {
+    let file = file
+    return file.admits(user) || file.owners.contains(user.name)
+  }
+
+  /// Stores nothing about an outsider, of whom an issuer can have any number.
+  private func remember(_ user: SignedInUser, isKnown: Bool) async {
+    if isKnown, user.spelling != user.name { await migration?.adoptRecords(of: user.spelling) }
+    await remembered?.remember(user, onlyIfRemembered: !isKnown)
   }
 
   private func refuseBlocked(_ name: String, _ key: APIKey?) throws(APIError) {
@@ -115,10 +141,11 @@ package final class UserDirectory: Sendable {
     }
   }
 
-  private func caller(_ person: String?, key: APIKey?, claimedTeams: [String]?) throws(APIError)
-    -> Caller
-  {
+  private func caller(
+    _ person: String?, key: APIKey?, claimedTeams: [String]?, token: SignedInUser? = nil
+  ) throws(APIError) -> Caller {
     try Caller(
-      person, key: key, claimedTeams: claimedTeams, in: file, defaultTools: anonymous.tools)
+      person, key: key, claimedTeams: claimedTeams, token: token, in: file,
+      defaultTools: anonymous.tools)
   }
 }

@@ -1,7 +1,8 @@
+import JSON
 import Synchronization
 
 /// Keeps owners in memory, for a single replica.
-final class MemoryOwnershipStore: OwnershipStore {
+final class MemoryOwnershipStore: OwnershipStore, SavedTable {
   private struct Group: Hashable {
     let owner: String
     let kind: String
@@ -13,6 +14,8 @@ final class MemoryOwnershipStore: OwnershipStore {
     /// Oldest first.
     var groups: [Group: ArraySlice<String>] = [:]
     var count = 0
+    /// The additions that are not saved yet, in order. Nil unless they are saved.
+    var changes: [[JSONValue]]?
 
     mutating func evict() {
       guard let group = groups.max(by: { $0.value.count < $1.value.count })?.key,
@@ -34,7 +37,9 @@ final class MemoryOwnershipStore: OwnershipStore {
     state.withLock { state in
       for name in names {
         let isNew = state.values[name]?[claim.owner] == nil
-        if isNew || claim.replaces { state.values[name, default: [:]][claim.owner] = claim.value }
+        guard isNew || claim.replaces else { continue }
+        state.values[name, default: [:]][claim.owner] = claim.value
+        state.changes?.append([name, claim.owner, claim.kind, claim.value].map(JSONValue.string))
         guard isNew else { continue }
         state.groups[Group(owner: claim.owner, kind: claim.kind), default: []].append(name)
         state.count += 1
@@ -50,5 +55,27 @@ final class MemoryOwnershipStore: OwnershipStore {
         return owners[owner].map(Ownership.own) ?? .foreign
       }
     }
+  }
+
+  func takeChanges(_ body: ([JSONValue]) -> Void) {
+    state.withLock { exchange(&$0.changes, with: []) }?.forEach(body)
+  }
+
+  /// A record has the name, the owner, the kind and the value.
+  func forEachRecord(_ body: ([JSONValue]) -> Void) {
+    let (values, groups) = state.withLock { ($0.values, $0.groups) }
+    for (group, names) in groups {
+      for name in names {
+        guard let value = values[name]?[group.owner] else { continue }
+        body([name, group.owner, group.kind, value].map(JSONValue.string))
+      }
+    }
+  }
+
+  func restore(_ fields: [JSONNode]) -> Bool {
+    let texts = fields.compactMap(\.string)
+    guard fields.count == 4, texts.count == 4 else { return false }
+    add([texts[0]], as: .init(owner: texts[1], kind: texts[2], value: texts[3], replaces: true))
+    return true
   }
 }

@@ -41,6 +41,29 @@ struct RedisOwnershipStore: OwnershipStore {
       return results
       """)
 
+  /// KEYS: the sorted set, the number of all names, and the lists of the old and the new owner. ARGV: both owners.
+  /// Moves the newest thousand names, and returns how many are left.
+  private static let moving = RedisScript(
+    name: "hand over",
+    source: """
+      for _ = 1, 1000 do
+        local name = redis.call('RPOP', KEYS[3])
+        if not name then break end
+        local value = redis.call('HGET', name, ARGV[1])
+        if value and redis.call('HSETNX', name, ARGV[2], value) == 1 then
+          redis.call('LPUSH', KEYS[4], name)
+          redis.call('ZINCRBY', KEYS[1], 1, KEYS[4])
+        else
+          redis.call('DECR', KEYS[2])
+        end
+        redis.call('HDEL', name, ARGV[1])
+        if redis.call('ZINCRBY', KEYS[1], -1, KEYS[3]) == '0' then
+          redis.call('ZREM', KEYS[1], KEYS[3])
+        end
+      end
+      return redis.call('LLEN', KEYS[3])
+      """)
+
   let client: RedisClient
   /// One script evicts any of the names, so they share a hash tag.
   var prefix = "cortex:{owners}:"
@@ -66,6 +89,19 @@ struct RedisOwnershipStore: OwnershipStore {
       if case .integer(let exists) = result { return exists == 0 ? .unknown : .foreign }
       return result.string.map(Ownership.own) ?? .foreign
     }
+  }
+
+  /// Gives all of an owner's names of one kind to another owner. It can be repeated.
+  func move(_ kind: String, from source: String, to target: String) async throws {
+    let owners = [source, target].map(Self.digest)
+    let keys = ["lengths", "count"] + owners.map { "\(kind):\($0)" }
+    var remaining: Int64
+    repeat {
+      let reply = try await client.evaluate(
+        Self.moving, keys: keys.map { prefix + $0 }, arguments: owners.map(RESPArgument.string),
+        timeout: Self.timeout)
+      remaining = reply.integer ?? 0
+    } while remaining > 0
   }
 
   /// 112 bits of the text's hash.

@@ -40,7 +40,7 @@ package struct StoredObjects: Sendable {
     var placement: Placement?
     for id in ids where (id.use == .reference && refusesUnknownIDs) || found[id.text] != .unknown {
       guard let (frontEnd, place) = found[id.text].flatMap(Self.decode),
-        caller.frontEnd ?? frontEnd == frontEnd
+        caller.frontEnd == nil || caller.frontEnd == UserName.normalized(frontEnd)
       else { throw id.notFound }
       guard id.use == .reference else { continue }
       if let upstream = placement?.upstream, upstream != place.upstream {

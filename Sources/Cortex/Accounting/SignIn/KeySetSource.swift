@@ -32,7 +32,8 @@ struct KeySetSource: Sendable {
       discovery = Self.url(base + ".well-known/openid-configuration")
       guard discovery != nil else {
         throw FatalError(
-          "the issuer \(issuer) is no HTTP or HTTPS URL, so --jwt-keys must name its keys")
+          "the issuer \(issuer) is no HTTP or HTTPS URL, so --jwt-keys, or "
+            + "\"keys\" in --jwt-issuers, must name its keys")
       }
       return
     }

@@ -53,17 +53,31 @@ final class RememberedTeams: Sendable {
   }
 
   /// Notes a token's teams, unless a newer token is known.
-  func remember(_ user: SignedInUser) async {
+  ///
+  /// - Parameter onlyIfRemembered: Whether to ignore a user of whom no earlier token is known.
+  func remember(_ user: SignedInUser, onlyIfRemembered: Bool = false) async {
     guard let names = user.teams else { return }
     let new = Entry(names, issuedAt: user.issuedAt)
     do {
-      guard new.replaces(try await entry(of: user.name)) else { return }
+      let old = try await entry(of: user.name)
+      guard new.replaces(old), old != nil || !onlyIfRemembered else { return }
     } catch {
       // Redis may have a newer one.
-      return keep(new, of: user.name)
+      if !onlyIfRemembered { keep(new, of: user.name) }
+      return
     }
     keep(new, of: user.name)
     await write(new, of: user.name)
+  }
+
+  /// Copies what is remembered under one spelling of a name to another, unless that has an entry.
+  static func copy(from source: String, to target: String, in store: any OwnershipStore)
+    async throws
+  {
+    guard let text = try await store.find(["team:\(source)"], for: source).first?.value else {
+      return
+    }
+    try await store.add(["team:\(target)"], as: .init(owner: target, kind: "team", value: text))
   }
 
   private func entry(of user: String) async throws(APIError) -> Entry? {
@@ -82,7 +96,11 @@ final class RememberedTeams: Sendable {
 
   private func keep(_ entry: Entry?, of user: String) {
     cache.withLock { cache in
-      if cache.count >= Self.maximumCached { cache = [:] }
+      if cache.count >= Self.maximumCached {
+        // Outsiders have no entry, and must not displace the teams that apply during an outage.
+        cache = cache.filter { $0.value.entry != nil }
+        if cache.count >= Self.maximumCached / 2 { cache = [:] }
+      }
       cache[user] = (entry, time.now + Self.cacheTime)
     }
   }

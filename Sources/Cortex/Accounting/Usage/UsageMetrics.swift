@@ -13,6 +13,8 @@ package final class UsageMetrics: Sendable {
   /// The limit on combinations of user and model.
   private static let maximumPairs = 4000
   private static let other = "other"
+  /// Stands for all users whom the metrics do not name. Their series have no label `user`.
+  private static let unnamed = ""
   /// The size of the largest metric, `processed_tokens_total`: four series per pair, and four per
   /// user for the model `other`.
   package static let maximumSeries = 4 * (maximumPairs + maximumUsers + 1)
@@ -62,7 +64,7 @@ package final class UsageMetrics: Sendable {
     private let spend = Mutex<FloatingPointCounter?>(nil)
 
     init(user: String, model: String) {
-      let labels = [("model", model), ("user", user)]
+      let labels = [("model", model)] + (user == UsageMetrics.unnamed ? [] : [("user", user)])
       func counter(_ usage: String) -> Counter {
         Counter(label: "processed_tokens_total", dimensions: [("usage", usage)] + labels)
       }
@@ -82,6 +84,10 @@ package final class UsageMetrics: Sendable {
   }
 
   private let table = Mutex(SeriesTable())
+  private let namesUsers: Bool
+
+  /// - Parameter namesUsers: Whether other users than `anonymous` have the label `user`.
+  init(namesUsers: Bool) { self.namesUsers = namesUsers }
 
   /// Records the duration and tokens of a finished request.
   func record(_ record: UsageRecord) {
@@ -115,14 +121,17 @@ package final class UsageMetrics: Sendable {
     let endpoint = record.endpoint
     let isConfirmed =
       record.firstToken != nil || record.usage.map { !$0.isEstimate || $0.usage.output > 0 } == true
+    let isNamed = namesUsers || record.user == Caller.anonymous.name
+    let name = isNamed ? record.user : Self.unnamed
     return table.withLock { table in
-      if let tokens = table.users[record.user]?[record.model],
+      if let tokens = table.users[name]?[record.model],
         let series = table.models[record.model]?[endpoint]
       {
         return (series, tokens)
       }
       var model = Self.label(record.model, table.models.keys, isConfirmed ? Self.maximumModels : 0)
-      let user = Self.label(record.user, table.users.keys, isConfirmed ? Self.maximumUsers : 0)
+      let user =
+        isNamed ? Self.label(name, table.users.keys, isConfirmed ? Self.maximumUsers : 0) : name
       if table.users[user]?[model] == nil {
         if table.pairs < Self.maximumPairs { table.pairs += 1 } else { model = Self.other }
       }

@@ -73,7 +73,8 @@ struct Response {
 
 extension APIError {
   static let crossOrigin = forbidden(
-    "Cross-origin requests are not allowed: start the server with --api-keys-file.")
+    "Cross-origin requests are not allowed: set --api-keys-file, or name the origin in --cors-origins."
+  )
 
   static func methodNotAllowed(_ message: String) -> Self {
     Self(

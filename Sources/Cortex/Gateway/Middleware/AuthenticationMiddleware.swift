@@ -2,6 +2,7 @@ import Accounting
 import LLMProtocols
 import NIOHTTP1
 import Providers
+import ServiceKit
 
 /// Identifies the caller by an API key, a token, a trusted proxy's user header, or the header in which
 /// a front end names its user.
@@ -14,16 +15,14 @@ struct AuthenticationMiddleware: Sendable {
   private let trustsUserHeader: Bool
   private let teamHeader: String?
   private let allowsAnonymous: Bool
-  /// Whether to reject requests with an `Origin` header. Without authentication, any web page could
-  /// otherwise use a gateway on its visitor's machine (CSRF).
-  private let rejectsBrowserOrigins: Bool
+  private let browsers: BrowserGuard
 
-  init(_ options: UserOptions, users: UserDirectory) {
+  init(_ options: UserOptions, users: UserDirectory, browsers: BrowserGuard) {
     self.users = users
     trustsUserHeader = options.trustsUserHeader
     teamHeader = options.teamHeader
     allowsAnonymous = options.allowsAnonymous || options.reliesOnLoopback
-    rejectsBrowserOrigins = options.reliesOnLoopback
+    self.browsers = browsers
   }
 
   func authenticate(_ context: RequestContext) async throws(APIError) {
@@ -70,15 +69,14 @@ struct AuthenticationMiddleware: Sendable {
   }
 
   private func anonymous(_ headers: HTTPHeaders) throws(APIError) -> Caller {
-    if rejectsBrowserOrigins, headers.contains(name: "origin") { throw .crossOrigin }
     guard allowsAnonymous else {
       switch (users.keys, users.tokens) {
       case (nil, nil): throw .unauthenticated("The proxy did not identify the user.")
       case (_, nil): throw .unauthenticated("An API key is required: Authorization: Bearer KEY.")
-      case (nil, _): throw .unauthenticated("A JWT is required: Authorization: Bearer TOKEN.")
       default: throw .unauthenticated("An API key or a JWT is required: Authorization: Bearer KEY.")
       }
     }
+    if let refusal = browsers.refusal(of: headers) { throw .forbidden(refusal) }
     return users.anonymous
   }
 

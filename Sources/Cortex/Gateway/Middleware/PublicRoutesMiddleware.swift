@@ -17,13 +17,19 @@ struct PublicRoutesMiddleware: Sendable {
   /// Whether scripts of any web page may call the API (https://fetch.spec.whatwg.org/#cors-protocol).
   /// Browsers add no cookies to such calls, so a page needs an API key as any client does.
   let allowsBrowsers: Bool
+  /// Has the origins whose pages may call it otherwise.
+  let browsers: BrowserGuard
 
   /// Returns `nil` for a valid method and a path under `/v1/`.
   func response(to context: RequestContext) async throws(APIError) -> Response? {
-    if allowsBrowsers, context.headers.contains(name: "origin") {
+    if let origin = context.headers.first(name: "origin"),
+      allowsBrowsers || browsers.allows(origin: origin)
+    {
       context.responseHeaders += [
-        ("access-control-allow-origin", "*"), ("access-control-expose-headers", "*"),
+        ("access-control-allow-origin", allowsBrowsers ? "*" : origin),
+        ("access-control-expose-headers", "*"),
       ]
+      if !allowsBrowsers { context.responseHeaders.append(("vary", "origin")) }
       if context.call.method == .OPTIONS {
         return Response(status: 204, headers: Self.preflightHeaders, body: .bytes(ByteBuffer()))
       }

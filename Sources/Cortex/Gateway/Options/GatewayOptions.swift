@@ -11,8 +11,31 @@ package struct GatewayOptions: ParsableArguments, Sendable {
 
   @Option(
     "monitor-address", .address,
-    help: "The address of the operator's page, metrics and probes, which need no authentication.")
+    help: "The address of the operator's page, metrics and probes. See --operator-view.")
   var monitorAddress = ListenAddress.tcp(host: "127.0.0.1", port: 8081)
+
+  @Option(
+    "operator-view", .choice,
+    help: """
+      Which clients can open the operator's page and the spend reports on the monitor address: local \
+      (this machine, or kubectl port-forward), all or off.
+      """)
+  var viewAccess = ViewAccess.local
+
+  @Option(
+    "cors-origins",
+    .list(of: "origins such as https://example.com, or *") {
+      $0 == "*" || ($0.contains("://") && !$0.hasSuffix("/")) ? $0 : nil
+    }, help: "Comma-separated origins whose pages may send requests without credentials, or *.")
+  var origins: [String] = []
+
+  @Option(
+    "state-file", .file,
+    help: """
+      Without Redis, the file that keeps budgets, spend and the owners of IDs, or none. Only one gateway \
+      can use it (default: the path of --api-keys-file, followed by .state).
+      """)
+  var stateFile: String?
 
   @OptionGroup var shutdown: ShutdownOptions
 
@@ -41,11 +64,20 @@ package struct GatewayOptions: ParsableArguments, Sendable {
 
   package init() {}
 
+  /// Where the state is saved without Redis; nil if nowhere.
+  var statePath: String? {
+    stateFile == "none" ? nil : stateFile ?? users.keysFile.map { $0 + ".state" }
+  }
+
   package func validate() {
+    if let stateFile, statePath != nil, redis.configuration != nil {
+      OptionContext.reject(
+        "state-file", value: stateFile, allowed: "none, because --redis-address keeps the state")
+    }
     if users.reliesOnLoopback, !address.isLoopback {
       OptionContext.reject(
         "address", value: "\(address)",
-        allowed: "a loopback address, unless you set --api-keys-file, --jwt-issuer, "
+        allowed: "a loopback address, unless you set --api-keys-file, "
           + "--trust-user-header or --allow-anonymous")
     }
   }

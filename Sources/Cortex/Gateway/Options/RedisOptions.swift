@@ -14,7 +14,7 @@ struct RedisOptions: ParsableArguments {
     help: """
       The Redis server through which replicas share budgets, spend and the agent's state: \
       host:port, or a URL such as rediss://user@host:port/database?password-file=PATH&ca-file=PATH. \
-      Without it, each replica keeps them in memory.
+      Without it, they are kept in --state-file.
       """)
   private var address: RedisAddress?
 
@@ -23,7 +23,7 @@ struct RedisOptions: ParsableArguments {
     help: "A file with the Redis password. Alternatively, set REDIS_PASSWORD.")
   private var password: Secret?
 
-  /// `nil` keeps all state in memory.
+  /// `nil` without Redis.
   var configuration: RedisConfiguration? {
     guard let address else { return nil }
     var redis = RedisConfiguration(

@@ -34,13 +34,7 @@ package struct GatewayProcess: Sendable {
     providerNames = upstreams.map(\.name)
     let providers = try ProviderSet(
       upstreams, proxies: options.provider.proxies, eventLoopGroup: eventLoopGroup, logger: logger)
-    let redis = options.redis.configuration
-    let stores = GatewayStores(redis, eventLoopGroup: eventLoopGroup, logger: logger)
-    if redis == nil, options.users.tokensNameTeams {
-      logger.warning(
-        "Without Redis, a restart forgets the teams that tokens have named, and keys get the default team"
-      )
-    }
+    let stores = try GatewayStores(options, eventLoopGroup: eventLoopGroup, logger: logger)
     let agents = try AgentFactory(
       options.agents, network: options.provider, blobs: stores.agentCache,
       eventLoopGroup: eventLoopGroup, logger: logger)
@@ -49,15 +43,16 @@ package struct GatewayProcess: Sendable {
       try CatalogSource(
         $0, proxies: options.provider.proxies, eventLoopGroup: eventLoopGroup, logger: logger)
     }
-    let verifier = try TokenVerifier(
+    let issuers = try TokenIssuers(
       options.users, proxies: options.provider.proxies, eventLoopGroup: eventLoopGroup,
       logger: logger)
     let accountant = try Accountant(
-      options.users, catalog: catalog, verifier: verifier, stores: stores.budgets,
+      options.users, catalog: catalog, issuers: issuers, stores: stores.budgets,
       providers: providers,
       logger: logger)
     let readiness = Readiness(
-      checks: [redisMonitor?.readinessCheck, catalog?.readinessCheck].compactMap { $0 })
+      checks: [redisMonitor?.readinessCheck, accountant.readinessCheck, catalog?.readinessCheck]
+        .compactMap { $0 })
     var routes = MonitorRoutes()
     let bodyLimits = RequestBodyLimits(
       maximumBytes: GatewayOptions.maximumBodyBytes,
@@ -73,16 +68,18 @@ package struct GatewayProcess: Sendable {
       tracer: telemetry.tracer, isExporting: telemetry.exporter != nil)
     let pool = ProviderPool(providers, tracing: tracing, catalog: catalog?.facts)
     let page = OperatorPage(
-      accountant: accountant, providers: providers, sharesSpend: redis != nil)
+      accountant: accountant, providers: providers,
+      scope: !stores.clients.isEmpty
+        ? "on all replicas"
+        : stores.stateFile != nil ? "on this gateway" : "on this replica since it started")
     let reports: [String: MonitorRoutes.Handler] = [
       "/": page.respond, "/spend": accountant.spendReport.respond,
       "/spend.csv": accountant.spendReport.export,
     ]
-    for (path, respond) in reports {
+    let viewAccess = options.viewAccess
+    for (path, respond) in reports where viewAccess != .off {
       routes.add(path) { request in
-        guard request.isLocal, let refusal = request.hostRefusal else {
-          return await respond(request)
-        }
+        guard let refusal = viewAccess.refusal(of: request) else { return await respond(request) }
         return .text(refusal, status: .forbidden)
       }
     }
@@ -96,12 +93,17 @@ package struct GatewayProcess: Sendable {
       defaultModel: options.provider.model,
       tracer: telemetry.exporter == nil ? nil : telemetry.tracer)
     accessLog = BatchedLog("request", like: logger)
+    let browsers = BrowserGuard(
+      listeningOn: options.address, allowsAnonymous: options.users.allowsAnonymous,
+      origins: options.origins)
     let service = GatewayService(
       tracing: tracing, accessLog: AccessLogMiddleware(log: accessLog),
       publicRoutes: PublicRoutesMiddleware(
         readiness: readiness,
-        allowsBrowsers: options.users.checksCredentials && !options.users.allowsAnonymous),
-      authentication: AuthenticationMiddleware(options.users, users: accountant.users),
+        allowsBrowsers: options.users.checksCredentials && !options.users.allowsAnonymous,
+        browsers: browsers),
+      authentication: AuthenticationMiddleware(
+        options.users, users: accountant.users, browsers: browsers),
       router: Router(
         options, admission: admission, accountant: accountant, providers: providers, agents: agents),
       writer: ResponseWriter(users: accountant.users, keepAliveInterval: options.keepAliveInterval),
@@ -118,6 +120,7 @@ package struct GatewayProcess: Sendable {
     // Services stop in reverse order, so each comes after those it depends on.
     var services = telemetry.exporter.map { [ServiceRunner.Entry($0)] } ?? []
     services += stores.clients.map { .init($0, name: "redis") }
+    if let file = stores.stateFile { services.append(.init(file, name: "state file")) }
     if let redisMonitor { services.append(.init(redisMonitor, name: "redis monitor")) }
     services += accountant.services
     services.append(.init(agents.remoteTools, name: "MCP servers"))

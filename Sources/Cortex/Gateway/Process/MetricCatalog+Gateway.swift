@@ -40,6 +40,8 @@ extension MetricCatalog {
     "cortex_limited_requests_total": "Requests rejected by a limit on tokens or on requests.",
     "cortex_unshared_requests_total": "Budget checks made while the store was unavailable.",
     "cortex_budgets_shared": "1 while Redis accepts writes, so that replicas share budgets.",
+    "cortex_redis_losses_total": "Times that Redis came back empty or behind.",
+    "cortex_state_unsaved": "1 while the state file cannot be written.",
     "gen_ai_server_request_duration_seconds":
       "Time from the request head to the end of the response.",
     "gen_ai_server_time_to_first_token_seconds":
@@ -54,7 +56,7 @@ extension MetricCatalog {
     "cortex_prices_outdated": "1 while the latest version of a source of prices cannot be loaded.",
     "cortex_keys_outdated":
       "1 while the keys file is missing or invalid, so that old keys are in use.",
-    "cortex_issuer_keys_outdated": "1 while the keys of the token issuer cannot be loaded.",
+    "cortex_issuer_keys_outdated": "1 while the keys of a token issuer cannot be loaded.",
     "cortex_budget_refusals_total":
       "Requests rejected by a budget in money, by reason: spent, reserved or unpriced.",
     "processed_tokens_total": "Tokens, by kind, model and user.",

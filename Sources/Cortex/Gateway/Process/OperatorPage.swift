@@ -15,8 +15,8 @@ struct OperatorPage: Sendable {
 
   let accountant: Accountant
   let providers: ProviderSet
-  /// Whether the spend is that of all replicas.
-  let sharesSpend: Bool
+  /// Says whose spend it is, such as "on all replicas".
+  let scope: String
 
   func respond(to request: MonitorRequest) async -> MonitorResponse {
     var overview: SpendReport.Overview?
@@ -76,7 +76,6 @@ struct OperatorPage: Sendable {
 
   private func spendTables(_ overview: SpendReport.Overview, _ html: inout HTMLWriter) {
     html.element("div", ["class": "controls"]) { html in
-      let scope = sharesSpend ? "on all replicas" : "on this replica since it started"
       html.element(
         "p", ["class": "quiet", "id": "count"], "Spend in \(overview.period) (UTC), \(scope).")
       html.element("nav") { html in

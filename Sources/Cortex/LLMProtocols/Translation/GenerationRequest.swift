@@ -138,6 +138,13 @@ package struct GenerationRequest: Sendable {
       for name in kept.sorted() { encoded[name] = root.member(name).flatMap { try? JSONValue($0) } }
       sent.ignoredFields.removeAll(where: kept.contains)
     }
+    // A list of ignored fields would reach the client only after its data has left the region.
+    if encoded["inference_geo"] == nil,
+      let region = try RequestField(node: root).field("inference_geo"),
+      !region.node.isString("global")
+    {
+      throw region.unsupported("a region")
+    }
     // A translation is rarely much longer than its original.
     let body = JSONDocument(encoding: encoded, reserving: root.byteCount * 5 / 4 + 256)
     guard body.valueCount <= Self.maximumTranslatedValues else {

@@ -52,9 +52,7 @@ package struct ProvidersFile: Sendable {
   private mutating func provider(_ entry: ConfigurationObject) -> ProviderConfiguration {
     var provider = defaults
     provider.name =
-      entry.required("name", toBe: "a string that is not empty") { (name: String) in
-        name.isEmpty ? nil : name
-      } ?? ""
+      entry.required("name", toBe: ConfiguredName.allowed, ConfiguredName.checked) ?? ""
     provider.baseURL =
       entry.required("base_url", toBe: "http://host:port/path or https://…") { (url: String) in
         HTTPOrigin.parse(url) == nil ? nil : url
@@ -74,14 +72,15 @@ package struct ProvidersFile: Sendable {
       "apis", toBe: "a list of any of \(ProviderConfiguration.apiNames)"
     ) { (apis: [ModelAPI]) in apis.isEmpty ? nil : apis }
     provider.models =
-      entry.optional("models", toBe: "a list of names, each with at most one *, at its end") {
+      entry.optional("models", toBe: "a list of names, each \(ModelPattern.allowed)") {
         (names: [String]) -> [ModelPattern]? in
         let patterns = names.compactMap(ModelPattern.init)
         return names.isEmpty || patterns.count < names.count ? nil : patterns
       } ?? defaults.models
     provider.cloud = entry.optional(
       "cloud", as: CloudEndpoint.Cloud.self, toBe: "aws, google or azure")
-    provider.catalogProvider = entry.optional("catalog_provider", as: String.self, toBe: "a string")
+    provider.catalogProvider = entry.optional(
+      "catalog_provider", toBe: ConfiguredName.allowed, ConfiguredName.checked)
     provider.limits = ModelLimits(
       input: entry.optional("max_input_tokens", in: ModelLimits.range),
       output: entry.optional("max_output_tokens", in: ModelLimits.range))
@@ -100,7 +99,14 @@ package struct ProvidersFile: Sendable {
       }
     }
     let names = entry.optional("names", as: [String: String]?.self, toBe: "an object of strings")
-    if case let names?? = names { provider.modelNames.merge(names) { $1 } }
+    if case let names?? = names {
+      provider.modelNames.merge(names) { $1 }
+      let isExact = names.keys.allSatisfy { ModelPattern($0) != nil && !$0.hasSuffix("*") }
+      if !isExact || names.values.contains(where: { ModelPattern($0) == nil }) {
+        entry.report(
+          "names", "must map single models, without *, a comma or whitespace around them")
+      }
+    }
     return provider
   }
 

@@ -1,4 +1,5 @@
 import Core
+import LLMProtocols
 package import ServiceKit
 
 /// Parses the file that lists the agent's Model Context Protocol (MCP) tool servers. It has the
@@ -56,8 +57,13 @@ package struct MCPServersFile {
       expanded(text, in: entry, at: "url").flatMap { WebAddress($0) }
     }
     let headers = headers(entry)
-    let tools = entry.optional("tools", toBe: "a list of names; leave it out for all tools") {
-      (tools: Set<String>) in tools.isEmpty ? nil : tools
+    let tools = entry.optional(
+      "tools",
+      toBe:
+        "a list of names, each without a comma or whitespace around it; leave it out for all tools"
+    ) { (tools: Set<String>) -> Set<String>? in
+      let areNames = tools.allSatisfy { ConfiguredName.checked($0) != nil && !$0.contains(",") }
+      return areNames && !tools.isEmpty ? tools : nil
     }
     let timeout = entry.optional(
       "timeout", toBe: #"a duration such as "30s" or "5m", at most an hour"#

@@ -49,10 +49,10 @@ extension PriceTable {
     (usage.audioInput, usage.reasoning, usage.audioOutput) = (1_000_000, 1_000_000, 1_000_000)
     let all = try rates(
       """
-      "input":100,"cached_input":10,"cache_write":1,"cache_write_1h":0.1,"audio_input":0.01,
-      "output":0.001,"reasoning":0.0001,"audio_output":0.00001
+      "input":100,"cached_input":0.0001,"cache_write":10,"cache_write_1h":1,"audio_input":0.1,
+      "output":0.01,"reasoning":0.001,"audio_output":300
       """)
-    #expect(all.cost(of: usage).description == "121.11111")
+    #expect(all.cost(of: usage).description == "411.1112")
     #expect(try rates(#""input":100,"output":1"#).cost(of: usage).description == "603")
   }
 
@@ -68,8 +68,8 @@ extension PriceTable {
           """.utf8)))
     let prices = try rates(
       """
-      "input":100,"cached_input":10,"cached_audio_input":1,"audio_input":0.1,"image_input":0.01,
-      "output":0.001,"text_output":0.0001
+      "input":100,"cached_input":0.0001,"cached_audio_input":1,"audio_input":0.1,"image_input":0.01,
+      "output":0.001,"text_output":10
       """)
     #expect(prices.cost(of: usage).description == "111.1111")
   }
@@ -80,7 +80,10 @@ extension PriceTable {
     #expect(try rates(#""input":2,"output":8"#).cost(of: usage).description == "2")
     (usage.input, usage.output, usage.total) = (.max, .max, .max)
     #expect(try rates(#""input":1e6,"output":1e6"#).cost(of: usage).description == "1000")
-    #expect(try rates(#""input":1e-9,"output":0"#).cost(of: TokenUsage(input: 1)).billionths == 1)
+    var cached = TokenUsage(input: 1)
+    cached.cachedInput = 1
+    #expect(
+      try rates(#""input":1,"cached_input":1e-4,"output":0"#).cost(of: cached).billionths == 1)
   }
 
   @Test(arguments: [
@@ -116,6 +119,15 @@ extension PriceTable {
   @Test(arguments: [
     (#"{"model":"m","input":1}"#, #"entry 1: "output" is missing"#),
     (#"{"model":"m","input":"1","output":1}"#, #"entry 1: "input" must be a number"#),
+    (
+      #"{"model":"m","input":4e-6,"output":2}"#, #"entry 1: "input" must be the price of a million"#
+    ),
+    (
+      #"{"model":"m","input":1,"output":6e-4}"#,
+      #"entry 1: "output" must be the price of a million"#
+    ),
+    (#"{"model":"m,n","input":1,"output":1}"#, #"entry 1: "model" must be a name"#),
+    (#"{"model":"m ","input":1,"output":1}"#, #"entry 1: "model" must be a name"#),
     (#"{"model":"*m","input":1,"output":1}"#, #"entry 1: "model" must be a name"#),
     (#"{"model":"m","input":1,"input":1}"#, #"entry 1: "input" appears twice"#),
     (#"{"model":"m","cached":1}"#, #"entry 1: "cached" is unknown; allowed: model,"#),

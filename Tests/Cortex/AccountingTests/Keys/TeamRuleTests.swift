@@ -8,7 +8,8 @@ import Testing
 
 @testable import Accounting
 
-/// Generated histories of requests with keys, tokens and front ends, beside a model of the rule for a person's team.
+/// Generated histories of requests with keys, front ends and the tokens of two issuers, beside a model of who is
+/// admitted and in which team.
 @Suite struct TeamRuleTests {
   private struct Record {
     let team: String?
@@ -16,99 +17,154 @@ import Testing
     let isBlocked: Bool
   }
 
-  private enum Way: CaseIterable { case key, token, proxy, openFrontEnd, teamsFrontEnd }
-
-  private static let people = ["ada", "bob", "cy"]
-  private static let claims: [[String]] = [
-    [], ["eng"], ["sales"], ["x"], ["sales", "a", "eng"], ["x", "y"],
-  ]
-
-  /// Each team has one model of its own name. So has each record that has a model.
-  private func file(teams: [String], defaultTeam: String?, _ records: [String: Record]) -> JSONValue
-  {
-    var file: JSONValue = ["teams": [:], "users": [:]]
-    for team in teams { file["teams"]?[team] = ["models": [.string(team)]] }
-    for (name, record) in records {
-      var entry: JSONValue = ["blocked": .bool(record.isBlocked)]
-      entry["team"] = record.team.map(JSONValue.string)
-      entry["models"] = record.hasOwnModel ? [.string(name)] : nil
-      file["users"]?[name] = entry
-    }
-    file["default_team"] = defaultTeam.map(JSONValue.string)
-    file["keys"] = .array(
-      (Self.people + ["chat", "bot"]).map { owner in
-        var key: JSONValue = [
-          "owner": .string(owner), "sha256": .string(SHA256Hash(of: owner).text),
-        ]
-        if !Self.people.contains(owner) { key["user_header"] = "X-User" }
-        if owner == "bot" { key["team"] = teams.first.map(JSONValue.string) }
-        return key
-      })
-    return file
+  private enum Way: CaseIterable {
+    case key, token, unverifiedToken, partnersToken, proxy, openFrontEnd, teamsFrontEnd
   }
 
+  /// What the operator has configured, and what follows from it.
+  private struct Model {
+    var teams: [String]
+    var defaultTeam: String?
+    var hasClaim: Bool
+    var records: [String: Record] = [:]
+    var patterns: Set<String> = []
+    /// The groups of each known person's latest token.
+    var latest: [String: [String]] = [:]
+
+    func admits(_ name: String, groups: [String]) -> Bool {
+      let isPartner = name.hasPrefix("partner:")
+      let matching =
+        isPartner
+        ? ["partner:*"] : name.hasSuffix("@acme.example") ? ["*", "*@acme.example"] : ["*"]
+      return records[name] != nil || !patterns.isDisjoint(with: matching)
+        || groups.contains(where: teams.contains)
+    }
+
+    func team(of name: String) -> String? {
+      let named = (latest[name] ?? []).filter { teams.contains($0) && $0 != defaultTeam }
+      return records[name]?.team ?? named.min() ?? defaultTeam
+    }
+
+    /// Each team has one model of its own name. So has each record that has a model.
+    var file: JSONValue {
+      var file: JSONValue = ["teams": [:], "users": [:]]
+      for team in teams { file["teams"]?[team] = ["models": [.string(team)]] }
+      for pattern in patterns.sorted() { file["users"]?[pattern] = [:] }
+      for (name, record) in records {
+        var entry: JSONValue = ["blocked": .bool(record.isBlocked)]
+        entry["team"] = record.team.map(JSONValue.string)
+        entry["models"] = record.hasOwnModel ? [.string(name)] : nil
+        file["users"]?[name] = entry
+      }
+      file["default_team"] = defaultTeam.map(JSONValue.string)
+      file["keys"] = .array(
+        (TeamRuleTests.keyOwners + ["chat", "bot"]).map { owner in
+          var key: JSONValue = [
+            "owner": .string(owner), "sha256": .string(SHA256Hash(of: "key of \(owner)").text),
+          ]
+          if !owner.contains("@") { key["user_header"] = "X-User" }
+          if owner == "bot" { key["team"] = teams.first.map(JSONValue.string) }
+          return key
+        })
+      return file
+    }
+  }
+
+  private static let keyOwners = ["ada@acme.example", "bob@acme.example"]
+  /// They include a guest, outsiders whose addresses resemble the company's, and a name with the partner's prefix.
+  private static let people =
+    keyOwners + [
+      "cy@acme.example", "guest@other.example", "eve@notacme.example", "eve@acme.example.org",
+      "partner:ada@acme.example",
+    ]
+  private static let claims: [[String]] = [
+    [], ["eng"], ["sales"], ["Everyone"], ["sales", "a", "eng"], ["x", "y"],
+  ]
+
   @Test(arguments: 0..<150 as Range<UInt64>)
-  func aPersonHasOneTeamOnEveryWayIn(seed: UInt64) async throws {
+  func onlyNamedPeopleAreServedAndEachHasOneTeamOnEveryWayIn(seed: UInt64) async throws {
     var random = SeededRandom(seed: seed)
     func chance(_ inverse: Int) -> Bool { Int.random(in: 0..<inverse, using: &random) == 0 }
     let teams = chance(5) ? [] : ["eng", "sales"]
-    let defaultTeam = chance(2) ? teams.randomElement(using: &random) : nil
-    let hasClaim = !chance(4)
-    var records: [String: Record] = [:]
-    for name in Self.people {
-      records[name] = Record(
+    var model = Model(
+      teams: teams, defaultTeam: chance(2) ? teams.randomElement(using: &random) : nil,
+      hasClaim: !chance(4))
+    for name in Self.people where !name.hasPrefix("eve") && chance(2) {
+      model.records[name] = Record(
         team: chance(3) ? teams.randomElement(using: &random) : nil, hasOwnModel: chance(3),
-        isBlocked: chance(8))
+        isBlocked: chance(4))
     }
+    model.patterns = Set(["*", "*@acme.example", "partner:*"].filter { _ in chance(4) })
     let folder = try TemporaryDirectory.make()
     defer { try? FileManager.default.removeItem(atPath: folder) }
     let path = "\(folder)/keys.json"
-    try Data(file(teams: teams, defaultTeam: defaultTeam, records).encoded).write(
-      to: URL(filePath: path))
-    var options = try UserOptions.parse([])
-    options.teamClaim = hasClaim ? "groups" : nil
+    try Data(model.file.encoded).write(to: URL(filePath: path))
 
     let issuer = ScriptedIssuer()
-    try await issuer.withVerifier(teamClaim: options.teamClaim) { verifier in
+    let partner = ScriptedIssuer(name: "https://partner.example")
+    var rules = issuer.rules(userClaim: "mail", teamClaim: model.hasClaim ? "groups" : nil)
+    rules.foreignPrefixes = ["partner:"]
+    var partnerRules = partner.rules(teamClaim: model.hasClaim ? "groups" : nil)
+    partnerRules.userPrefix = "partner:"
+    partnerRules.teams = ["sales"]
+    try await ScriptedIssuer.withVerifiers([(issuer, rules), (partner, partnerRules)]) { issuers in
       let users = UserDirectory(
-        options, keys: try KeyRing(path: path, hasPrices: true, logger: .silent), tokens: verifier,
-        records: OwnershipRecords(store: MemoryOwnershipStore()))
-      var latest: [String: [String]] = [:]
-      for _ in 0..<20 {
-        let name = try #require(Self.people.randomElement(using: &random))
+        try UserOptions.parse([]),
+        keys: try KeyRing(path: path, userPrefixes: issuers.userPrefixes, logger: .silent),
+        tokens: issuers, records: OwnershipRecords(store: MemoryOwnershipStore()))
+      for _ in 0..<25 {
         let way = try #require(Way.allCases.randomElement(using: &random))
+        let candidates = way == .key ? Self.keyOwners : Self.people
+        let given = try #require(candidates.randomElement(using: &random))
+        let spelling = chance(3) ? given.uppercased() : given
         let claim = try #require(Self.claims.randomElement(using: &random))
+        var claims: JSONValue = [
+          "mail": .string(spelling), "sub": .string(spelling),
+          "groups": .array(claim.map(JSONValue.string)),
+        ]
+        if way == .unverifiedToken { claims[chance(2) ? "email_verified" : "xms_edov"] = false }
         let credential =
           switch way {
-          case .key: name
-          case .token:
-            try issuer.token(["sub": .string(name), "groups": .array(claim.map(JSONValue.string))])
+          case .key: "key of \(given)"
+          case .token, .unverifiedToken: try issuer.token(claims)
+          case .partnersToken: try partner.token(claims)
           case .proxy: "placeholder"
-          case .openFrontEnd: "chat"
-          case .teamsFrontEnd: "bot"
+          case .openFrontEnd: "key of chat"
+          case .teamsFrontEnd: "key of bot"
           }
-        let proxied = way == .proxy ? SignedInUser(name: name, teams: hasClaim ? claim : nil) : nil
+        let proxied =
+          way == .proxy ? SignedInUser(name: spelling, teams: model.hasClaim ? claim : nil) : nil
         var caller: Caller?
+        var status = 200
         do throws(APIError) {
-          caller = try await users.caller(credentials: [credential], proxied: proxied) { _ in name }
+          caller = try await users.caller(credentials: [credential], proxied: proxied) { _ in
+            spelling
+          }
         } catch {
-          #expect(error.status == 403)
+          status = error.status
         }
 
-        let record = try #require(records[name])
-        if hasClaim, [.token, .proxy].contains(way) { latest[name] = claim }
-        let claimed = latest[name] ?? []
-        let team =
-          record.team ?? (claimed.isEmpty ? defaultTeam : claimed.filter(teams.contains).min())
-        let needsTeam = hasClaim || !teams.isEmpty
-        let isOutsider = way == .teamsFrontEnd && !teams.isEmpty && team != teams.first
-        let isRefused = record.isBlocked || isOutsider || (needsTeam && team == nil)
-        #expect((caller == nil) == isRefused, "\(name) by \(way)")
+        if way == .unverifiedToken || (way == .token && given.hasPrefix("partner:")) {
+          #expect(status == 401, "\(given) by \(way)")
+          continue
+        }
+        let name = way == .partnersToken ? "partner:\(given)" : given
+        let groups = claim.filter { model.hasClaim && (way != .partnersToken || $0 == "sales") }
+        let isToken = [.token, .partnersToken].contains(way)
+        let isAdmitted = !isToken || model.admits(name, groups: groups)
+        let isKnown = isAdmitted || Self.keyOwners.contains(name) || model.latest[name] != nil
+        if isToken || way == .proxy, isKnown { model.latest[name] = groups }
+        let record = model.records[name]
+        let team = model.team(of: name)
+        let isOtherTeams = way == .teamsFrontEnd && team != teams.first
+        let lacksTeam = !teams.isEmpty && team == nil
+        let isRefused = !isAdmitted || record?.isBlocked == true || isOtherTeams || lacksTeam
+        #expect(status == (isRefused ? 403 : 200), "\(name) by \(way)")
         guard let caller else { continue }
         #expect(caller.name == name)
         #expect(caller.team == team)
         let models = Self.people + ["eng", "sales"]
-        let allowed = (record.hasOwnModel ? name : team).map { [$0] } ?? models
+        let allowed = (record?.hasOwnModel == true ? name : team).map { [$0] } ?? models
         #expect(models.filter(caller.mayUse) == allowed)
       }
     }

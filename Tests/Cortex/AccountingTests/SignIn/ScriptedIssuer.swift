@@ -24,28 +24,41 @@ final class ScriptedIssuer: Sendable {
     var fetches = 0
   }
 
-  static let name = "https://issuer.example"
-
+  let name: String
   let time = ManualTime()
   let state = Observed(State())
   private let secrets = ["first", "second"].reduce(into: [:]) { $0[$1] = P256.Signing.PrivateKey() }
 
-  /// Runs `body` with a verifier that has tried to load the keys once.
-  func withVerifier(teamClaim: String? = "groups", _ body: (TokenVerifier) async throws -> Void)
+  init(name: String = "https://issuer.example") { self.name = name }
+
+  func rules(userClaim: String = "sub", teamClaim: String? = "groups") -> ClaimRules {
+    ClaimRules(issuer: name, audiences: ["cortex"], userClaim: userClaim, teamClaim: teamClaim)
+  }
+
+  /// Runs `body` with this as the only issuer.
+  func withVerifier(teamClaim: String? = "groups", _ body: (TokenIssuers) async throws -> Void)
     async throws
   {
-    let verifier = TokenVerifier(
-      rules: ClaimRules(
-        issuer: Self.name, audience: "cortex", userClaim: "sub", teamClaim: teamClaim),
-      source: try KeySetSource(issuer: Self.name, location: nil) { try await self.respond(to: $0) },
-      time: time, logger: .silent)
+    try await Self.withVerifiers([(self, rules(teamClaim: teamClaim))], body)
+  }
+
+  /// Runs `body` with verifiers that have tried to load their keys once.
+  static func withVerifiers(
+    _ issuers: [(ScriptedIssuer, ClaimRules)], _ body: (TokenIssuers) async throws -> Void
+  ) async throws {
+    let verifiers = try issuers.map { issuer, rules in
+      let source = try KeySetSource(issuer: issuer.name, location: nil) {
+        try await issuer.respond(to: $0)
+      }
+      return TokenVerifier(rules: rules, source: source, time: issuer.time, logger: .silent)
+    }
     try await withThrowingTaskGroup(of: Void.self) { group in
-      group.addTask { try await verifier.keys.run() }
+      for verifier in verifiers { group.addTask { try await verifier.keys.run() } }
       defer { group.cancelAll() }
-      while verifier.keys.current == nil, verifier.failure == nil {
+      while verifiers.contains(where: { $0.keys.current == nil && $0.failure == nil }) {
         try await Task.sleep(for: .milliseconds(1))
       }
-      try await body(verifier)
+      try await body(TokenIssuers(verifiers))
     }
   }
 
@@ -54,7 +67,7 @@ final class ScriptedIssuer: Sendable {
     -> String
   {
     var claims: JSONValue = [
-      "iss": .string(Self.name), "aud": "cortex", "sub": "ada", "exp": seconds(7200),
+      "iss": .string(name), "aud": "cortex", "sub": "ada", "exp": seconds(7200),
     ]
     for member in changes.object?.members ?? [] {
       claims[member.key] = member.value == .null ? nil : member.value
@@ -91,7 +104,7 @@ final class ScriptedIssuer: Sendable {
     }
     if current.discoveryHangs { try await Task.sleep(for: .seconds(3600)) }
     return
-      (["issuer": .string(Self.name), "jwks_uri": .string(Self.name + current.path)] as JSONValue)
+      (["issuer": .string(name), "jwks_uri": .string(name + current.path)] as JSONValue)
       .encoded
   }
 }

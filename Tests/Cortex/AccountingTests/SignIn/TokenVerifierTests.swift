@@ -10,7 +10,7 @@ import Testing
   private let issuer = ScriptedIssuer()
 
   /// Returns the user's name, or the status and the message of the refusal.
-  private func outcome(_ token: String, _ verifier: TokenVerifier) async -> String {
+  private func outcome(_ token: String, _ verifier: TokenIssuers) async -> String {
     do { return try await verifier.verify(token).name } catch {
       return "\(error.status) \(error.error.message)"
     }
@@ -40,6 +40,7 @@ import Testing
       (["iss": ["https://issuer.example"]], "issuer"), (["aud": "cortex-2"], "audience"),
       (["aud": .null], "audience"), (["aud": []], "audience"), (["sub": .null], "claim sub"),
       (["sub": ""], "claim sub"), (["sub": "a\nb"], "claim sub"), (["sub": ["ada"]], "claim sub"),
+      (["sub": "ada "], "claim sub"),
     ]
     try await issuer.withVerifier { verifier throws in
       for (changes, reason) in cases {
@@ -169,7 +170,10 @@ import Testing
     arguments: [
       ("groups", ["groups": ["b", "a"]], ["a", "b"]), ("groups", ["groups": "a"], ["a"]),
       ("groups", ["groups": []], []), ("groups", [:], []), ("groups", ["groups": ""], []),
-      ("groups", ["_claim_names": ["groups": "src1"]], [SignedInUser.invalidTeam]),
+      ("groups", ["_claim_names": ["groups": "src1"]], []),
+      ("groups", ["groups": [7, "a", " b"]], ["a"]),
+      ("kubernetes.io.namespace", ["kubernetes.io": ["namespace": "a"]], ["a"]),
+      ("a.b.c.d", ["a.b": ["x": "no"], "a": ["b": ["c.d": "a"]]], ["a"]),
       ("realm.roles", ["realm": ["roles": ["a"]]], ["a"]),
       ("https://example.com/team", ["https://example.com/team": "a"], ["a"]),
     ] as [(String, JSONValue, [String])])

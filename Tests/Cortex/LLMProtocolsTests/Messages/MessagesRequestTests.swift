@@ -156,7 +156,7 @@ import Testing
       #"""
       {"model":"m","max_tokens":5,"messages":[{"role":"user","content":"a"}],"temperature":0.50,
        "top_p":1,"top_k":3,"service_tier":"standard_only","tools":[],"tool_choice":{"type":"auto"},
-       "metadata":{"user_id":"\#(String(repeating: "u", count: 100))"},"inference_geo":"eu",
+       "metadata":{"user_id":"\#(String(repeating: "u", count: 100))"},"inference_geo":"global",
        "cache_control":{"type":"ephemeral"},"mcp_servers":[],"container":null}
       """#)
     #expect(

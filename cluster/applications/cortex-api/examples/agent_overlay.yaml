@@ -10,7 +10,7 @@ components:
   # Expects SearXNG as the Service searxng, on port 8080 in the namespace searxng.
   - ../../components/search
 # An MCP server inside the cluster needs a network policy like that of the search component.
-# Set the variables for ${NAME} with a patch, and add mcp:SERVER to AGENT_TOOLS.
+# Set the variables for ${NAME} with a patch, and grant mcp:SERVER to a team in keys.json.
 configMapGenerator:
   - name: cortex-api-mcp-servers
     behavior: replace

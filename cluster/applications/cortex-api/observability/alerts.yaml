@@ -73,6 +73,29 @@ groups:
             Redis is unavailable, so each replica counts budgets alone. Restore Redis.
           runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#the-budget-store-is-unavailable-each-replica-counts-alone
 
+      - alert: CortexRedisLostData
+        expr: sum by (namespace) (increase(cortex_redis_losses_total[30m])) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: The Redis of cortex-api in {{ $labels.namespace }} has lost data
+          description: >-
+            Replicas have restored the budgets that they knew. Other budgets, the spend reports and
+            the owners of IDs lack what was lost. Check the persistence of Redis.
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#cortexredislostdata
+
+      - alert: CortexStateUnsaved
+        expr: max by (namespace) (cortex_state_unsaved) == 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: cortex-api in {{ $labels.namespace }} cannot write its state file
+          description: >-
+            Budgets still apply, but a restart would lose the latest spend. The log has the reason.
+          runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#cortexstateunsaved
+
       - alert: CortexPricesOutdated
         expr: max by (namespace, source) (cortex_prices_outdated) == 1
         for: 1h
@@ -103,7 +126,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: cortex-api in {{ $labels.namespace }} cannot load the keys of its token issuer
+          summary: cortex-api in {{ $labels.namespace }} cannot load the keys of a token issuer
           description: >-
             Running replicas use the last set, but a new one refuses all tokens. The operator's
             page has the reason.
@@ -115,7 +138,10 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.name }} has spent {{ $value | humanizePercentage }} of a budget"
+          summary: >-
+            {{ $value | humanizePercentage }} of a {{ $labels.scope }}'s budget is
+            spent{{ with $labels.team }} in the team {{ . }}{{ end }}
           description: >-
-            Once it is spent, requests for models that have a price fail until its period ends.
+            Once it is spent, requests for models that have a price fail until its period ends. The
+            operator's page shows whose budget it is.
           runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#cortexbudgetnearlyspent

@@ -173,3 +173,48 @@ tests:
         exp_samples:
           - labels: ALERTS{alertname="CortexBudgetNearlySpent",alertstate="firing",name="Team search",namespace="shop",scope="team",severity="warning",team="search"}
             value: 1
+
+  - name: A person's budget is running out, and the metrics name nobody
+    interval: 1m
+    input_series:
+      - series: cortex_budget_used_ratio{namespace="shop",pod="cortex-1",scope="user",team="search"}
+        values: 0.9x10
+    promql_expr_test:
+      - expr: ALERTS
+        eval_time: 3m
+        exp_samples:
+          - labels: ALERTS{alertname="CortexBudgetNearlySpent",alertstate="firing",namespace="shop",scope="user",severity="warning",team="search"}
+            value: 1
+
+  - name: Redis comes back empty
+    interval: 1m
+    input_series:
+      - series: cortex_redis_losses_total{namespace="shop",pod="cortex-1"}
+        values: 0x10 1x50
+    promql_expr_test:
+      - expr: ALERTS
+        eval_time: 10m
+        exp_samples: []
+      - expr: ALERTS
+        eval_time: 13m
+        exp_samples:
+          - labels: ALERTS{alertname="CortexRedisLostData",alertstate="firing",namespace="shop",severity="warning"}
+            value: 1
+      - expr: ALERTS
+        eval_time: 50m
+        exp_samples: []
+
+  - name: The disk of the state file is full
+    interval: 1m
+    input_series:
+      - series: cortex_state_unsaved{namespace="shop",pod="cortex-1"}
+        values: 0x10 1x10
+    promql_expr_test:
+      - expr: ALERTS
+        eval_time: 10m
+        exp_samples: []
+      - expr: ALERTS
+        eval_time: 13m
+        exp_samples:
+          - labels: ALERTS{alertname="CortexStateUnsaved",alertstate="firing",namespace="shop",severity="warning"}
+            value: 1

@@ -88,6 +88,17 @@ struct ModelCatalog: Sendable {
     return prices
   }
 
+  /// The names of all models, also without the provider or region before them.
+  var modelNames: Set<String> {
+    var names = Set(entries.keys).union(aliases.keys)
+    for name in names {
+      for index in name.indices where name[index] == "/" {
+        names.insert(String(name[index...].dropFirst()))
+      }
+    }
+    return names
+  }
+
   private func entry(for names: [String]) -> Entry? {
     for name in names {
       if let entry = entries[name] ?? aliases[name].flatMap({ entries[$0] }) { return entry }

@@ -1,3 +1,4 @@
+import NIOCore
 import Redis
 
 /// Keeps the spend of all replicas in Redis.
@@ -48,6 +49,33 @@ struct RedisSpendLedger: SpendLedger {
       end
       """)
 
+  /// KEYS: an account's hash, and a hash of what has been added to it from another. ARGV: the retention in ms, and
+  /// the other's fields and values.
+  private static let merging = RedisScript(
+    name: "merge spend",
+    source: """
+      for index = 2, #ARGV, 2 do
+        local before = redis.call('HGET', KEYS[2], ARGV[index])
+        local added = tonumber(ARGV[index + 1]) - tonumber(before or '0')
+        if added > 0 or not before then
+          redis.call('HSET', KEYS[2], ARGV[index], ARGV[index + 1])
+          redis.pcall('HINCRBY', KEYS[1], ARGV[index], string.format('%.0f', added))
+        end
+      end
+      redis.call('PEXPIRE', KEYS[1], ARGV[1])
+      redis.call('PEXPIRE', KEYS[2], ARGV[1])
+      """)
+
+  /// KEYS: a period's sorted set. ARGV: an account, and the one that replaces it.
+  private static let renaming = RedisScript(
+    name: "rename",
+    source: """
+      if redis.call('ZSCORE', KEYS[1], ARGV[1]) then
+        redis.call('ZADD', KEYS[1], 0, ARGV[2])
+        redis.call('ZREM', KEYS[1], ARGV[1])
+      end
+      """)
+
   let client: RedisClient
   var keyPrefix = Self.keyPrefix
 
@@ -70,6 +98,23 @@ struct RedisSpendLedger: SpendLedger {
     _ = try await client.evaluate(
       Self.listing, keys: entry.periods.map { Self.accountsKey(keyPrefix, $0) },
       arguments: [.string(entry.account)] + Self.retentions(of: entry), timeout: timeout)
+  }
+
+  /// Adds one account's rows to another's, and lists only that one. A repetition adds only what is new.
+  func merge(_ source: String, into target: String, in period: Period) async throws {
+    let hash = SHA256Hash(of: source)
+    let key = Self.prefix(keyPrefix, of: hash) + period.name
+    let reply = try await client.send(RESPCommand("HGETALL", .string(key)), timeout: Self.timeout)
+    let fields = (reply.entries ?? []).flatMap { [$0.key, $0.value] }.compactMap(\.bytes)
+    guard !fields.isEmpty else { return }
+    let prefix = Self.prefix(keyPrefix, of: SHA256Hash(of: target))
+    let retention = RESPArgument.integer(period.length.retention.clampedMilliseconds)
+    _ = try await client.evaluate(
+      Self.merging, keys: [prefix + period.name, "\(prefix)merged:\(hash.text):\(period.name)"],
+      arguments: [retention] + fields.map(RESPArgument.bytes), timeout: Self.timeout)
+    _ = try await client.evaluate(
+      Self.renaming, keys: [Self.accountsKey(keyPrefix, period)],
+      arguments: [.string(source), .string(target)], timeout: Self.timeout)
   }
 
   func spend(of account: String, in period: Period) async throws -> [String: SpendTotals] {

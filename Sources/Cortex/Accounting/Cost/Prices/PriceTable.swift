@@ -21,20 +21,29 @@ struct PriceTable: Sendable {
 
   /// A label for responses. Amounts are never converted.
   let currency: String
+  /// Differs between two versions of the file.
+  let revision = RandomID()
   /// By upstream. The key `nil` has the entries for all upstreams.
   private let entries: [String?: Entries]
 
-  /// - Parameter hasCatalog: Whether a catalog supplies the prices that an entry omits.
-  init(parsing bytes: [UInt8], hasCatalog: Bool = false) throws(ConfigurationError) {
+  /// - Parameters:
+  ///   - hasCatalog: Whether a catalog supplies the prices that an entry omits.
+  ///   - upstreams: The names that an entry's `upstream` can have. Nil allows any.
+  init(
+    parsing bytes: [UInt8], hasCatalog: Bool = false, upstreams: [String]? = nil
+  ) throws(ConfigurationError) {
     var entries: [String?: Entries] = [:]
     currency = try ConfigurationObject.read(bytes, fields: ["currency", "prices"]) { file in
       file.forEach("prices", count: 0...100_000, fields: Self.entryFields) { object, _ in
         guard let entry = Self.entry(object, hasCatalog: hasCatalog) else { return }
+        if let name = entry.upstream, let upstreams, !upstreams.contains(name) {
+          object.report("upstream", "must be one of \(upstreams.joined(separator: ", "))")
+        }
         if !entries[entry.upstream, default: Entries()].add(entry) {
           object.report("an earlier entry has the same model and upstream")
         }
       }
-      let currency = file.optional("currency", toBe: Self.allowedName, Self.name)
+      let currency = file.optional("currency", toBe: ConfiguredName.allowed, ConfiguredName.checked)
       if hasCatalog, let currency, currency != ModelCatalog.currency {
         file.report("currency", "must be \(ModelCatalog.currency), like the model catalog's")
       }
@@ -42,6 +51,9 @@ struct PriceTable: Sendable {
     }
     self.entries = entries
   }
+
+  /// The models of all entries.
+  var models: [ModelPattern] { entries.values.flatMap(\.models) }
 
   /// Returns the entry that applies at an upstream.
   ///
@@ -57,6 +69,8 @@ struct PriceTable: Sendable {
     private var byModel: [String: Entry] = [:]
     /// The patterns other than `*`.
     private var patterns: [ModelPattern] = []
+
+    var models: [ModelPattern] { byModel.values.map(\.model) }
 
     /// Returns false if there is already an entry for the model.
     mutating func add(_ entry: Entry) -> Bool {
@@ -79,16 +93,16 @@ struct PriceTable: Sendable {
   private static let rateFields = ModelPrices.Kind.allCases.map(\.rawValue)
   private static let entryFields =
     ["model", "upstream", "service_tiers", "long_prompts", "regions", "web_search"] + rateFields
-  private static let allowedName = "a string of 1 to 256 bytes"
   private static let allowedPrice = "\(Money.allowed), without quotes"
 
   private static func entry(_ object: ConfigurationObject, hasCatalog: Bool) -> Entry? {
-    let model = object.required("model", toBe: "a name with at most one *, at its end") {
-      (text: String) in name(text).flatMap(ModelPattern.init)
-    }
+    let model = object.required("model", toBe: "a name \(ModelPattern.allowed)", ModelPattern.init)
     var prices = ModelPrices()
     if object.has("service_tiers") {
       object.forEachMember("service_tiers", label: "service tier", fields: rateFields) {
+        if ConfiguredName.checked($1) == nil {
+          $0.report("its name must be \(ConfiguredName.allowed)")
+        }
         prices.rates += rates($0, tier: $1)
       }
     }
@@ -106,7 +120,10 @@ struct PriceTable: Sendable {
         (factors: [String: Double]) in
         factors.values.allSatisfy(ModelCatalog.factors.contains) ? factors : nil
       } ?? [:]
-    let upstream = object.optional("upstream", toBe: allowedName, name)
+    if prices.regionFactors.keys.contains(where: { ConfiguredName.checked($0) == nil }) {
+      object.report("regions", "must have names without whitespace around them")
+    }
+    let upstream = object.optional("upstream", toBe: ConfiguredName.allowed, ConfiguredName.checked)
     return model.map { Entry(model: $0, upstream: upstream, prices: prices) }
   }
 
@@ -120,6 +137,12 @@ struct PriceTable: Sendable {
       if object.has(kind.rawValue) || (kind.fallback == nil && !isPartial) {
         prices[kind] = object.required(kind.rawValue, toBe: allowedPrice) { (price: Money) in price
         }
+        if let price = prices[kind], isPerToken(price, of: kind) {
+          object.report(
+            kind.rawValue,
+            "must be the price of a million tokens, not of one as in the model catalog: "
+              + "write \(Money(billionths: price.billionths * 1_000_000))")
+        }
       } else if tier != nil || promptAbove > 0 {
         prices[kind] = kind.fallback.flatMap { prices[$0] }
       }
@@ -127,7 +150,9 @@ struct PriceTable: Sendable {
     }
   }
 
-  private static func name(_ text: String) -> String? {
-    (1...256).contains(text.utf8.count) ? text : nil
+  /// Whether a price is too low for a million tokens. Cache reads can cost a tenth of the cheapest other tokens.
+  private static func isPerToken(_ price: Money, of kind: ModelPrices.Kind) -> Bool {
+    let isCacheRead = kind == .cachedInput || kind == .cachedAudioInput
+    return price > .zero && price.billionths < (isCacheRead ? 100_000 : 1_000_000)
   }
 }

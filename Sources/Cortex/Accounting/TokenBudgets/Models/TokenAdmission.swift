@@ -39,6 +39,8 @@ struct BudgetStatus: Sendable, Hashable {
   let held: Int
   /// The time until the budget is full again, if the held tokens are used now and no others.
   let timeUntilReset: Duration
+  /// Whether the store had less than the reservation's `knownTotal`.
+  var wasRaised = false
 
   var remaining: Int { max(0, limit.tokens - used - held) }
 }

@@ -21,6 +21,10 @@ struct TokenReservation: Sendable {
   /// For a budget in money: what the store adds to the `SpendLedger` together with the charge,
   /// even if that is zero.
   var ledgerEntry: LedgerEntry?
+  /// For a budget in money: its calendar period, within which its total never falls.
+  var period: Period?
+  /// A total that the budget is known to have reached. Redis first raises a lower one to it.
+  var knownTotal = 0
   /// Whether the store has confirmed the hold.
   var isHeld = false
   /// Whether a command for it got no reply, so that the store has applied that or may still do so.

@@ -8,10 +8,10 @@ import Redis
 /// the current time bucket and releases the hold. KEYS 1 to 3 are ``BudgetKeys/all``. KEYS 4 is the
 /// reservation's *receipt*, which exists if it is settled and another command for it may arrive.
 ///
-/// ARGV 1 to 4 are the interval and bucket length in ms, the limit, and the reservation ID. All
-/// scripts return: decision, used, held, ms until reset, and ms until a refused request fits (or
-/// -1). These are packed into one string of big-endian doubles, which is cheaper to read than an
-/// array.
+/// ARGV 1 to 4 are the interval and bucket length in ms, the limit, and the reservation ID. The last
+/// is the known total, to which a lower one is raised first. All scripts return: decision, used, held,
+/// ms until reset, ms until a refused request fits (or -1), and 1 if the total was raised. These are
+/// packed into one string of big-endian doubles, which is cheaper to read than an array.
 struct BudgetScripts: Sendable {
   /// ARGV 5 to 11: the tokens to hold, the hold duration in ms, the maximum number of holds, the
   /// tokens that must be free, the worst case, the rest of shared budgets, and the parallel requests.
@@ -22,6 +22,9 @@ struct BudgetScripts: Sendable {
   /// ARGV 5 and 6: the tokens used, and how long to keep a receipt in ms, or 0 for none. Further
   /// KEYS and ARGV are for `RedisSpendLedger.recording`.
   let settle: RedisScript
+  /// ARGV 5: the total of another budget, which is added to this one. KEYS 4 keeps how much of it has
+  /// been added, so that a repetition adds only what is new.
+  let merge: RedisScript
 
   static let atServerTime = BudgetScripts(
     clock: """
@@ -32,11 +35,12 @@ struct BudgetScripts: Sendable {
 
   /// - Parameter clock: Lua code that defines `now`, in ms.
   init(clock: String) {
-    let prelude = clock + Self.prelude + Self.expiring + Self.helpers
+    let prelude = clock + Self.prelude + Self.expiring + Self.raising + Self.helpers
     admit = RedisScript(name: "admit", source: prelude + Self.admitting)
     renew = RedisScript(name: "renew", source: prelude + Self.renewing)
     settle = RedisScript(
       name: "settle", source: prelude + RedisSpendLedger.recording + Self.settling)
+    merge = RedisScript(name: "merge", source: prelude + Self.merging)
   }
 
   /// Loads the state and defines:
@@ -128,6 +132,13 @@ struct BudgetScripts: Sendable {
 
     """
 
+  /// Raises the total to the known one. Any number of replicas can do so without counting anything twice.
+  private static let raising = """
+    local missing = tonumber(ARGV[#ARGV]) - used
+    charge(missing)
+
+    """
+
   /// Defines:
   /// - `hold(tokens, ttl)`: Stores the request's hold and `held`. Both keys get the same expiry,
   ///   at most a minute after that of the longest hold.
@@ -156,7 +167,7 @@ struct BudgetScripts: Sendable {
       local latest, reset = last, 0
       if held > 0 then latest = current end
       if latest then reset = expiry(latest) - now end
-      return struct.pack('>ddddd', decision, used, held, reset, wait)
+      return struct.pack('>dddddd', decision, used, held, reset, wait, missing > 0 and 1 or 0)
     end
 
     """
@@ -178,6 +189,15 @@ struct BudgetScripts: Sendable {
 
   private static let renewing = """
     if ownHold then hold(ownHold, tonumber(ARGV[5])) end
+    return reply(1, 0)
+    """
+
+  private static let merging = """
+    local added = tonumber(ARGV[5]) - tonumber(redis.call('GET', receipt) or '0')
+    if added > 0 then
+      redis.call('SET', receipt, ARGV[5], 'PX', text(2 * interval))
+      charge(added)
+    end
     return reply(1, 0)
     """
 

@@ -90,6 +90,16 @@ final class RedisTokenBudgetStore: TokenBudgetStore {
     return reply.status(reservation.limit)
   }
 
+  /// Adds the usage of one budget to another with the same interval. A repetition adds only what is new.
+  func merge(_ source: TokenReservation, into target: TokenReservation) async throws(BudgetError) {
+    let used = try await settle(source, used: 0).used
+    guard used > 0 else { return }
+    let keys = keys(of: target)
+    _ = try await run(
+      scripts.merge, target, keys: keys.all + [keys.ledgerPrefix + "merged:" + source.user.text],
+      [.integer(Int64(used))])
+  }
+
   private func keys(of reservation: TokenReservation) -> BudgetKeys {
     let budget = Budget(
       user: reservation.user, account: reservation.account, limit: reservation.limit)
@@ -128,7 +138,8 @@ final class RedisTokenBudgetStore: TokenBudgetStore {
     let value: RESPValue
     do throws(RedisError) {
       value = try await clients[clients.currentIndex].evaluate(
-        script, keys: keys, arguments: common + arguments,
+        script, keys: keys,
+        arguments: common + arguments + [.integer(Int64(reservation.knownTotal))],
         timeout: configuration.timeout)
     } catch {
       throw BudgetError(error, script, reservation)
@@ -142,14 +153,14 @@ final class RedisTokenBudgetStore: TokenBudgetStore {
   }
 }
 
-/// The reply of `BudgetScripts`, which documents the five numbers.
+/// The reply of `BudgetScripts`, which documents the six numbers.
 private struct BudgetReply: Sendable {
   private let numbers: [Int64]
 
   init?(_ reply: RESPValue) {
-    guard let bytes = reply.bytes, bytes.readableBytes == 5 * 8 else { return nil }
+    guard let bytes = reply.bytes, bytes.readableBytes == 6 * 8 else { return nil }
     numbers = bytes.withUnsafeReadableBytes { bytes in
-      (0..<5).map { index in
+      (0..<6).map { index in
         let bits = bytes.loadUnaligned(fromByteOffset: 8 * index, as: UInt64.self).bigEndian
         return Int64(exactly: Double(bitPattern: bits)) ?? .min
       }
@@ -171,7 +182,7 @@ private struct BudgetReply: Sendable {
   func status(_ limit: TokenLimit) -> BudgetStatus {
     BudgetStatus(
       limit: limit, used: Int(numbers[1]), held: Int(numbers[2]),
-      timeUntilReset: .milliseconds(numbers[3]))
+      timeUntilReset: .milliseconds(numbers[3]), wasRaised: numbers[5] == 1)
   }
 }
 

@@ -11,9 +11,10 @@ spec:
           env:
             - name: AGENT_MODELS
               value: "*"
-            # For every user whose record and team in keys.json name no tools.
+            # For every user whose record and team in keys.json name no tools. Grant accounts there,
+            # with `cortex-api keys team NAME --tools web,search,github`.
             - name: AGENT_TOOLS
-              value: web,search,github,slack,google
+              value: web,search
             - name: MCP_SERVERS
               value: /etc/cortex-api/mcp_servers.json
             - name: GITHUB_TOKEN

@@ -33,10 +33,10 @@ spec:
               value: https://issuer.example.com
             - name: JWT_AUDIENCE
               value: cortex-api
-            # Choose the claim with the name that keys and front ends use, such as email.
+            # The claim with the name that keys and front ends use.
             - name: JWT_USER_CLAIM
-              value: sub
-            # It names one of the teams in keys.json.
+              value: email
+            # A token is admitted if this names a team in keys.json, or if its user has a record there.
             - name: JWT_TEAM_CLAIM
               value: team
             - name: API_KEYS_FILE
