@@ -80,7 +80,7 @@ package final class Accountant: Sendable {
     try issuers?.check(against: file, logger: logger)
     let limit = TokenLimit(tokens: options.tokensPerInterval, interval: options.interval)
     let migration = stores.shared.map {
-      RedisMigration($0, tokenLimit: limit, addresses: file.capitalizedAddresses, logger: logger)
+      RedisMigration($0, tokenLimit: limit, file: file, logger: logger)
     }
     readinessCheck = migration?.readinessCheck
     let owners = OwnershipRecords(store: stores.owners)

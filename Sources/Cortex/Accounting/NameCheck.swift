@@ -94,15 +94,21 @@ struct NameCheck: Service {
     ]
   }
 
-  /// Returns the users with a record who have no key, and no spend in this month or the last.
+  /// Returns the records and patterns that name nobody with a key, or with spend in this month or the last.
   private func unknownUsers() async throws -> [String] {
     guard let file = keys?.current else { return [] }
-    var unknown = Set(file.users.keys).subtracting(file.owners)
-    let month = Period(.month, containing: Int64(SystemTime().unixSeconds))
-    for period in [month, month.previousMonth] where !unknown.isEmpty {
-      let accounts = try await ledger.accounts(in: period, after: "", limit: .max)
-      unknown.subtract(accounts.filter { $0.hasPrefix("user:") }.map(Caller.name(ofAccount:)))
+    var unknown = Set(file.users.keys)
+    var patterns = file.patterns.map(\.pattern).filter { $0.text != "*" }
+    func remove(_ known: some Collection<String>) {
+      unknown.subtract(known)
+      patterns.removeAll { known.contains(where: $0.matches) }
     }
-    return unknown.sorted()
+    remove(file.owners)
+    let month = Period(.month, containing: Int64(SystemTime().unixSeconds))
+    for period in [month, month.previousMonth] where !unknown.isEmpty || !patterns.isEmpty {
+      let accounts = try await ledger.accounts(in: period, after: "", limit: .max)
+      remove(accounts.filter { $0.hasPrefix("user:") }.map(Caller.name(ofAccount:)))
+    }
+    return (unknown + patterns.map(\.text)).sorted()
   }
 }

@@ -139,11 +139,11 @@ import Testing
 
   @Test func aSecondGatewayCannotUseTheFileEvenAfterARewrite() async throws {
     try await run { stores, file in
-      #expect(reason() == "another gateway is using it")
+      #expect(reason()?.hasPrefix("another gateway is using it") == true)
       try await charge(1, to: "user:ada", in: stores)
       file.save()
       file.rewriteIfDue()
-      #expect(reason() == "another gateway is using it")
+      #expect(reason()?.hasPrefix("another gateway is using it") == true)
       file.save()
     }
     #expect(reason() == nil)

@@ -79,7 +79,8 @@ class Commands(TeamCase):
 class Names(TeamCase):
     def test_unknown_users_and_models_get_a_warning(self):
         self.create("ada", "--models=gpt-4.1,gpt-41,own")
-        self.keys("user", "Ada", "--budget=1")
+        for name in "Ada", "ad*", "*", "*@exmaple.com":
+            self.keys("user", name, "--budget=1")
         catalog = self.directory / "catalog.json"
         catalog.write_text(json.dumps({"gpt-4.1": {"mode": "chat", "input_cost_per_token": 1e-6, "output_cost_per_token": 1e-6}}))
         upstreams = self.write("upstreams", [{"name": "a", "base_url": self.provider.url, "models": ["gpt-4*", "own", "gtp-5"]}])
@@ -91,7 +92,7 @@ class Names(TeamCase):
                     for line in map(json.loads, gateway.output.splitlines()) if "names" in line}
 
         eventually(lambda: len(warnings()) == 4, "all files are checked")
-        self.assertEqual(warnings(), {"Users in the keys": "Ada", "Models in the keys": "gpt-41",
+        self.assertEqual(warnings(), {"Users in the keys": "*@exmaple.com, Ada", "Models in the keys": "gpt-41",
                                       "Models in the prices": "o33", "Models in the upstreams": "gtp-5"})
 
     def test_a_price_needs_its_upstream_whichever_file_changes_first(self):
@@ -114,8 +115,20 @@ class Names(TeamCase):
         for command in ("user", "ada "), ("team", " a"), ("create", "--owner=ada "), ("create", "--owner=*"):
             self.assertIn("was not changed", self.keys(*command, check=False))
 
+    def test_a_block_by_a_pattern_is_not_lifted_by_a_name(self):
+        self.create("ada@example.com")
+        self.keys("block", "*@example.com")
+        self.assertIn("blocked by the pattern *@example.com", self.keys("unblock", "ada@example.com", check=False))
+
 
 class Browsers(TeamCase):
+    def test_no_page_may_send_the_headers_of_a_proxy(self):
+        self.create("ada")
+        gateway = self.serve("--trust-user-header", "--team-header=X-Team")
+        asked = {"Origin": "https://other.example", "Access-Control-Request-Headers": "*,x-api-key,X-Auth-Request-User, x-team"}
+        response = http_client.request("OPTIONS", f"http://{gateway.address}{CHAT}", headers=asked)
+        self.assertEqual(response.headers["access-control-allow-headers"], "authorization, x-api-key")
+
     def test_without_credentials_a_page_needs_an_allowed_origin_and_a_loopback_host(self):
         anonymous = self.start("--allow-anonymous", "--cors-origins=https://app.example")
         secret, keyed = self.create("ada"), self.serve()

@@ -37,6 +37,8 @@ class Samples(UserCase):
                              {ADA.lower(), "bob", DEE.lower()})
         self.assertEqual(round(self.spend(gateway, secrets["ada"])["budget"]["spent"] * 1e9),
                          recorded[f"user:{ADA.lower()}"]["cost"])
+        self.assertEqual(round(self.spend(gateway, secrets["chat"])["key_budget"]["spent"] * 1e9),
+                         recorded[f"user:{DEE.lower()}"]["cost"])
         self.assertEqual([self.status(gateway, secrets[name]) for name in ("ada", "bob")], [402, 402])
         # Her team, which allows only another model, is remembered.
         self.assertEqual(self.status(gateway, secrets["ada"], LARGE), 403)

@@ -161,9 +161,17 @@ class Teams(TokenCase):
         self.assertEqual([self.status(gateway, self.secret, LARGE), *self.speak(gateway, self.chat_key, ADA, body=LARGE)],
                          [200, 200])
 
+    def test_a_name_that_only_equals_another_in_unicode_is_refused(self):
+        self.keys("team", "sales", "--default")
+        self.keys("user", "*")
+        gateway = self.start_with_teams()
+        for name, twin in ("Kim", "\u212aim"), ("jos\u00e9", "jose\u0301"):
+            self.assertEqual(self.status(gateway, self.issuer.token(name)), 200)
+            self.assertIn("normal form C", self.error(gateway, self.issuer.token(twin), 403))
+
     def test_an_unblocked_outsider_stays_out_and_a_deleted_record_ends_a_stream(self):
         self.keys("team", "sales", "--default")
-        self.keys("user", "cy")
+        self.keys("user", "cy", "--budget=9")
         for command in "block", "unblock":
             for name in "cy", " eve ":
                 self.keys(command, name)

@@ -11,7 +11,7 @@ import JSON
 enum JWTTarget {
   private static let header = Array(#"{"alg":"ES256"}"#.utf8)
   private static let rules = ClaimRules(
-    issuer: "i", audience: "a", userClaim: "sub", teamClaim: "realm.roles")
+    issuer: "i", audiences: ["a"], userClaim: "sub", teamClaim: "realm.roles")
 
   static func run(_ input: [UInt8]) async throws -> Bool {
     let secret = P256.Signing.PrivateKey()

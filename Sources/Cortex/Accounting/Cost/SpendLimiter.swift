@@ -96,7 +96,7 @@ final class SpendLimiter: Sendable {
     guard isFrontEnd || key.limits.budget != nil else { return nil }
     return MoneyBudget(
       limit: key.limits.budget ?? defaultLimit, period: key.limits.period,
-      id: "key:\(key.keyHash.text)", account: Caller.account(of: key.owner), scope: .key)
+      id: key.budgetID, account: Caller.account(of: key.owner), scope: .key)
   }
 
   /// Returns the user's budget, followed by those of the key and the team.

@@ -22,6 +22,9 @@ struct APIKey: Sendable {
   /// The start of the hash.
   var id: String { keyHash.abbreviation }
 
+  /// The ID under which the key's own budgets are counted.
+  var budgetID: String { "key:\(keyHash.text)" }
+
   /// Whether the key is invalid at `now`, a Unix time in seconds.
   func isExpired(at now: Int64) -> Bool { expiry.map { now >= $0 } ?? false }
 }

@@ -43,7 +43,7 @@ struct APIKeys: Sendable {
   /// The owners of `keys`.
   var owners: Set<String> = []
   var blocked = BlockList()
-  /// The team of everyone whose record and token name none. It admits nobody.
+  /// The team of everyone whose record and token name none. It admits only a token that names it.
   var defaultTeam: String?
   /// What the names of the further issuers' users start with.
   var userPrefixes: [String] = []
@@ -110,7 +110,8 @@ struct APIKeys: Sendable {
     (record(of: name)?.limits ?? Limits()).completed(by: team.flatMap { teams[$0]?.defaults })
   }
 
-  private func userPrefix(of name: String) -> String? {
+  /// Returns the prefix of the further issuer to which a name belongs, or nil for any other name.
+  func userPrefix(of name: String) -> String? {
     userPrefixes.first { name.utf8.starts(with: $0.utf8) }
   }
 }

@@ -43,7 +43,7 @@ struct APIKeysReader {
       }
       reader.file.defaultTeam = reader.team(of: root, field: "default_team")
       if root.has("users") {
-        let fields = limitFields + ["team", "blocked", "admitted"]
+        let fields = limitFields + ["team", "blocked"]
         root.forEachMember("users", label: "user", fields: fields) { reader.addUser($0, named: $1) }
       }
       root.forEach("keys", count: 0...APIKeys.maximumKeys, fields: keyFields + limitFields) {
@@ -67,8 +67,6 @@ struct APIKeysReader {
 
   private mutating func addUser(_ entry: ConfigurationObject, named written: String) {
     let isBlocked = entry.optional("blocked", as: Bool.self, toBe: "true or false") == true
-    // It only keeps `keys unblock` from removing a record that has no other field.
-    _ = entry.optional("admitted", toBe: "true") { (isAdmitted: Bool) in isAdmitted ? true : nil }
     // Refusing a block would let its user in.
     let spelling = isBlocked ? ConfiguredName.trimmed(written) : written
     if Self.name(spelling) == nil { entry.report("its name must be \(Self.allowedName)") }

@@ -77,7 +77,7 @@ package final class Caller: Sendable {
     self.token = token
     self.team = team
     account = Self.account(of: name)
-    budgetKey = key.flatMap { $0.tokenLimit == nil ? nil : "key:\($0.keyHash.text)" } ?? account
+    budgetKey = key.flatMap { $0.tokenLimit == nil ? nil : $0.budgetID } ?? account
     teamBudget = team.flatMap { file.teams[$0]?.budget }
     limits = file.limits(ofUser: name, in: team)
     let keysTools = key?.limits.tools

@@ -31,9 +31,13 @@ package struct KeysCommand: ParsableCommand {
     }
   }
 
-  private static func warnOfUnknownUser(_ name: String) {
-    guard UserPattern(name) == nil else { return }
-    warn("\(name) has no record and no key; compare the name with the one in the log")
+  private static func warnOfUnknownUser(_ name: String, among known: [String]) {
+    if let pattern = UserPattern(name) {
+      guard name != "*", !known.contains(where: pattern.matches) else { return }
+      warn("\(name) matches no record and no key; compare it with the names in the log")
+    } else if !known.contains(name) {
+      warn("\(name) has no record and no key; compare the name with the one in the log")
+    }
   }
 
   /// Returns the key that `text` names, or all keys of the owner that it names.
@@ -82,7 +86,7 @@ package struct KeysCommand: ParsableCommand {
           contents.set("team", to: .string(team), for: owner)
         }
         if entry["user_header"] == nil { warnOfMissingTeams(of: [owner], in: contents) }
-        if contents.users[owner]?["blocked"] == true { warn("\(owner) is blocked") }
+        if !contents.blocks(of: owner).isEmpty { warn("\(owner) is blocked") }
         if entry["user_header"] != nil, entry["budget"] == nil {
           warn("a front end can invent users, so give its key, its team or the gateway a --budget")
         }
@@ -187,6 +191,13 @@ package struct KeysCommand: ParsableCommand {
       try file.edit { contents, keys in
         matches = try find(key, in: keys)
         for match in matches.reversed() { contents.keys.remove(at: match.entryNumber - 1) }
+        if let owner = matches.first?.owner, contents.users[owner] != nil,
+          contents.blocks(of: owner).isEmpty,
+          keys.count(where: { $0.owner == owner }) == matches.count
+        {
+          warn(
+            "\(owner) keeps a record, which admits their tokens; `keys user --delete` removes it")
+        }
       }
       for match in matches { print("revoked \(match.owner)/\(match.label)") }
     }
@@ -204,7 +215,7 @@ package struct KeysCommand: ParsableCommand {
     var userBudget: String?
     @Flag(
       name: .customLong("default"), inversion: .prefixedNo,
-      help: "Make it the team of everyone whose record and token name none. It admits nobody.")
+      help: "Make it the team of everyone whose record and token name none.")
     var isDefault: Bool?
     @OptionGroup var options: SharedKeyOptions
 
@@ -253,19 +264,23 @@ package struct KeysCommand: ParsableCommand {
 
     func run() throws {
       var entry = JSONObject()
-      var isNew = false
+      var known: [String] = []
       try file.edit { contents, keys in
-        isNew = contents.users[name] == nil && !keys.contains { $0.owner == name }
+        known = contents.users.members.map(\.key) + keys.map(\.owner)
         let before = contents.users[name]?.object
         entry = before ?? JSONObject()
         try options.write(to: &entry)
         if let team { entry["team"] = .string(team) }
-        guard delete else { return contents.setRecord(entry, for: name) }
+        guard delete else {
+          contents.users[name] = .object(entry)
+          return
+        }
         guard before != nil else { throw FatalError("\(name) has no record") }
         guard entry == before else { throw FatalError("--delete takes no other options") }
         contents.deleteRecord(of: name)
       }
-      if isNew, !entry.members.isEmpty { warnOfUnknownUser(name) }
+      let isNew = !known.contains(name)
+      if isNew, !entry.members.isEmpty { warnOfUnknownUser(name, among: known) }
       print("\(delete ? "deleted" : isNew ? "added" : "updated") \(name)")
     }
   }
@@ -285,8 +300,8 @@ package struct KeysCommand: ParsableCommand {
     func run() throws {
       // A block in a new file, because of a wrong path, would stop nobody.
       let (_, before) = try file.read()
-      if before.users[name] == nil, !before.owners.contains(name) { warnOfUnknownUser(name) }
-      try file.edit { contents, _ in contents.block(name) }
+      warnOfUnknownUser(name, among: Array(before.owners) + before.users.keys)
+      try file.edit { contents, _ in contents.set("blocked", to: true, for: name) }
       print("blocked \(name)")
     }
   }
@@ -304,8 +319,14 @@ package struct KeysCommand: ParsableCommand {
         let matches = contents.users.members.filter {
           BlockList.comparable($0.key) == BlockList.comparable(name) && $0.value["blocked"] == true
         }
-        guard !matches.isEmpty else { throw FatalError("\(name) is not blocked") }
         for match in matches { contents.unblock(match.key) }
+        if let pattern = contents.blocks(of: name).first {
+          throw FatalError("\(name) is blocked by the pattern \(pattern): unblock that first")
+        }
+        guard !matches.isEmpty else { throw FatalError("\(name) is not blocked") }
+        if matches.allSatisfy({ contents.users[$0.key] == nil }) {
+          warn("\(name) has no record now; if their tokens need one, add it with `keys user`")
+        }
       }
       print("unblocked \(name)")
     }

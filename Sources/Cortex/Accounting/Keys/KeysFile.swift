@@ -19,31 +19,24 @@ struct KeysFile: ParsableArguments {
     mutating func set(_ field: String, to value: JSONValue?, for user: String) {
       var record = users[user]?.object ?? JSONObject()
       record[field] = value
-      setRecord(record, for: user)
-    }
-
-    /// Stores a record that admits its user, now or once they are unblocked.
-    mutating func setRecord(_ record: JSONObject, for user: String) {
-      var record = record
-      record["admitted"] = nil
-      if record["blocked"] == true, record.members.count == 1 { record["admitted"] = true }
       users[user] = .object(record)
     }
 
-    mutating func block(_ user: String) {
-      if users[user] == nil || users[user] == Self.bareBlock {
-        users[user] = Self.bareBlock
-      } else {
-        set("blocked", to: true, for: user)
-      }
-    }
-
-    /// Someone who had no record before the block has none after it, so that unblocking admits no outsider.
+    /// A record with nothing but the block goes with it, so that unblocking admits no outsider.
     mutating func unblock(_ user: String) {
       if users[user] == Self.bareBlock {
         users[user] = nil
       } else {
         set("blocked", to: nil, for: user)
+      }
+    }
+
+    /// Returns the names and patterns whose blocks apply to a user.
+    func blocks(of user: String) -> [String] {
+      users.members.filter { $0.value["blocked"] == true }.map(\.key).filter { name in
+        var list = BlockList()
+        list.insert(name)
+        return list.contains(user)
       }
     }
 
@@ -91,7 +84,7 @@ struct KeysFile: ParsableArguments {
         if earlier["blocked"] == true || member.value["blocked"] == true {
           record["blocked"] = true
         }
-        contents.setRecord(record, for: name)
+        contents.users[name] = .object(record)
       }
       // A user keeps the team that a key has named when that key is revoked.
       for key in keys.all where contents.keys[key.entryNumber - 1]["team"] != nil {

@@ -56,7 +56,9 @@ package final class UserDirectory: Sendable {
       }
       holder = user
     }
+    if holder == nil, let proxied { try refuseIssuersName(proxied.name) }
     let signedIn = holder ?? proxied
+    if let signedIn { try refuseTwin(signedIn.name) }
     // Before any refusal, so that a person who has left a team cannot keep it through a key.
     if let signedIn { await remember(signedIn, isKnown: holder == nil || isKnown(signedIn)) }
     var key: APIKey?
@@ -72,6 +74,8 @@ package final class UserDirectory: Sendable {
       }
       person = UserName.normalized(name)
       try refuseBlocked(person, nil)
+      try refuseIssuersName(person)
+      try refuseTwin(person)
       if name != person { await migration?.adoptRecords(of: name) }
     } else if let key, key.owner != person {
       throw .forbidden("This API key belongs to someone else than \(person), who has signed in.")
@@ -139,6 +143,20 @@ package final class UserDirectory: Sendable {
     if let key, key.owner != name, keys.blocks(key.owner) {
       throw .forbidden("The operator has blocked the owner of this API key.")
     }
+  }
+
+  private func refuseTwin(_ name: String) throws(APIError) {
+    if UserName.isComposed(name) { return }
+    throw .forbidden(
+      "The name \(name) is not in Unicode's normal form C, so it could be taken for another user's."
+    )
+  }
+
+  /// People can often choose the name that a proxy or a front end reports.
+  private func refuseIssuersName(_ name: String) throws(APIError) {
+    guard let prefix = file.userPrefix(of: name) else { return }
+    throw .forbidden(
+      "A name that starts with \(prefix) needs a token of its issuer, or its own API key.")
   }
 
   private func caller(

@@ -10,4 +10,12 @@ enum UserName {
     }
     return String(decoding: name.utf8.map { capitals.contains($0) ? $0 | 0x20 : $0 }, as: UTF8.self)
   }
+
+  /// Whether a name is in Unicode's normal form C, as keyboards produce it.
+  ///
+  /// `String` equates any other form with that one, such as the Kelvin sign with `K`, but issuers do not.
+  static func isComposed(_ name: String) -> Bool {
+    var text = name.utf8Span
+    return text.checkForNFC(quickCheck: false)
+  }
 }

@@ -33,6 +33,7 @@ final class RedisMigration: Service {
   private let stores: BudgetStores.Shared
   private let tokenLimit: TokenLimit
   private let addresses: Set<String>
+  private let keysByOwner: [String: [APIKey]]
   private let time: any TimeSource
   private let logger: Logger
   private let health = Mutex(Health.unhealthy("it is being checked"))
@@ -41,14 +42,15 @@ final class RedisMigration: Service {
 
   /// - Parameters:
   ///   - tokenLimit: That of a user's budget in tokens.
-  ///   - addresses: The addresses that the keys file spells with capitals.
+  ///   - file: The keys file at the start.
   init(
-    _ stores: BudgetStores.Shared, tokenLimit: TokenLimit, addresses: Set<String>,
+    _ stores: BudgetStores.Shared, tokenLimit: TokenLimit, file: APIKeys,
     time: any TimeSource = SystemTime(), logger: Logger
   ) {
     self.stores = stores
     self.tokenLimit = tokenLimit
-    self.addresses = addresses
+    addresses = file.capitalizedAddresses
+    keysByOwner = Dictionary(grouping: file.all, by: \.owner)
     self.time = time
     self.logger = logger
   }
@@ -95,7 +97,10 @@ final class RedisMigration: Service {
       arguments: [.string(Self.version), .integer(Self.versionLifetime.inMilliseconds)],
       timeout: Self.timeout)
     guard reply.string == Self.version else { throw LaterVersion(text: reply.string ?? "") }
-    for address in addresses { try await moveRecords(of: address) }
+    for address in addresses {
+      try await moveRecords(of: address)
+      try await mergeKeyBudgets(of: address)
+    }
     var month = Period(.month, containing: Int64(time.unixSeconds))
     // The ledger keeps a month for a year after its end.
     for _ in 0...12 {
@@ -113,13 +118,9 @@ final class RedisMigration: Service {
     try await stores.tokens.merge(
       TokenReservation(source, limit: tokenLimit, estimate: nil),
       into: TokenReservation(target, limit: tokenLimit, estimate: nil))
-    for length in Period.Length.allCases {
-      let period = Period(length, containing: Int64(time.unixSeconds))
-      let budgets = [source, target].map {
-        MoneyBudget(id: $0, account: $0).reservation(of: .zero, in: period)
-      }
-      try await stores.money.merge(budgets[0], into: budgets[1])
-    }
+    try await merge(
+      MoneyBudget(id: source, account: source), into: MoneyBudget(id: target, account: target))
+    try await mergeKeyBudgets(of: Caller.name(ofAccount: source))
     // The month comes last, because its list is how a later start finds what is left to do.
     for period in month.daysOfMonth + [month] {
       try await stores.ledger.merge(source, into: target, in: period)
@@ -127,6 +128,23 @@ final class RedisMigration: Service {
     logger.notice(
       "The data of an address with capitals was added to that in lower case",
       metadata: ["user": "\(Caller.name(ofAccount: target))", "month": "\(month.name)"])
+  }
+
+  /// A key's own budget is stored with its owner's account, also if that is a front end's, which has no spend.
+  private func mergeKeyBudgets(of spelling: String) async throws {
+    for key in keysByOwner[UserName.normalized(spelling)] ?? [] {
+      try await merge(
+        MoneyBudget(id: key.budgetID, account: Caller.account(of: spelling)),
+        into: MoneyBudget(id: key.budgetID, account: Caller.account(of: key.owner)))
+    }
+  }
+
+  private func merge(_ source: MoneyBudget, into target: MoneyBudget) async throws {
+    for length in Period.Length.allCases {
+      let period = Period(length, containing: Int64(time.unixSeconds))
+      try await stores.money.merge(
+        source.reservation(of: .zero, in: period), into: target.reservation(of: .zero, in: period))
+    }
   }
 
   private func moveRecords(of spelling: String) async throws {

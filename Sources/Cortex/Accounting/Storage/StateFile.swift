@@ -65,7 +65,7 @@ package final class StateFile: Service {
   package init(
     path: String, tables: [String: any SavedTable], rewriteThreshold: Int = 1 << 20, logger: Logger
   ) throws(OpenError) {
-    let file = try Self.open(path, restoring: tables)
+    let file = try Self.open(path, restoring: tables, logger: logger)
     // Only now does the target of a link certainly exist. A rewrite must replace that, and not the link.
     self.path = URL(filePath: path).resolvingSymlinksInPath().path
     self.tables = tables
@@ -193,14 +193,23 @@ package final class StateFile: Service {
   }
 
   private static func open(
-    _ path: String, restoring tables: [String: any SavedTable]
+    _ path: String, restoring tables: [String: any SavedTable], logger: Logger
   ) throws(OpenError) -> LockedFile {
     do {
       let file = try LockedFile(path)
-      try restore(tables, from: file.read())
+      let bytes = try file.read()
+      try restore(tables, from: bytes)
+      if let last = bytes.last, last != UInt8(ascii: "\n") {
+        logger.warning(
+          "The state file ends within a record; what followed it is lost",
+          metadata: ["path": "\(path)"])
+      }
       return file
     } catch is LockedFile.InUse {
-      throw OpenError(reason: "another gateway is using it", isAbsent: false)
+      throw OpenError(
+        reason:
+          "another gateway is using it. Each gateway needs its own --state-file, and replicas need "
+          + "--redis-address", isAbsent: false)
     } catch {
       throw OpenError(reason: "\(error)", isAbsent: access(path, F_OK) != 0)
     }

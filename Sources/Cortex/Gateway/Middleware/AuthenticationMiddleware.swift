@@ -25,6 +25,12 @@ struct AuthenticationMiddleware: Sendable {
     self.browsers = browsers
   }
 
+  /// Returns the headers that only the trusted proxy may send, in lower case.
+  static func proxyHeaders(_ options: UserOptions) -> [String] {
+    options.trustsUserHeader
+      ? [userHeader, options.teamHeader].compactMap { $0?.lowercased() } : []
+  }
+
   func authenticate(_ context: RequestContext) async throws(APIError) {
     let headers =
       context.endpoint == .realtime

@@ -8,17 +8,14 @@ import WebSocket
 
 /// Handles what needs no authentication: health checks, CORS, unknown paths and unsupported methods.
 struct PublicRoutesMiddleware: Sendable {
-  private static let preflightHeaders: HeaderList = [
-    ("access-control-allow-methods", "GET, POST, DELETE"),
-    ("access-control-allow-headers", "authorization, *"), ("access-control-max-age", "7200"),
-  ]
-
   let readiness: Readiness
   /// Whether scripts of any web page may call the API (https://fetch.spec.whatwg.org/#cors-protocol).
   /// Browsers add no cookies to such calls, so a page needs an API key as any client does.
   let allowsBrowsers: Bool
   /// Has the origins whose pages may call it otherwise.
   let browsers: BrowserGuard
+  /// The headers in which a proxy names the user, in lower case. No page may send them.
+  let proxyHeaders: [String]
 
   /// Returns `nil` for a valid method and a path under `/v1/`.
   func response(to context: RequestContext) async throws(APIError) -> Response? {
@@ -30,9 +27,7 @@ struct PublicRoutesMiddleware: Sendable {
         ("access-control-expose-headers", "*"),
       ]
       if !allowsBrowsers { context.responseHeaders.append(("vary", "origin")) }
-      if context.call.method == .OPTIONS {
-        return Response(status: 204, headers: Self.preflightHeaders, body: .bytes(ByteBuffer()))
-      }
+      if context.call.method == .OPTIONS { return preflight(context.headers) }
     }
     try checkMethod(context)
     switch context.path {
@@ -47,6 +42,22 @@ struct PublicRoutesMiddleware: Sendable {
         method: request.method.rawValue,
         path: String(request.uri.prefix { $0 != "?" }.prefix(200)))
     }
+  }
+
+  private func preflight(_ request: HTTPHeaders) -> Response {
+    var allowed = ["*"]
+    // Browsers remember a `*`, and then send any header without asking.
+    if !proxyHeaders.isEmpty {
+      allowed = request[canonicalForm: "access-control-request-headers"].map { $0.lowercased() }
+        .filter { !["*", "authorization"].contains($0) && !proxyHeaders.contains($0) }
+    }
+    return Response(
+      status: 204,
+      headers: [
+        ("access-control-allow-methods", "GET, POST, DELETE"),
+        ("access-control-allow-headers", (["authorization"] + allowed).joined(separator: ", ")),
+        ("access-control-max-age", "7200"),
+      ], body: .bytes(ByteBuffer()))
   }
 
   private func checkMethod(_ context: RequestContext) throws(APIError) {

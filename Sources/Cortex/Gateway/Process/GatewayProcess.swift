@@ -101,7 +101,7 @@ package struct GatewayProcess: Sendable {
       publicRoutes: PublicRoutesMiddleware(
         readiness: readiness,
         allowsBrowsers: options.users.checksCredentials && !options.users.allowsAnonymous,
-        browsers: browsers),
+        browsers: browsers, proxyHeaders: AuthenticationMiddleware.proxyHeaders(options.users)),
       authentication: AuthenticationMiddleware(
         options.users, users: accountant.users, browsers: browsers),
       router: Router(

@@ -58,8 +58,7 @@ struct GatewayStores: Sendable {
       // A keys file is often in a directory that the gateway can only read.
       guard error.isAbsent, options.stateFile == nil else {
         throw FatalError(
-          "the state file \(path) cannot be used: \(error.reason). Each gateway needs its own "
-            + "--state-file, and replicas need --redis-address")
+          "the state file \(path) cannot be used: \(error.reason)")
       }
       logger.warning(
         "The state file cannot be created",

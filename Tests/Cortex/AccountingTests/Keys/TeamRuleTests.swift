@@ -148,6 +148,10 @@ import Testing
           #expect(status == 401, "\(given) by \(way)")
           continue
         }
+        if way != .partnersToken, given.hasPrefix("partner:") {
+          #expect(status == 403, "\(given) by \(way)")
+          continue
+        }
         let name = way == .partnersToken ? "partner:\(given)" : given
         let groups = claim.filter { model.hasClaim && (way != .partnersToken || $0 == "sales") }
         let isToken = [.token, .partnersToken].contains(way)
