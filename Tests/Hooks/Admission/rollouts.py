@@ -69,6 +69,19 @@ class Rollouts(WorkloadCase):
         self.assertEqual(update(second, annotated(policy="wait")).status, 200)
         self.assertEqual(update(second, {"replicas": 2}).status, 200)
 
+    def test_a_surging_daemon_set_cannot_get_a_key_that_is_taken(self):
+        annotations = hook_annotations(LOCK, self.unique("key"))
+        self.apply(workload("Deployment", self.unique("web"), annotations))
+        agent = workload("DaemonSet", self.unique("agent"), {},
+                         updateStrategy={"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}})
+        del agent["spec"]["replicas"]
+        name = agent["metadata"]["name"]
+        self.kubectl("apply", "--validate=false", "-f", "-", content=agent)
+        self.addCleanup(self.cluster.delete, "daemonsets", self.namespace_a, name)
+        response = self.api.send("PATCH", path("daemonsets", self.namespace_a, name),
+                                 {"spec": {"template": {"metadata": {"annotations": annotations}}}})
+        self.assertIn("would stop the application, because the key is taken", response.text)
+
     def test_what_can_never_roll_gets_a_warning_unless_standbys_are_ready(self):
         for kind in ("Deployment", "StatefulSet", "DaemonSet"):
             for standby in ("unready", "ready"):

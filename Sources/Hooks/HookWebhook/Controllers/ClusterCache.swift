@@ -247,7 +247,7 @@ final class ClusterCache: Service {
           group.addTask { try await informer.run() }
         }
         group.addTask { [self] in
-          try await unguardedPods.run { change in update { $0.apply(change) } }
+          try await unguardedPods.run { change in update { $0.apply(change, now: time.now) } }
         }
         for (_, informer) in workloads {
           group.addTask { [self] in

@@ -210,6 +210,12 @@ struct ClusterState: Sendable {
       pod.apply(limits, after: old)
       setEntry(uid, to: nil, isWatched: isWatched)
       lostHolders.update(pod, after: old, isGone: true, now: now)
+      if pod.isLetThrough, let workload = pod.replacingWorkload,
+        let request = unguardedPods.requests[workload.hashValue],
+        !ownKeys(of: pod.key).contains(request.key)
+      {
+        expectSuccessor(ofPod: uid, for: request, now: now)
+      }
       indexKey(of: nil, after: old)
       if pod.isLetThrough, let workload = pod.controller.map(Self.workload) {
         formerWorkloads[pod.key, default: [:]][workload] = now + Self.successorTime
@@ -239,7 +245,10 @@ struct ClusterState: Sendable {
     }
   }
 
-  mutating func apply(_ change: Reflector<UnguardedPodIndex.Pod>.Change) {
+  mutating func apply(_ change: Reflector<UnguardedPodIndex.Pod>.Change, now: Duration) {
+    if case .deleted(let pod) = change, let request = unguardedPods.request(for: pod) {
+      expectSuccessor(ofPod: pod.uid, for: request, now: now)
+    }
     for key in unguardedPods.apply(change) { markShared(key) }
   }
 
@@ -302,6 +311,14 @@ struct ClusterState: Sendable {
     for key in lostHolders.removeExpired(now: now) { mark(key) }
     refusedUntil = refusedUntil.filter { $1 > now }
     formerWorkloads = formerWorkloads.mapValues { $0.filter { $1 > now } }.filter { !$1.isEmpty }
+  }
+
+  /// Keeps the place of a Pod that has run without its workload's key.
+  private mutating func expectSuccessor(ofPod uid: String, for request: GuardRequest, now: Duration)
+  {
+    guard request.isOptedIn, [.deployment, .statefulSet].contains(request.kind) else { return }
+    let key = limits.aliases[request.key] ?? request.key
+    lostHolders.add(podUID: uid, of: request.workload, key: key, now: now)
   }
 
   private mutating func set(_ workload: GuardedWorkload) {

@@ -11,9 +11,10 @@ struct GuardRequestIndex: Sendable {
   var hashes: [Int] { Array(entries.keys) }
 
   /// The key that a workload names.
-  func key(of workload: WorkloadReference) -> NamespacedKey? {
-    entries[workload.hashValue].flatMap { all[uid: $0.uid]?.key }
-  }
+  func key(of workload: WorkloadReference) -> NamespacedKey? { self[workload.hashValue]?.key }
+
+  /// The request of the workload with this hash.
+  subscript(hash: Int) -> GuardRequest? { entries[hash].flatMap { all[uid: $0.uid] } }
 
   /// Adds, replaces or removes a workload's request, and returns the keys that this concerns.
   ///

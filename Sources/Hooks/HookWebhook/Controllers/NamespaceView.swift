@@ -190,7 +190,8 @@ struct NamespaceView {
     return (
       "Pod/\(pod.reference.name)",
       "Its node \(pod.node ?? "") is not ready, and \(reason). A second mount could corrupt the "
-        + "data, so the Pod is left to Kubernetes."
+        + "data, so the Pod is left to Kubernetes, which mounts it elsewhere after about six minutes. "
+        + "Before that, power the node off and mark it as out of service."
     )
   }
 

@@ -24,8 +24,8 @@ struct UnguardedHolders: Sendable, Equatable {
     let more = counts.count > shown.count ? " and \(counts.count - shown.count) more" : ""
     let names = own.isEmpty ? "another namespace" : shown.joined(separator: ", ") + more
     return
-      "Pods that should have the key run without it, from \(names). Restart them, or give each "
-      + "workload its own key."
+      "Pods that should have the key run without it, from \(names). Replace those Pods, or give "
+      + "each workload its own key."
   }
 }
 

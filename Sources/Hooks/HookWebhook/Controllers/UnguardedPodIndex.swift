@@ -7,7 +7,7 @@ import PodContract
 struct UnguardedPodIndex: Sendable {
   /// What is read from a Pod's metadata.
   struct Pod: Sendable {
-    fileprivate let uid: String
+    let uid: String
     fileprivate let owners: Owners?
     fileprivate let annotated: PodWithoutSidecar?
 
@@ -92,6 +92,11 @@ struct UnguardedPodIndex: Sendable {
       }
     }
     return counts
+  }
+
+  /// The request of a known Pod's workload.
+  func request(for pod: Pod) -> GuardRequest? {
+    current.owners[pod.uid.hashValue].flatMap { requests[$0.owner] }
   }
 
   /// See ``GuardRequestIndex/set(_:uid:isDeleted:)``.

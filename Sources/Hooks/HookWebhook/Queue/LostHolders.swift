@@ -1,8 +1,9 @@
 import Kubernetes
 import PodContract
 
-/// The Pods of Deployments and StatefulSets that held a key and are being replaced. Their successors go
-/// before the queue. Every replica keeps this, because a drain can move the leader at the same time.
+/// The Pods of Deployments and StatefulSets that held a key, or counted as ``UnguardedHolders``, and are being
+/// replaced. Their successors go before the queue. Every replica keeps this, because a drain can move the leader
+/// at the same time.
 struct LostHolders: Sendable {
   struct Loss: Sendable {
     let podUID: String
@@ -35,6 +36,14 @@ struct LostHolders: Sendable {
     } else if old.map(serves) == true, isGone || pod.isBeingDeleted || !pod.isFailing {
       losses.append(Loss(podUID: pod.reference.uid, workload: workload, expiresAt: expiresAt))
     }
+  }
+
+  /// Notes that a Pod has ended which ran without the key that its workload has.
+  mutating func add(
+    podUID: String, of workload: WorkloadReference, key: NamespacedKey, now: Duration
+  ) {
+    byKey[key, default: []].append(
+      Loss(podUID: podUID, workload: workload, expiresAt: now + Self.timeout))
   }
 
   /// Forgets the losses that have expired, and returns their keys.

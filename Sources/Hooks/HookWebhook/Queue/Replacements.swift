@@ -34,7 +34,8 @@ struct Replacements {
       let listed = view.workloads.first { $0.workload == workload }?.replicas
       // A workload that has not been listed yet may still want its Pods.
       let replicas = listed ?? (view.hasAllWorkloads ? 0 : .max)
-      let expected = min(losses.count, replicas - staying.count)
+      let unguarded = view.unguardedHolders?.count(of: workload) ?? 0
+      let expected = min(losses.count, replicas - staying.count - unguarded)
       if expected > 0 { isPending = true }
       // A successor that is deleted before it has started needs a successor too.
       if replicas <= staying.count(where: { $0.stage == .started }) { unwanted.formUnion(lost) }

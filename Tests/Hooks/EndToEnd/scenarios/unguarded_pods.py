@@ -77,6 +77,24 @@ def job_beside_on_delete_stateful_set(case):
 
 
 @scenario(limit=240)
+def replacement_goes_before_the_jobs(case):
+    terms = lock(policy=None)
+    on_delete(case, "StatefulSet")
+    annotate(case, "statefulset/old", terms)
+    case.apply(named_job(case, "job", 2, terms))
+    expect_wait(case, "job", "StatefulSet old")
+    case.kubectl("delete", "pod", "old-0")
+    case.wait("the guarded Pod to hold the lock", lambda: any(
+        one["metadata"]["name"] == "old-0" and any(
+            condition["type"] == "Ready" and condition["status"] == "True" for condition in one["status"].get("conditions", []))
+        for one in case.list("pods")))
+    case.sleep(WATCH)
+    require(case.get("job", "job")["spec"]["suspend"], "the Job has left the queue")
+    require(not any(name.startswith("job") for name in case.history().pods), "the Job ran first")
+    return "the Job still waits"
+
+
+@scenario(limit=240)
 def job_beside_on_delete_daemon_set(case):
     return job_waits(case, "DaemonSet", permit(1, policy=None))
 

@@ -40,7 +40,7 @@ import Testing
   @Test(arguments: ["ReplicaSet", "Job"])
   mutating func aWorkloadIsFullyGuardedOnlyOnceOneOfItsPodsWasLetThrough(kind: String) throws {
     let next = WorkloadReference(kind: kind, namespace: Self.key.namespace, name: "web-2")
-    state.apply(Reflector<UnguardedPodIndex.Pod>.Change.listFinished)
+    state.apply(Reflector<UnguardedPodIndex.Pod>.Change.listFinished, now: .zero)
     add(try .running(owner: "\(kind)/other-1"))
     #expect(!state.isFullyGuarded(next, by: Self.key))
     add(try .running(owner: "\(kind)/web-1", condition: .deferred))

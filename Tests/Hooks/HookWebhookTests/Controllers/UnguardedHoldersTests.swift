@@ -65,33 +65,49 @@ import Testing
     kind: BuiltInKind, name: String, controller: String, other: String
   ) throws {
     let pod = try Self.pod("a", of: controller)
-    state.apply(.upserted(pod))
-    state.apply(.upserted(try Self.pod("b", of: other)))
+    state.apply(.upserted(pod), now: .zero)
+    state.apply(.upserted(try Self.pod("b", of: other)), now: .zero)
     #expect(holders == [])
     try set(kind, name)
     #expect(holders == ["\(kind.rawValue)/\(name) 1"])
     #expect(state.takeChangedKeys() == [Self.key])
-    state.apply(.deleted(pod))
+    state.apply(.deleted(pod), now: .zero)
     #expect(holders == [])
     #expect(state.takeChangedKeys() == [Self.key])
-    state.apply(.upserted(pod))
+    state.apply(.upserted(pod), now: .zero)
     try set(kind, name, annotations: [:])
     #expect(holders == [])
   }
 
+  @Test(arguments: kinds)
+  mutating func theSuccessorOfSuchAPodGoesBeforeTheQueue(
+    kind: BuiltInKind, name: String, controller: String, other: String
+  ) throws {
+    try set(kind, name)
+    for pod in [try Self.pod("a", of: controller), try Self.pod("b", of: other)] {
+      state.apply(.upserted(pod), now: .zero)
+      state.apply(.deleted(pod), now: .zero)
+    }
+    let view = state.takeView(of: Self.key, resource: .lock, nodeCount: 1, now: .zero)
+    #expect(
+      view.lostHolders.map(\.podUID) == ([.deployment, .statefulSet].contains(kind) ? ["a"] : []))
+  }
+
   @Test mutating func aDeletedWorkloadsPodCountsUntilItIsGone() throws {
     let pod = try Self.pod("a", of: "StatefulSet/db")
-    state.apply(.upserted(pod))
+    state.apply(.upserted(pod), now: .zero)
     try set(.statefulSet, "db", isDeleted: true)
     #expect(holders == ["StatefulSet/db 1"])
-    state.apply(.deleted(pod))
-    state.apply(.upserted(try Self.pod("b", of: "StatefulSet/db")))
+    state.apply(.deleted(pod), now: .zero)
+    state.apply(.upserted(try Self.pod("b", of: "StatefulSet/db")), now: .zero)
     #expect(holders == [])
   }
 
   @Test mutating func aPodFromBeforeTheInstallationCountsOnce() throws {
-    state.apply(.upserted(try Self.pod("bare", of: nil, annotations: Self.guarded)))
-    state.apply(.upserted(try Self.pod("a", of: "ReplicaSet/web-5d4f", annotations: Self.guarded)))
+    state.apply(.upserted(try Self.pod("bare", of: nil, annotations: Self.guarded)), now: .zero)
+    state.apply(
+      .upserted(try Self.pod("a", of: "ReplicaSet/web-5d4f", annotations: Self.guarded)), now: .zero
+    )
     try set(.deployment, "web")
     #expect(holders == ["Deployment/web 1", "Pod/bare 1"])
   }
@@ -100,7 +116,8 @@ import Testing
   mutating func aPodWithAWrongOptInCountsUnlessItOptsOut(optIn: String, count: Int) throws {
     var annotations = Self.guarded
     annotations[Self.identity.guardAnnotation] = .string(optIn)
-    state.apply(.upserted(try Self.pod("a", of: "StatefulSet/db", annotations: annotations)))
+    state.apply(
+      .upserted(try Self.pod("a", of: "StatefulSet/db", annotations: annotations)), now: .zero)
     try set(.statefulSet, "db", annotations: annotations)
     #expect(holders.count == count)
   }
@@ -117,10 +134,12 @@ import Testing
     state.apply(.deleted((pod, nil)), isWatched: true, now: .zero)
     #expect(holders == [])
     #expect(state.takeChangedKeys().contains(Self.key))
+    let view = state.takeView(of: Self.key, resource: .lock, nodeCount: 1, now: .zero)
+    #expect(view.lostHolders.map(\.workload.name) == ["db"])
   }
 
   @Test mutating func anotherNamespacesPodCountsOnlyForASharedKeyAndIsNotNamed() throws {
-    state.apply(.upserted(try Self.pod("a", of: "StatefulSet/secret", in: "guest")))
+    state.apply(.upserted(try Self.pod("a", of: "StatefulSet/secret", in: "guest")), now: .zero)
     try set(.statefulSet, "secret", in: "guest")
     #expect(holders == [])
     state.setLimits(KeyLimits(aliases: [NamespacedKey(namespace: "guest", key: "k"): Self.key]))

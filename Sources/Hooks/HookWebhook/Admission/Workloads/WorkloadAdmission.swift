@@ -41,7 +41,9 @@ struct WorkloadAdmission: Sendable {
       if let refusal = preview.refusal, rollout.stopsOldPodsFirst || !refusal.isTemporary {
         return .denied("the Pods of this template would be refused: \(refusal.message)")
       }
-      if isNewKey, rollout.stopsOldPodsFirst, rollout.replicas > 0, check.replicas(of: old) > 0,
+      // Only a Deployment keeps its old template, from which it replaces a Pod that is lost.
+      if isNewKey, rollout.stopsOldPodsFirst || kind == .daemonSet, rollout.replicas > 0,
+        check.replicas(of: old) > 0,
         let reason = preview.plan?.resourceShortage ?? (annotations?.policy == .deny ? rivals : nil)
       {
         return .denied("this would stop the application, because \(reason)")
