@@ -134,22 +134,20 @@ def guarded(case, *containers, terms=None, replicas=1, **spec):
 def obstacles(case):
     """Each leaves the unguarded Pod running, with an Event."""
     old = start(case, deployment(unguarded(case), replicas=1))
+    case.create("other", application(key="other"))
+    case.wait_for_heartbeat(key="other")
     replace(case, guarded(case, application(image=MISSING_IMAGE)), "adopt with a wrong image")
+    wait_until_blocked(case, "held by pod other")
+    case.delete("other")
     wait_until_blocked(case, "pull")
     case.kubectl("create", "quota", "pods", "--hard=pods=1")
     case.wait("the quota's status", lambda: case.get("quota", "pods")["status"])
     changed = replace(case, guarded(case, initContainers=[application("--lifetime 1", name="init")]), "correct it")
     wait_until_blocked(case, "exceeded quota")
-    case.kubectl("patch", "deployment/workload", "--patch", json.dumps({"spec": {"paused": True}}))
-    case.kubectl("delete", "quota", "pods")
-    case.create("other", application(key="other"))
-    case.wait_for_heartbeat(key="other")
-    case.kubectl("rollout", "resume", "deployment/workload")
-    wait_until_blocked(case, "held by pod other")
     case.require_undisturbed(old)
-    case.delete("other")
+    case.kubectl("delete", "quota", "pods")
     gap = expect_successor(case, changed)
-    return f"the old Pod outlasted a wrong image, a quota and a taken key; then overlap 0, gap {gap:.1f} s"
+    return f"the old Pod outlasted a taken key, a wrong image and a quota; then overlap 0, gap {gap:.1f} s"
 
 
 @scenario(limit=300)

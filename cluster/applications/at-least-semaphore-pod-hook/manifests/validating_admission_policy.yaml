@@ -628,6 +628,12 @@ spec:
         operations: [UPDATE]
         resources: [cronjobs, daemonsets, deployments, statefulsets]
         scope: "*"
+  # This only saves time: the API server converts both objects once for it, and three times for the rest.
+  matchConditions:
+    - name: had-the-guard-or-opts-in-at-the-top
+      expression: >-
+        [(has(dyn(oldObject).spec.jobTemplate) ? dyn(oldObject).spec.jobTemplate : dyn(oldObject)).spec.template, dyn(object)]
+        .exists(each, each.?metadata.?annotations[?'at-least-semaphore-pod-hook.kaidotio.github.io/at-least-semaphore-pod'].hasValue())
   variables:
     # Of the old Pod template, and of the new one.
     - name: values

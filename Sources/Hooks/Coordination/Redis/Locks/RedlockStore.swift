@@ -104,18 +104,19 @@ package final class RedlockStore: LockStore {
     var backoff = Backoff(
       initial: configuration.retryDelay, maximum: configuration.retryDelay * 8, jitter: 0.1...1)
     var lastSplit: QuorumTally?
-    var hasChecked = false
+    var checked: Set<Int> = []
     while true {
       let isNearDeadline = deadline - time.now < configuration.nodeTimeout
       let (outcome, tally) = await attempt(
         key, as: holder, ttl: ttl, waiter: waiter, uptime: pauses ? expiration : nil,
         deadline: deadline)
       if case .decided(.granted(let grant)) = outcome { return .granted(grant) }
-      let paused = tally.others.filter { $0.owner.pauseReason != nil }
-      if !hasChecked, !paused.isEmpty {
-        hasChecked = true
+      // Each attempt can hear from other servers.
+      let paused = Set(tally.others.filter { $0.owner.pauseReason != nil }.map(\.node))
+      if !paused.isSubset(of: checked) {
+        checked.formUnion(paused)
         await checkPersistence(deadline: deadline)
-        if paused.contains(where: { nodes[$0.node].persistence.durableRunID != nil }) { continue }
+        if paused.contains(where: { nodes[$0].persistence.durableRunID != nil }) { continue }
       }
       switch outcome {
       case .decided(let result): return result
