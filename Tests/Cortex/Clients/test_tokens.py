@@ -165,9 +165,9 @@ class Teams(TokenCase):
         self.keys("team", "sales", "--default")
         self.keys("user", "*")
         gateway = self.start_with_teams()
-        for name, twin in ("Kim", "\u212aim"), ("jos\u00e9", "jose\u0301"):
+        for name, other in ("Kim", "\u212aim"), ("jos\u00e9", "jose\u0301"):
             self.assertEqual(self.status(gateway, self.issuer.token(name)), 200)
-            self.assertIn("normal form C", self.error(gateway, self.issuer.token(twin), 403))
+            self.assertIn("normal form C", self.error(gateway, self.issuer.token(other), 403))
 
     def test_an_unblocked_outsider_stays_out_and_a_deleted_record_ends_a_stream(self):
         self.keys("team", "sales", "--default")

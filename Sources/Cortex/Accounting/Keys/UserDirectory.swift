@@ -58,7 +58,7 @@ package final class UserDirectory: Sendable {
     }
     if holder == nil, let proxied { try refuseIssuersName(proxied.name) }
     let signedIn = holder ?? proxied
-    if let signedIn { try refuseTwin(signedIn.name) }
+    if let signedIn { try requireNormalForm(signedIn.name) }
     // Before any refusal, so that a person who has left a team cannot keep it through a key.
     if let signedIn { await remember(signedIn, isKnown: holder == nil || isKnown(signedIn)) }
     var key: APIKey?
@@ -75,7 +75,7 @@ package final class UserDirectory: Sendable {
       person = UserName.normalized(name)
       try refuseBlocked(person, nil)
       try refuseIssuersName(person)
-      try refuseTwin(person)
+      try requireNormalForm(person)
       if name != person { await migration?.adoptRecords(of: name) }
     } else if let key, key.owner != person {
       throw .forbidden("This API key belongs to someone else than \(person), who has signed in.")
@@ -145,7 +145,7 @@ package final class UserDirectory: Sendable {
     }
   }
 
-  private func refuseTwin(_ name: String) throws(APIError) {
+  private func requireNormalForm(_ name: String) throws(APIError) {
     if UserName.isComposed(name) { return }
     throw .forbidden(
       "The name \(name) is not in Unicode's normal form C, so it could be taken for another user's."

@@ -98,7 +98,7 @@ def other_deployments_want_the_key(case):
     case.wait_for_heartbeat(key="streaming")
     case.apply(other("streaming", annotations()), other("sidekiq", annotations()))
     seconds = expect(case, view, "State: Running", "Deployment workload has the key", "Object: Deployment/streaming",
-                     f"lock already taken by Pod {holder}", "Object: Deployment/sidekiq")
+                     f"Name: {holder}", "run without it, from Deployment streaming", "Object: Pod/sidekiq-")
     require_no_write(case, 40)
     return f"both were named after {seconds:.1f} s, and no write while that lasted"
 
