@@ -23,8 +23,9 @@ EXPECTED_WARNINGS = {
     # Settings that the manifests choose deliberately.
     "The sandbox is off: a compromised page has all privileges of this server",
     "authentication is off: every client has full access",
-    # The overlay's issuer is a placeholder.
+    # The overlay's issuer is a placeholder, and its keys file names nobody.
     "The issuer's keys cannot be loaded",
+    "The keys file admits no token; add users, or a pattern such as *@example.com, with `cortex-api keys user`",
     # A webhook's check times out on a busy machine. `check_hook` requires that a later one succeeds.
     "store could not be checked",
 }
@@ -77,7 +78,9 @@ class RenderedPods(unittest.TestCase):
                 self.check(rendered(folder))
 
     def test_the_base_of_cortex_api_runs_without_redis(self):
-        self.check(rendered("cortex-api/base"), EXPECTED_WARNINGS | {"Cannot connect to the server"})
+        self.check(rendered("cortex-api/base"), EXPECTED_WARNINGS | {
+            "Cannot connect to the server",
+            "Without Redis or a state file, a restart forgets spend, the owners of IDs and the teams of tokens"})
 
     def test_faults_in_a_manifest_are_reported(self):
         hook = "exactly-one-pod-hook/overlays/dev", "Deployment/exactly-one-pod-hook"

@@ -70,6 +70,15 @@ import Testing
     try await expectSameReply(RedisScript(name: "value", source: "return \(value)"))
   }
 
+  @Test(arguments: ["run_id:%w+", "uptime_in_seconds:%d+"])
+  func infoHasTheFieldsThatTheScriptsRead(field: String) async throws {
+    let source = "return string.find(redis.call('INFO', 'server'), '\(field)') and 1"
+    try await expectSameReply(RedisScript(name: "info", source: source))
+    #expect(
+      model.evaluate(RedisScript(name: "info", source: source), keys: [], arguments: [], at: 0)
+        .integer == 1)
+  }
+
   @Test func keysExpireByTheGivenTime() {
     func reply(_ command: String..., atMilliseconds now: Int) -> RESPValue {
       model.evaluate(Self.script, keys: [], arguments: command, at: now * 1000)
@@ -82,6 +91,6 @@ import Testing
   @Test func everyCommandOfTheScriptsIsCompared() {
     let sources = (RedlockScripts.all + RedisSemaphoreScripts.all).map(\.source).joined()
     let used = Set(sources.matches(of: /redis\.p?call\(\s*'(\w+)'/).map { String($0.1) })
-    #expect(used == Set(Self.commands.map { $0[0] } + ["TIME"]))
+    #expect(used == Set(Self.commands.map { $0[0] } + ["INFO", "TIME"]))
   }
 }
