@@ -36,7 +36,8 @@ export REDIS_USERNAME=team-a REDIS_PASSWORD=PASSWORD
 hook=exactly-one-pod-hook take_turns
 hook=at-least-semaphore-pod-hook take_turns --key-prefix _semaphore/ --queue-redis-address redis://127.0.0.1:6379/1
 # The operations that were denied.
-if redis-cli acl log | grep .; then exit 1; fi
+# CONFIG GET would show a tenant the server's passwords, so its sidecars cannot learn that the server is durable.
+test "$(redis-cli acl log | sed -n '/^object$/{n;p}' | sort -u)" = 'config|get'
 redis-cli --user team-a --pass PASSWORD get team-b/shared | grep NOPERM
 
 etcdctl user add team-a:PASSWORD
