@@ -90,7 +90,7 @@ package final class ServerMonitor: UpstreamTopology {
     followDNS(.primary, now)
     checkPrimary()
     cluster?.performMaintenance(now: now)
-    if cluster == nil, manager.splitsReads || manager.isPrimaryDown {
+    if cluster == nil, manager.splitsReads {
       followDNS(.reader, now)
       roleChecker.checkReplicas()
     } else {
@@ -334,7 +334,7 @@ package final class ServerMonitor: UpstreamTopology {
     manager.pools(for: .primary).flatMap(\.connections)
   }
 
-  /// Whether other servers could serve reads while the primary is down.
+  /// Whether other servers could serve reads or be promoted while the primary is down.
   package var hasReplicas: Bool {
     discoversPrimary
       || (manager.splitsReads && manager.options.reader != nil && cluster == nil)
@@ -354,6 +354,7 @@ package final class ServerMonitor: UpstreamTopology {
     guard hasReplicas, isDown != manager.isPrimaryDown, !manager.isClosed else { return }
     manager.isPrimaryDown = isDown
     guard isDown else { return manager.logger.notice("The primary is available again") }
+    guard manager.splitsReads else { return manager.logger.warning("The primary is unavailable") }
     manager.logger.warning("The primary is unavailable; replicas serve reads if they can")
     manager.pool(UpstreamKey(role: .reader)).shared.connect()
     manager.wakeReads()

@@ -147,9 +147,13 @@ package final class UpstreamManager {
     pools(for: role).flatMap(\.shared.connections)
   }
 
-  /// Returns the key of the connections that can verify a login: a replica's if the primary is down.
+  /// Whether replicas answer in place of a primary that is down. Their data can be stale, so that
+  /// needs `--reader-routing`.
+  package var replicasStandIn: Bool { splitsReads && isPrimaryDown }
+
+  /// Returns the key of the connections that can verify a login.
   package func loginKey(for key: UpstreamKey) -> UpstreamKey {
-    isPrimaryDown ? key.with(.reader) : key
+    replicasStandIn ? key.with(.reader) : key
   }
 
   /// Returns whether the server is known to require a login that a client with `key` has not made.

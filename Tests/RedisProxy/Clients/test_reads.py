@@ -1,5 +1,6 @@
 """Reads go on when a replica or the primary is lost."""
 
+import contextlib
 import unittest
 
 import redis
@@ -82,12 +83,12 @@ class Reads(unittest.TestCase):
         return primary, replica
 
     def test_replicas_serve_reads_while_writes_wait_for_the_primary(self):
-        for splits in (True, False):
-            with self.subTest(splits=splits):
+        for names_reader in (True, False):
+            with self.subTest(names_reader=names_reader):
                 primary, replica = self.start_with_user()
                 def start():
                     return self.enterContext(
-                        Proxy(primary, reader=replica) if splits else Proxy(address_list(primary, replica)))
+                        Proxy(primary, reader=replica) if names_reader else Proxy(address_list(primary, replica), "--reader-routing"))
                 proxy = start()
                 reader, writer = (self.enterContext(RawClient(proxy.port)) for _ in range(2))
                 self.assertEqual(reader("SELECT", 1), OK)
@@ -102,6 +103,19 @@ class Reads(unittest.TestCase):
                 primary.start()
                 self.assertEqual(writer.reply(), OK)
                 self.assertEqual(primary("GET", "b"), "2")
+
+    def test_without_reader_routing_no_replica_answers_while_the_primary_is_down(self):
+        primary, replica = self.start_with_user()
+        proxy = self.enterContext(Proxy(address_list(primary, replica), "--connect-timeout", "1s"))
+        client = self.enterContext(RawClient(proxy.port))
+        self.assertEqual(client("SELECT", 1), OK)
+        self.assertEqual(client("GET", "a"), bulk("one"))
+        primary.kill()
+        proxy.wait_for_log("The primary is unavailable")
+        with contextlib.suppress(ConnectionError):
+            self.assertRegex(client("GET", "a"), b"^-")
+        self.assertNotIn("cmdstat_get", replica("INFO", "commandstats"))
+        eventually(lambda: not proxy.is_ready(), "the proxy is not ready")
 
     def test_new_clients_read_while_the_primary_is_frozen(self):
         primary, replica = self.start_with_user()

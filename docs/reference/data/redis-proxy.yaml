@@ -28,7 +28,7 @@ tables:
     columns: [Path, Response]
     rows:
       "`/healthz`": "200 while the process runs."
-      "`/readyz`": "200 while the primary or a replica is usable. On a cluster, while any primary is. 503 during shutdown, while Redis rejects the proxy's credentials, and if the address has only ever led to a replica."
+      "`/readyz`": "200 while the primary is usable, or with `--reader-routing` a replica. On a cluster, while any primary is. 503 during shutdown, while Redis rejects the proxy's credentials, and if the address has only ever led to a replica."
       "`/metrics`": "Prometheus metrics."
   Command routing:
     note: A dedicated connection serves one client at a time, and counts against Redis's `maxclients`.

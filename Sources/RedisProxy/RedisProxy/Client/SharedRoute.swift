@@ -31,7 +31,7 @@ struct SharedRoute {
     {
       return .reader
     }
-    guard manager.isPrimaryDown else { return .primary }
+    guard manager.replicasStandIn else { return .primary }
     return replicaCanRun(entry, completed: completed(), at: manager.cachedNow) ? .reader : .primary
   }
 

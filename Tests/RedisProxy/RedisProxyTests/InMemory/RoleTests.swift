@@ -33,22 +33,18 @@ import Testing
     #expect(!former.isOpen)
   }
 
-  @Test func aReplicaServesReadsButNoWritesUntilThePrimaryIsBack() throws {
+  @Test func withoutReaderRoutingReadsWaitUntilThePrimaryIsBack() throws {
     let proxy = try pair()
     proxy.stopServer(1)
     proxy.setLinked(4, false)
     proxy.advance(by: .seconds(3))
     let client = try proxy.connect()
     try client.send("GET a", "SET a 1")
-    let replica = try proxy.server(4)
-    #expect(replica.received == ["GET a"])
-    try replica.reply("$-1\r\n")
-    #expect(try client.received() == "$-1\r\n")
-    #expect(proxy.worker.monitor.health == .healthy)
+    #expect(proxy.connections(to: 4).allSatisfy { $0.received.isEmpty })
+    #expect(try client.received() == "")
     proxy.startServer(1)
     proxy.advance(by: .seconds(4))
-    #expect(!replica.isOpen)
-    #expect(proxy.connections(to: 1).contains { $0.received == ["SET a 1"] })
+    #expect(proxy.connections(to: 1).contains { $0.received == ["GET a", "SET a 1"] })
   }
 
   @Test func aPromotedReplicaStaysThePrimary() throws {
