@@ -74,10 +74,10 @@ package final class Accountant: Sendable {
       try KeyRing(
         path: path,
         budgetsRequire: options.hasPrices ? stores.missingStorage : "--model-catalog or --prices",
-        userPrefixes: issuers?.userPrefixes ?? [], logger: logger)
+        issuers: issuers, logger: logger)
     }
     let file = keys?.current ?? .empty
-    try issuers?.check(against: file, logger: logger)
+    issuers?.warnIfNobodyIsAdmitted(by: file, logger: logger)
     let limit = TokenLimit(tokens: options.tokensPerInterval, interval: options.interval)
     let migration = stores.shared.map {
       RedisMigration($0, tokenLimit: limit, file: file, logger: logger)

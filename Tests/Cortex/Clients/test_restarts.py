@@ -32,11 +32,14 @@ class WithoutRedis(UserCase):
         self.assertEqual(read.response()[0], 200)
         self.assertEqual(file.stat().st_mode & 0o777, 0o600)
 
-    def test_a_shutdown_saves_the_last_charge(self):
-        secret = self.create("ada", "--budget=0.1")
+    def test_a_shutdown_saves_the_last_charge_and_a_crash_keeps_the_one_that_spends_a_budget(self):
+        secret = self.create("ada", "--budget=0.4")
         gateway = self.serve(**DEFAULT)
         self.assertEqual(self.status(gateway, secret), 200)
         self.assertEqual(gateway.terminate(), 0)
+        gateway = self.serve(**DEFAULT)
+        self.assertEqual(self.status(gateway, secret), 200)
+        gateway.kill()
         self.assertEqual(self.status(self.serve(**DEFAULT), secret), 402)
 
     def test_a_budget_in_money_needs_a_lasting_place(self):

@@ -13,11 +13,14 @@ import Synchronization
 /// and sends it with every command, whose script raises a lower total to it.
 ///
 /// Other replicas may not know a total. So as a service, it also counts up a key of its own each second, and sends
-/// all totals when that count has fallen, when any total had to be raised, and once a minute.
+/// all totals when that count has fallen, when any total had to be raised, and once a minute. The count does not show
+/// the loss of what came after it, so each second also sends the totals that have grown since.
 final class HighestTotals: TokenBudgetStore, Service {
   private struct State {
     /// For each budget, a reservation whose `knownTotal` is the highest.
     var budgets: [SHA256Hash: TokenReservation] = [:]
+    /// The budgets whose totals have grown since the last count.
+    var grown: Set<SHA256Hash> = []
     /// The last value of this replica's key.
     var count: Int64 = 0
     var hasLoss = false
@@ -26,7 +29,7 @@ final class HighestTotals: TokenBudgetStore, Service {
 
   private static let maximumBudgets = 200_000
   private static let parallelCommands = 64
-  /// It bounds how long a loss of less than a second stays, which the count does not show.
+  /// It bounds how long a loss stays in another shard than that of the count.
   private static let sweepInterval = Duration.seconds(60)
   private static let counting = RedisScript(
     name: "count",
@@ -84,20 +87,27 @@ final class HighestTotals: TokenBudgetStore, Service {
     await cancelWhenGracefulShutdown { [self] in
       repeat { await check() } while (try? await time.sleep(for: .seconds(1))) != nil
     }
+    // The totals end with this replica.
+    if state.withLock({ !$0.grown.isEmpty }) { await check() }
   }
 
   /// Looks for a loss, and sends all totals if that is due.
   func check() async {
+    let grown = state.withLock { exchange(&$0.grown, with: []) }
     let reply = try? await client.evaluate(Self.counting, keys: [key], timeout: .seconds(2))
     guard let count = reply?.integer else {
       // Redis may be restarting.
-      return state.withLock { $0.nextSweep = .zero }
+      return state.withLock { state in
+        state.nextSweep = .zero
+        state.grown.formUnion(grown)
+      }
     }
+    let isConfirmed = await send(state.withLock { state in grown.compactMap { state.budgets[$0] } })
     let now = time.now
     let isDue = state.withLock { state in
       if count <= state.count { state.hasLoss = true }
       state.count = count
-      return state.hasLoss || now >= state.nextSweep
+      return state.hasLoss || !isConfirmed || now >= state.nextSweep
     }
     guard isDue else { return }
     let isComplete = await sendAllTotals()
@@ -117,7 +127,12 @@ final class HighestTotals: TokenBudgetStore, Service {
       state.budgets = state.budgets.filter { isCurrent($0.value) }
       return Array(state.budgets.values)
     }
-    return await withTaskGroup(of: Bool.self) { group in
+    return await send(budgets)
+  }
+
+  /// Returns whether Redis has confirmed all of these totals.
+  private func send(_ budgets: [TokenReservation]) async -> Bool {
+    await withTaskGroup(of: Bool.self) { group in
       for (index, budget) in budgets.enumerated() {
         if index >= Self.parallelCommands, await group.next() == false { return false }
         group.addTask { (try? await self.settle(budget, used: 0)) != nil }
@@ -148,7 +163,9 @@ final class HighestTotals: TokenBudgetStore, Service {
       if status.wasRaised { state.hasLoss = true }
       if let index = state.budgets.index(forKey: reservation.user) {
         let known = state.budgets.values[index].knownTotal
-        if status.used > known { state.budgets.values[index].knownTotal = status.used }
+        guard status.used > known else { return }
+        state.budgets.values[index].knownTotal = status.used
+        state.grown.insert(reservation.user)
       } else if state.budgets.count < Self.maximumBudgets {
         // Settling it must neither release a hold nor record a request.
         var budget = reservation.withNewID()
@@ -156,6 +173,7 @@ final class HighestTotals: TokenBudgetStore, Service {
         budget.isUnanswered = false
         budget.knownTotal = status.used
         state.budgets[reservation.user] = budget
+        state.grown.insert(reservation.user)
       }
     }
   }

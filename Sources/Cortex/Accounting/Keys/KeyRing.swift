@@ -17,9 +17,9 @@ package final class KeyRing: Sendable {
 
   /// - Parameters:
   ///   - budgetsRequire: The options that budgets in money need, if they are not set.
-  ///   - userPrefixes: What the names of the further issuers' users start with.
+  ///   - issuers: A file without the teams that they may name is invalid.
   init(
-    path: String, budgetsRequire: String? = nil, userPrefixes: [String] = [], logger: Logger
+    path: String, budgetsRequire: String? = nil, issuers: TokenIssuers? = nil, logger: Logger
   ) throws(FatalError) {
     file = try ReloadingFile(
       "keys file", path: path, limit: APIKeys.maximumBytes, logger: logger,
@@ -34,7 +34,8 @@ package final class KeyRing: Sendable {
         }
         do {
           var keys = try APIKeysReader.read(bytes, budgetsRequire: budgetsRequire)
-          keys.userPrefixes = userPrefixes
+          try issuers?.checkTeams(in: keys)
+          keys.userPrefixes = issuers?.userPrefixes ?? []
           // Those of `keys` stay, because it is not in use yet.
           blocked.update { [latest = keys.blocked] in $0.formIntersection(latest) }
           return keys

@@ -1,3 +1,5 @@
+import Core
+
 /// A name of users with one `*`, which stands for any text, such as `*@acme.example`.
 struct UserPattern: Sendable, Hashable {
   let text: String
@@ -13,10 +15,14 @@ struct UserPattern: Sendable, Hashable {
     end = Array(parts[1])
   }
 
-  /// Compares bytes.
+  /// Compares bytes. An address has no capitals, as ``UserName`` says, so those of the pattern are ignored for it.
   func matches(_ name: String) -> Bool {
     let bytes = name.utf8
-    return bytes.count >= start.count + end.count && bytes.starts(with: start)
-      && bytes.suffix(end.count).elementsEqual(end)
+    let isAddress = bytes.contains(UInt8(ascii: "@"))
+    func isSame(_ byte: UInt8, _ wanted: UInt8) -> Bool {
+      byte == wanted || (isAddress && wanted.isASCIILetter && byte == wanted | 0x20)
+    }
+    return bytes.count >= start.count + end.count && bytes.starts(with: start, by: isSame)
+      && bytes.suffix(end.count).elementsEqual(end, by: isSame)
   }
 }

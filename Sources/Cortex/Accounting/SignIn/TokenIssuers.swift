@@ -54,16 +54,17 @@ package struct TokenIssuers: Sendable {
   /// What the names of the further issuers' users start with.
   var userPrefixes: [String] { verifiers.map(\.rules.userPrefix).filter { !$0.isEmpty } }
 
-  /// Compares the issuers with the keys file at the start, and warns if that admits nobody.
-  ///
-  /// - Throws: If an issuer may name a team that the file lacks.
-  func check(against file: APIKeys, logger: Logger) throws(FatalError) {
+  /// - Throws: If an issuer may name a team that the keys file lacks.
+  func checkTeams(in file: APIKeys) throws(FatalError) {
     for rules in verifiers.map(\.rules) {
       guard let team = rules.teams?.subtracting(file.teams.keys).min() else { continue }
       throw FatalError(
         "the issuers file lets \(rules.issuer) name the team \(team), which the keys file lacks: "
           + "add it with `cortex-api keys team`")
     }
+  }
+
+  func warnIfNobodyIsAdmitted(by file: APIKeys, logger: Logger) {
     if file.users.isEmpty, file.patterns.isEmpty, file.teams.isEmpty || !namesTeams {
       logger.warning(
         "The keys file admits no token; add users, or a pattern such as *@example.com, with `cortex-api keys user`"

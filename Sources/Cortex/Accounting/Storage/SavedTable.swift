@@ -12,6 +12,13 @@ package protocol SavedTable: Sendable {
 
   /// Applies a record. Returns false if it is malformed.
   func restore(_ fields: [JSONNode]) -> Bool
+
+  /// Gives the table a function that saves all changes at once, for those that a crash must not undo.
+  func setSaving(_ saveNow: @escaping @Sendable () async -> Void)
+}
+
+extension SavedTable {
+  package func setSaving(_ saveNow: @escaping @Sendable () async -> Void) {}
 }
 
 extension JSONValue {

@@ -14,8 +14,9 @@ import Synchronization
 /// Saves in one file what a gateway without Redis keeps in memory.
 ///
 /// The first line has the format's version. Each further line is a JSON list: the name of a ``SavedTable`` and one of
-/// its records. Changed records are appended four times a second, so no request waits for the disk. When the file
-/// has doubled, a new one with only the current records replaces it, and appending goes on meanwhile.
+/// its records. Changed records are appended four times a second, so a request waits for the disk only if it
+/// spends a budget's rest. When the file has doubled, a new one with only the current records replaces it, and
+/// appending goes on meanwhile.
 package final class StateFile: Service {
   /// Why a gateway cannot have the file.
   package struct OpenError: Error {
@@ -37,6 +38,7 @@ package final class StateFile: Service {
 
   private static let version = 1
   private static let interval = Duration.milliseconds(250)
+  private static let maximumWait = Duration.seconds(1)
   private static let rewriteInterval = Duration.seconds(2)
   private static let chunkBytes = 1 << 16
   /// One appends while the other rewrites.
@@ -74,6 +76,7 @@ package final class StateFile: Service {
     state = Mutex(State(file: file))
     for table in tables.values { table.takeChanges { _ in } }
     do { try rewrite() } catch { throw OpenError(reason: "\(error)", isAbsent: false) }
+    for table in tables.values { table.setSaving { [weak self] in await self?.saveNow() } }
   }
 
   /// Saves changes until the shutdown, and then once more. Stop it after everything that changes the tables.
@@ -86,6 +89,18 @@ package final class StateFile: Service {
     await onThread {
       self.save()
       if self.state.withLock({ $0.isBehind }) { self.rewriteIfDue() }
+    }
+  }
+
+  /// Saves the changes, but does not wait long for a disk that hangs.
+  private func saveNow() async {
+    let isSaved = Observed(false)
+    Self.threads.submit { _ in
+      self.save()
+      isSaved.update { $0 = true }
+    }
+    _ = try? await withDeadline(.now + Self.maximumWait) {
+      try await isSaved.first { $0 ? true : nil }
     }
   }
 

@@ -80,7 +80,8 @@ package struct ProvidersFile: Sendable {
     provider.cloud = entry.optional(
       "cloud", as: CloudEndpoint.Cloud.self, toBe: "aws, google or azure")
     provider.catalogProvider = entry.optional(
-      "catalog_provider", toBe: ConfiguredName.allowed, ConfiguredName.checked)
+      "catalog_provider", toBe: "empty, or \(ConfiguredName.allowed)"
+    ) { (name: String) in name.isEmpty ? name : ConfiguredName.checked(name) }
     provider.limits = ModelLimits(
       input: entry.optional("max_input_tokens", in: ModelLimits.range),
       output: entry.optional("max_output_tokens", in: ModelLimits.range))

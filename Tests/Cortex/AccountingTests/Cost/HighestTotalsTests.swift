@@ -53,6 +53,23 @@ import Testing
     }
   }
 
+  @Test func aLossOfOnlyTheChargesSinceTheLastCountIsRepaired() async throws {
+    for redis in try await emptyServers() {
+      let idle = replica(redis)
+      await idle.check()
+      try await idle.settle(request, used: 10)
+      let dropCharges = """
+        for _, key in ipairs(redis.call('KEYS', '*')) do
+          if not key:find('replica:') then redis.call('DEL', key) end
+        end
+        """
+      _ = try await redis.evaluate(
+        RedisScript(name: "drop", source: dropCharges), keys: [], timeout: .seconds(60))
+      await idle.check()
+      #expect(try await replica(redis).settle(request, used: 0).used == 10)
+    }
+  }
+
   @Test func aTotalIsNotRaisedAfterItsPeriod() async throws {
     let redis = try await emptyServers()[0]
     let replica = replica(redis)

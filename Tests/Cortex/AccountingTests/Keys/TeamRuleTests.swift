@@ -106,11 +106,11 @@ import Testing
     rules.foreignPrefixes = ["partner:"]
     var partnerRules = partner.rules(teamClaim: model.hasClaim ? "groups" : nil)
     partnerRules.userPrefix = "partner:"
-    partnerRules.teams = ["sales"]
+    partnerRules.teams = teams.isEmpty ? [] : ["sales"]
     try await ScriptedIssuer.withVerifiers([(issuer, rules), (partner, partnerRules)]) { issuers in
       let users = UserDirectory(
         try UserOptions.parse([]),
-        keys: try KeyRing(path: path, userPrefixes: issuers.userPrefixes, logger: .silent),
+        keys: try KeyRing(path: path, issuers: issuers, logger: .silent),
         tokens: issuers, records: OwnershipRecords(store: MemoryOwnershipStore()))
       for _ in 0..<25 {
         let way = try #require(Way.allCases.randomElement(using: &random))

@@ -29,6 +29,7 @@ final class MemoryTokenBudgetStore: TokenBudgetStore, SavedTable {
     var nextSweep: Int64 = 0
     /// The windows with charges that are not saved yet. Nil unless they are saved.
     var changed: Set<Key>?
+    var saveNow: (@Sendable () async -> Void)?
 
     mutating func evictIdleUsers(now: Int64) {
       guard now >= nextSweep else { return }
@@ -81,7 +82,15 @@ final class MemoryTokenBudgetStore: TokenBudgetStore, SavedTable {
     if let entry = reservation.ledgerEntry {
       ledger?.record(entry, cost: Money(billionths: Tokens.clamped(used)))
     }
+    // A budget in money stays spent after a crash.
+    if used > 0, reservation.period != nil, status.used >= status.limit.tokens {
+      await state.withLock { $0.saveNow }?()
+    }
     return status
+  }
+
+  func setSaving(_ saveNow: @escaping @Sendable () async -> Void) {
+    state.withLock { $0.saveNow = saveNow }
   }
 
   func takeChanges(_ body: ([JSONValue]) -> Void) {
