@@ -69,7 +69,7 @@ package struct SearchTool: AgentTool {
       parts.isEmpty
         ? "Nothing was found: try different search terms." : parts.joined(separator: "\n\n"),
       source: "results of a search for \(query)")
-    // An empty result may only mean that the search engines were rate limited.
+    // Not every server reports the engines that have failed.
     result.isCacheable = !parts.isEmpty
     return result
   }
@@ -111,6 +111,12 @@ package struct SearchTool: AgentTool {
       return Hit(
         title: field("title"), url: field("url"), snippet: field("content"),
         date: field("publishedDate", length: 10))
+    }
+    // SearXNG responds with status 200 even if no engine has.
+    let failedEngines = (try? root.field("unresponsive_engines"))?.elementCount ?? 0
+    if answers.isEmpty, hits.isEmpty, failedEngines > 0 {
+      throw ToolError(
+        "The search is unavailable: its engines have failed. Do not change the terms.")
     }
     return (answers, Array(hits.filter { isWanted($0.url) }.prefix(Self.maximumResults)))
   }

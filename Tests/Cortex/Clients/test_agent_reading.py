@@ -1,6 +1,9 @@
 """How an agent's `open_url` reads documents that are longer than one tool result."""
 
+import html
+import html.entities
 import re
+import unicodedata
 
 from agents import AgentCase, Browsers, pdf
 from testbed import size
@@ -130,3 +133,38 @@ class LongDocuments(Sections, AgentCase):
         self.assertLess(len(result), 8000)
         self.assertEqual(int(offset), len(head.encode()))
         self.assertEqual(int(offset) + int(omitted) + len(tail.encode()), len(TEXT.encode()))
+
+
+class Characters(AgentCase):
+    # A word in each encoding of the WHATWG standard, with a label that browsers know and Python's codec.
+    WORDS = {
+        "привет": "ibm866 cyrillic:iso8859_5 koi:koi8_r koi8-ru:koi8_u x-cp1251:cp1251 x-mac-ukrainian:mac_cyrillic",
+        "žluťoučký": "l2:iso8859_2 x-cp1250:cp1250", "ĉapelo": "l3:iso8859_3", "ķēniņš": "l4:iso8859_4 l6:iso8859_10 iso885913:iso8859_13 cp1257",
+        "سلام": "arabic:iso8859_6 cp1256", "γειά": "greek:iso8859_7 cp1253", "שלום": "visual:iso8859_8 logical:iso8859_8 cp1255",
+        "ŵyr": "iso885914:iso8859_14", "œuf€": "l9:iso8859_15 latin1:cp1252 mac:mac_roman x-user-defined:cp1252", "țară": "iso-8859-16",
+        "สวัสดี": "tis-620:cp874", "ışık": "l5:cp1254", "đưa": "cp1258", "한국어똠": "korean:cp949",
+        "中文字": "chinese:gbk gb18030 cn-big5:big5", "日本語": "x-euc-jp:euc_jp csiso2022jp:iso2022_jp ms932:cp932",
+        "a😀é": "unicode11utf8:utf_8 ucs-2:utf_16_le unicodefffe:utf_16_be"}
+
+    def read(self, pages):
+        for number, page in enumerate(pages):
+            self.site.pages[f"/{number}"] = page
+        return [self.open(f"{self.site.url}/{number}").split("\n")[1:-1] for number in range(len(pages))]
+
+    def test_every_encoding(self):
+        cases = [(word, name.split(":")[0], name.split(":")[-1]) for word, names in self.WORDS.items() for name in names.split()]
+        self.assertEqual(len(cases), 39)
+        pages = [(f"text/html; charset={label}", f"<p>{word}".encode(codec)) for word, label, codec in cases]
+        for (word, label, _), [line] in zip(cases, self.read(pages), strict=True):
+            self.assertEqual(unicodedata.normalize("NFC", line), word, label)
+
+    def test_an_unknown_character_does_not_garble_the_text_after_it(self):
+        pages = [("text/html; charset=iso-2022-jp", b"\x1b$B\x29\x21F|K\\\x1b(B"),
+                 ("text/html; charset=euc-jp", b"\xa9\xa1" + "日本".encode("euc_jp"))]
+        self.assertEqual(self.read(pages), 2 * [["\ufffd日本"]])
+
+    def test_every_named_character_reference(self):
+        visible = [name for name, text in html.entities.html5.items()
+                   if not any(each.isspace() or unicodedata.category(each) == "Cf" or each == "\ufe00" for each in text)]
+        [lines] = self.read([("text/html", "".join(f"<p>&{name} ." for name in visible))])
+        self.assertEqual(lines, [html.unescape(f"&{name} .") for name in visible])

@@ -126,10 +126,8 @@ struct HTMLReadingTests {
   @Test(arguments: [
     ("&amp;&lt;&#65;&#x42;&#X43;", "&<ABC"),
     ("&#128;&#x99;&hellip;&amp;lt;", "€™…&lt;"),
-    (
-      "&RightArrow; &#xD800; &#99999999999999999999;",
-      "&RightArrow; &#xD800; &#99999999999999999999;"
-    ),
+    ("&RightArrow; &#xD800; &#99999999999999999999; &#0", "→ \u{FFFD} \u{FFFD} \u{FFFD}"),
+    ("&notin; &notit; &copy2027 &eacute &#000000000065x &fjlig;", "∉ ¬it; ©2027 é Ax fj"),
     ("a&nbsp;&nbsp;b &nosuch; & &; &#; &#x; &a", "a b &nosuch; & &; &#; &#x; &a"),
     ("<a href='?a=1&copy=2&lt;'>x</a>", "[x](https://example.test/a/b?a=1&copy=2%3C)"),
   ])

@@ -20,8 +20,8 @@ enum TextDecoding {
 
   private static func byteOrderMark(_ body: [UInt8]) -> (TextEncoding, Int)? {
     if body.starts(with: [0xef, 0xbb, 0xbf]) { return (.utf8, 3) }
-    if body.starts(with: [0xff, 0xfe]) { return (.other("UTF-16LE"), 2) }
-    if body.starts(with: [0xfe, 0xff]) { return (.other("UTF-16BE"), 2) }
+    if body.starts(with: [0xff, 0xfe]) { return (.utf16LittleEndian, 2) }
+    if body.starts(with: [0xfe, 0xff]) { return (.utf16BigEndian, 2) }
     return nil
   }
 
@@ -57,7 +57,6 @@ enum TextDecoding {
       }
     }
     // The declaration was readable as ASCII, so the text is not UTF-16.
-    if case .other(let name)? = declared, name.hasPrefix("UTF-16") { return .utf8 }
-    return declared
+    return declared?.isUTF16 == true ? .utf8 : declared
   }
 }

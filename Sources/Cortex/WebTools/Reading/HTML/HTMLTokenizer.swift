@@ -46,7 +46,7 @@ struct HTMLTokenizer {
       let key = readName()
       let value = readValue()
       if attributes.count < Self.maximumAttributes {
-        attributes[key] = CharacterReference.decoding(value)
+        attributes[key] = CharacterReference.decoding(value, isAttribute: true)
       }
     }
     guard name == "title" || Self.skippedElements.contains(name) else {
