@@ -21,7 +21,6 @@ from manifest_checks_tests.renderings import change, rendered
 
 EXPECTED_WARNINGS = {
     # Settings that the manifests choose deliberately.
-    "The sandbox is off: a compromised page has all privileges of this server",
     "authentication is off: every client has full access",
     # The overlay's issuer is a placeholder, and its keys file names nobody.
     "The issuer's keys cannot be loaded",

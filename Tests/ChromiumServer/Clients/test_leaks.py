@@ -213,6 +213,11 @@ class Containers(ServerCase):
                                  "the failure is logged")
                 self.assertEqual("sandbox" in failures[0].get("hint", ""), has_hint)
 
+    def test_a_sandbox_that_never_starts_is_logged_once(self):
+        with Server("--sandbox", "--chromium", "false", ready=False) as server:
+            until(lambda: server.metrics().get("chromium_crashes_total", 0) >= 4, "several starts have failed")
+            self.assertEqual([line["level"] for line in server.lines()].count("error"), 1)
+
     def test_runs_unprivileged_and_writes_only_to_its_directory(self):
         script = (
             'mount --make-rprivate / && mount --bind "$DATA" "$DATA"'

@@ -17,6 +17,7 @@ final class BrowserPool: Service, CustomStringConvertible {
     var leaked = 0
     /// The number of consecutive failed launches.
     var failures = 0
+    var hasReportedNoStart = false
     var isStopping = false
     var version: BrowserVersion?
   }
@@ -86,6 +87,8 @@ final class BrowserPool: Service, CustomStringConvertible {
   var running: [Browser] { state.withLock { Array($0.running.values) } }
   /// The number of browser processes that could not be killed.
   var leaked: Int { state.withLock { $0.leaked } }
+  /// How long to wait before the next launch that no client has asked for.
+  var retryDelay: Duration { state.withLock { Self.restartBackoff.delay(forRetry: $0.failures) } }
   /// The version of the most recently started browser, or nil until one has started.
   var version: BrowserVersion? { state.withLock { $0.version } }
 
@@ -160,12 +163,12 @@ final class BrowserPool: Service, CustomStringConvertible {
       }
       return 0
     }
-    let (wasPrewarmed, delay) = state.withLock { state in
+    let wasPrewarmed = state.withLock { state in
       state.running[browser.name] = nil
       state.leaked += survivors
       let wasPrewarmed = state.prewarmed.contains { $0 === browser }
       state.prewarmed.removeAll { $0 === browser }
-      return (wasPrewarmed, Self.restartBackoff.delay(forRetry: state.failures))
+      return wasPrewarmed
     }
     metrics.leaked.record(leaked)
     if survivors > 0 {
@@ -173,18 +176,28 @@ final class BrowserPool: Service, CustomStringConvertible {
     }
     if case .cleanedUp(.failed(let reason)) = browser.stage {
       metrics.crashes.increment()
-      var metadata: Logger.Metadata = [
-        "browser": "\(browser.name)", "reason": "\(reason)", "output": "\(browser.recentOutput)",
-      ]
-      // Chromium logs only fatal errors here, and a sandbox failure is not one of them.
-      if launch.command.isSandboxed, !browser.hasListened {
-        metadata["hint"] = "Chromium's sandbox needs user namespaces and a user other than root"
-      }
-      logger.error("A browser ended unexpectedly", metadata: metadata)
+      log(failureOf: browser, reason: reason)
       guard wasPrewarmed else { return }
-      await cancelWhenGracefulShutdown { try? await Task.sleep(for: delay) }
+      await cancelWhenGracefulShutdown { [retryDelay] in try? await Task.sleep(for: retryDelay) }
       replenish()
     }
+  }
+
+  /// A sandbox that cannot start fails every browser alike, so that is logged once.
+  private func log(failureOf browser: Browser, reason: String) {
+    var metadata: Logger.Metadata = [
+      "browser": "\(browser.name)", "reason": "\(reason)", "output": "\(browser.recentOutput)",
+    ]
+    // Chromium logs only fatal errors here, and a sandbox failure is not one of them.
+    guard launch.command.isSandboxed, !browser.hasListened, version == nil else {
+      return logger.error("A browser ended unexpectedly", metadata: metadata)
+    }
+    guard !state.withLock({ exchange(&$0.hasReportedNoStart, with: true) }) else { return }
+    metadata["hint"] = """
+      Chromium's sandbox needs user namespaces and a user other than root. In Kubernetes, set this container's \
+      seccompProfile to the Localhost profile of the Kustomize component browser-sandbox
+      """
+    logger.error("No browser can start; further failures are not logged", metadata: metadata)
   }
 
   private func recordStart(of browser: Browser) async {

@@ -35,7 +35,7 @@ final class BrowserHealthCheck: Service, CustomStringConvertible {
         state.withLock { $0 = health }
         if round.isMultiple(of: Self.roundsPerMeasurement) { measure() }
         round += 1
-      } while (try? await Task.sleep(for: Self.interval)) != nil
+      } while (try? await Task.sleep(for: max(Self.interval, pool.retryDelay))) != nil
     }
   }
 

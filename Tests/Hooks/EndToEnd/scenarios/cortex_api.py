@@ -49,7 +49,13 @@ class Gateway:
         self.cluster = case.cluster
         self.key = None
 
-    def deploy(self, folder, **variables):
+    def install_profile(self):
+        """Puts the sandbox's seccomp profile on the nodes, with the documented commands."""
+        [commands] = pages.commands("docs/how-to/chrome-devtools-protocol-server.md#Keep the sandbox on")
+        script = commands.text.replace("docker.io/library/busybox", images.BUSYBOX)
+        self.cluster.client("bash", "-ec", f"cd {self.cluster.hooks.checkout}\n{script}")
+
+    def deploy(self, folder, components=(), **variables):
         """Applies a folder of manifests, with the provider's URL and this machine's Redis, and waits for all Pods.
 
         `variables` are added to the environment of cortex-api.
@@ -63,6 +69,8 @@ class Gateway:
         (overlay / "kustomization.yaml").write_text(json.dumps({
             "namespace": NAME,
             "resources": [os.path.relpath(self.cluster.hooks.checkout / "cluster/manifests" / NAME / folder, overlay)],
+            "components": [os.path.relpath(self.cluster.hooks.checkout / "cluster/manifests" / NAME / "components" / name, overlay)
+                           for name in components],
             "images": [{"name": "docker.io/library/redis", "newName": redis_name, "newTag": redis_tag}],
             "patches": [{"target": {"kind": "Deployment"}, "patch": json.dumps([
                 {"op": "add", "path": "/spec/template/spec/containers/0/env/-", "value": {"name": name, "value": value}}
@@ -132,19 +140,23 @@ class Gateway:
             total += sum(map(float, re.findall(rf"(?m)^{pattern}.* (\S+)$", text)))
         return total
 
-    def check(self):
-        """Uses every container but redis-proxy through the Service."""
+    def browser_errors(self):
+        """Returns the lines that each Pod's browser server has logged as errors or warnings."""
+        logs = (self.kubectl("logs", pod["metadata"]["name"], "--container=chrome-devtools-protocol-server") for pod in self.pods())
+        return [re.findall(r'(?m)^.*"level":"(?:error|warning)".*$', log) for log in logs]
+
+    def check(self, page):
+        """Uses every container but redis-proxy through the Service. `page` is text that the agent must read of the page."""
         answer, _ = self.complete("Say hello.")
         require(answer == "Say hello.", f"the completion is {answer!r}")
-        for url, expected in ((f"http://{WEBSITE}/page.html", "A script computed 42"),
+        for url, expected in ((f"http://{WEBSITE}/page.html", page),
                               (f"http://{WEBSITE}/paper.pdf", "A short paper"),
                               (f"http://workload.{self.case.namespace}.svc.cluster.local/page.html", "private")):
             text = self.read(url)
             require(expected in text, f"expected {expected!r} from {url}, found {text!r}")
         for pattern, expected in (("exporter_merger_source_up", 3 * REPLICAS),
                                   ("exporter_merger_source_(?:duplicate|conflicting)_samples_total", 0),
-                                  ('cortex_requests_total{.*status="2xx"', 4),
-                                  ("chromium_sessions(?:_total)?{", 1), ("chromium_crashes_total", 0)):
+                                  ('cortex_requests_total{.*status="2xx"', 4)):
             require((found := self.metric(pattern)) == expected, f"{pattern} is {found} instead of {expected}")
         restarts = {status["name"]: status["restartCount"] for pod in self.pods() for status in
                     pod["status"]["initContainerStatuses"] + pod["status"]["containerStatuses"] if status["restartCount"]}
@@ -153,18 +165,26 @@ class Gateway:
 
 @scenario(limit=1200, alone=True)
 def base(case):
+    """Without the profile, the sandbox cannot start."""
     gateway = Gateway(case)
     seconds = gateway.deploy("base", AGENT_MODELS="stand-in")
-    gateway.check()
-    return f"ready after {seconds:.0f} s; a completion, a rendered page, a PDF and merged metrics"
+    gateway.check("Loading")
+    require(gateway.metric("chromium_start_seconds_count") == 0, "a browser has started")
+    for errors in gateway.browser_errors():
+        require(len(errors) == 1 and "browser-sandbox" in errors[0], f"the browser server has logged {errors}")
+    return f"ready after {seconds:.0f} s; a completion, a page's HTML, a PDF, merged metrics, and one line about the sandbox"
 
 
 @scenario(limit=1200, alone=True)
 def dev_overlay(case):
-    """Applies dev-plain, which adds three Redis servers with sentinels behind redis-proxy."""
+    """Applies dev-plain, which adds three Redis servers with sentinels behind redis-proxy, and the sandbox's profile."""
     gateway = Gateway(case)
-    seconds = gateway.deploy("overlays/dev-plain")
-    gateway.check()
+    gateway.install_profile()
+    seconds = gateway.deploy("overlays/dev-plain", components=["browser-sandbox"])
+    gateway.check("A script computed 42")
+    require(gateway.metric("chromium_crashes_total") == 0, "a browser has crashed")
+    # The server warns if the sandbox is off.
+    require(not any(errors := gateway.browser_errors()), f"the browser server has logged {errors}")
 
     def used_tokens():
         script = 'for key in $(redis-cli --scan --pattern "cortex:tokens:*:used"); do redis-cli hget "$key" used; done'
@@ -182,4 +202,4 @@ def dev_overlay(case):
         wait_for_usage(requests)
     first, second = remaining
     require(first - second == TOKENS, f"the replicas do not share the budget: {first} and then {second} tokens remain")
-    return f"ready after {seconds:.0f} s; the same as base, and both replicas count tokens in Redis"
+    return f"ready after {seconds:.0f} s; a page's scripts ran in the sandbox, and both replicas count tokens in Redis"

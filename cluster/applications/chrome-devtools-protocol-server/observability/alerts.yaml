@@ -18,11 +18,18 @@ groups:
           runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#a-program-is-gone
 
       - alert: ChromiumDoesNotStart
-        # A failed start counts as a crash and is retried within about a minute.
+        # A failed start counts as a crash and is retried within about a minute. Beside cortex-api, a browser
+        # that has never started is the default: the nodes lack the sandbox's profile, and agents read HTML.
         expr: |
           sum by (namespace) (increase(chromium_crashes_total[5m])) > 2
           unless
           sum by (namespace) (increase(chromium_start_seconds_count[5m])) > 0
+          unless
+          (
+            count by (namespace) (cortex_request_body_bytes)
+            unless
+            max by (namespace) (max_over_time(chromium_start_seconds_count[1d])) > 0
+          )
         for: 1m
         labels:
           severity: critical

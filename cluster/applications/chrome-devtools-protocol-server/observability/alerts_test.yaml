@@ -50,6 +50,28 @@ tests:
           - labels: ALERTS{alertname="ChromiumDoesNotStart",alertstate="firing",namespace="shop",severity="critical"}
             value: 1
 
+  - name: beside cortex-api, only a browser that has started before is missed
+    interval: 1m
+    input_series:
+      - series: chromium_crashes_total{namespace="default",pod="cortex-1"}
+        values: 0+2x30
+      - series: chromium_start_seconds_count{namespace="default",pod="cortex-1"}
+        values: "0x30"
+      - series: cortex_request_body_bytes{namespace="default",pod="cortex-1"}
+        values: "0x30"
+      - series: chromium_crashes_total{namespace="shop",pod="cortex-1"}
+        values: 0+2x30
+      - series: chromium_start_seconds_count{namespace="shop",pod="cortex-1"}
+        values: "7x30"
+      - series: cortex_request_body_bytes{namespace="shop",pod="cortex-1"}
+        values: "0x30"
+    promql_expr_test:
+      - expr: ALERTS
+        eval_time: 10m
+        exp_samples:
+          - labels: ALERTS{alertname="ChromiumDoesNotStart",alertstate="firing",namespace="shop",severity="critical"}
+            value: 1
+
   - name: more clients than sessions
     interval: 1m
     input_series:

@@ -96,6 +96,8 @@ spec:
             capabilities:
               drop:
                 - ALL
+        # Chromium's sandbox needs the component browser-sandbox. Without it, no browser starts, and
+        # agents read the HTML of pages.
         - name: chrome-devtools-protocol-server
           image: localhost/hippocampus/chrome-devtools-protocol-server:dev
           imagePullPolicy: IfNotPresent
@@ -115,12 +117,6 @@ spec:
               value: "3"
             - name: QUEUE_TIMEOUT
               value: 3s
-            # The RuntimeDefault seccomp profile prevents Chromium's sandbox from working. A page
-            # that compromises the browser can then call cortex-api as any user. Remove this if your
-            # nodes have a profile that allows the sandbox: see "Keep the sandbox on" in
-            # docs/how-to/chrome-devtools-protocol-server.md.
-            - name: SANDBOX
-              value: "false"
             - name: TERMINATION_GRACE_PERIOD
               value: 5s
           ports:
