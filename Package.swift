@@ -108,7 +108,7 @@ let hooks: [Target] = [
 
 let cortex: [Target] = [
   library("Cortex/LLMProtocols", ["Core", "JSON"]),
-  library("Cortex/Agent", ["Core", "LLMProtocols", .logging]),
+  library("Cortex/Agent", ["Core", "LLMProtocols", .crypto, .logging]),
   library(
     "Cortex/WebTools",
     ["Agent", "ChromeDevTools", "Gzip", "ServiceKit", .cryptoExtras, .subprocess]),

@@ -15,9 +15,9 @@ package struct Agent: Sendable {
   /// The operator's instructions, appended to the built-in system prompt.
   package var instructions: String
   package var limits: AgentLimits
-  /// The key-value store for cached tool results and suspended turns (responses that wait for the
-  /// client to run its own tools). Without it, nothing is cached, and such a response loses the
-  /// results of server-side tools.
+  /// The key-value store for cached tool results, the web's results in earlier turns, and suspended
+  /// turns (responses that wait for the client to run its own tools). Without it, nothing is cached,
+  /// and a later request lacks the results of server-side tools.
   package var store: (any AgentStore)?
   package var logger: Logger
   package var report: @Sendable (ToolReport) -> Void
@@ -38,6 +38,7 @@ package struct Agent: Sendable {
   /// Responds to a request, and returns when `output` has received the whole response.
   ///
   /// - Parameter request: The client's request.
+  /// - Parameter userMessages: The part of the request that a model call may see if it can reach the web.
   /// - Parameter owner: The caller's identity. Only the same owner can resume a suspended turn.
   /// - Parameter model: The model to call in each iteration of the loop.
   /// - Parameter name: The model name to report to the client.
@@ -45,12 +46,13 @@ package struct Agent: Sendable {
   /// - Parameter spent: Accumulates the tokens of all model calls, even if this method throws.
   /// - Throws: `APIError` if the model fails, an error from `output`, or `CancellationError`.
   package func respond(
-    _ request: ChatCompletionRequest, for owner: String, using model: some AgentModel,
-    named name: String,
+    _ request: ChatCompletionRequest, userMessages: UserMessages, for owner: String,
+    using model: some AgentModel, named name: String,
     to output: inout some AgentOutput, spent: TokenCounter
   ) async throws {
     var turn = await AgentTurn(
-      request, owner: owner, name: name, agent: self, model: model, spent: spent)
+      request, userMessages: userMessages, owner: owner, name: name, agent: self, model: model,
+      spent: spent)
     do {
       try await turn.run(to: &output)
     } catch var error as APIError {

@@ -23,7 +23,7 @@ package struct AgentLimits: Sendable {
   package var contextTokens = 120_000
   /// How long cacheable tool results are reused.
   package var cacheTTL = Duration.seconds(600)
-  /// How long a client may take to return the results of its own tools.
+  /// How long a client may take to return the results of its own tools, or to ask a follow-up question.
   package var suspendedTurnTTL = Duration.seconds(3600)
 
   package init() {}

@@ -13,6 +13,7 @@ package final class AgentRun: EventSource {
   private let agent: Agent
   private let browser: AgentBrowser?
   private let request: ChatCompletionRequest
+  private let userMessages: UserMessages
   /// Nil if the client speaks Chat Completions, as the agent does.
   private let translation: Translation?
   private let bodyReservation: ByteBudget.Reservation?
@@ -55,6 +56,7 @@ package final class AgentRun: EventSource {
     self.agent = agent
     self.browser = browser
     self.request = request.chat
+    userMessages = request.userMessages
     // A turn that one key has suspended can hold what the owner's other keys must not read.
     owner = (caller.tools.map(\.description).sorted() + [caller.account]).joined(separator: "\n")
     name = (request.isSelectedByName ? request.kind.rawValue : "") + (model.call.model ?? "")
@@ -93,7 +95,8 @@ package final class AgentRun: EventSource {
       if let browser { group.addTask { await browser.run() } }
       defer { group.cancelAll() }
       try await agent.respond(
-        request, for: owner, using: model, named: name, to: &output, spent: tokens
+        request, userMessages: userMessages, for: owner, using: model, named: name, to: &output,
+        spent: tokens
       )
     }
   }

@@ -173,10 +173,7 @@ struct AgentLimitTests {
     }
     var output = DisconnectingOutput()
     await #expect(throws: Disconnected.self) {
-      try await agent([tool]).respond(
-        try ChatCompletionRequest(parsing: question.encoded), for: "",
-        using: ScriptedModel([again]),
-        named: "m", to: &output, spent: TokenCounter())
+      try await agent([tool]).answer(question, by: ScriptedModel([again]), to: &output)
     }
     for await _ in ends {}
   }

@@ -30,7 +30,7 @@ struct ClientToolTests {
 
   @Test func clientAndServerToolsShareOneTurn() async throws {
     let store = MemoryStore()
-    let agent = agent([look], store: store)
+    let agent = accountAgent([look], store: store)
     let first = ScriptedModel([
       [.text("Looking."), .call("look", "{}", id: "s1")],
       [.call("ask_user", #"{"what":"colour"}"#, id: "c1"), .call("look", "{}", id: "s2")],
@@ -43,7 +43,7 @@ struct ClientToolTests {
 
     let second = ScriptedModel([[.text("A red box.")]])
     let answer = try await agent.answer(request(followUpRequest(choice)), by: second).choice()
-    #expect(answer.content == "A red box. ")
+    #expect(answer.content == "\n\nA red box. ")
     let messages = second.requests[0].messages
     #expect(
       messages.map { $0["role"]?.string } == [
@@ -61,7 +61,7 @@ struct ClientToolTests {
   }
 
   @Test func suspendedTurnsArePrivateAndMayExpire() async throws {
-    let agent = agent([look], store: MemoryStore())
+    let agent = accountAgent([look], store: MemoryStore())
     let first = ScriptedModel([
       [.call("look", "{}", id: "s1")], [.call("ask_user", "{}", id: "c1")],
     ])
@@ -72,15 +72,6 @@ struct ClientToolTests {
       model.requests[0].messages.map { $0["role"]?.string } == [
         "system", "user", "assistant", "tool",
       ])
-  }
-
-  /// No turn is stored, so the provider's IDs are kept.
-  @Test func clientOnlyCallsAreForwardedUnchanged() async throws {
-    let store = MemoryStore()
-    let model = ScriptedModel([[.call("ask_user", "{}", id: "c1")]])
-    let choice = try await agent([look], store: store).answer(request(), by: model).choice()
-    #expect(choice.toolCalls.map(\.id) == ["c1"])
-    #expect(await store.values.isEmpty)
   }
 
   @Test func clientToolOverridesServerTool() async throws {
@@ -101,7 +92,7 @@ struct ClientToolTests {
   @Test func limitsTheNumberOfOfferedTools() async throws {
     let tools = ["a", "b", "c"].map { TestTool($0) { _, _ in ToolResult("") } }
     let model = ScriptedModel([[.text("ok")]])
-    _ = try await agent(tools) { $0.limits.maximumTools = 3 }.answer(request(), by: model)
+    _ = try await accountAgent(tools) { $0.limits.maximumTools = 3 }.answer(request(), by: model)
     let names = model.requests[0]["tools"]?.array?.map { $0["function"]?["name"]?.string }
     #expect(names == ["a", "b", "ask_user"])
   }

@@ -23,7 +23,7 @@ struct ImageTests {
 
   /// The model's input after the client returns its tool's result.
   private func secondHalf(_ store: MemoryStore) async throws -> [JSONValue] {
-    let agent = agent([shoot], store: store)
+    let agent = accountAgent([shoot], store: store)
     let first = ScriptedModel([
       [.call("shoot", "{}", id: "s1"), .call("ask_user", "{}", id: "c1")]
     ])

@@ -150,6 +150,13 @@ class AgentCase(SDK):
                 if message["role"] == "tool"]
 
 
+class AccountCase(AgentCase):
+    """The account agent, to which the site is a listed host. All its rounds see everything and have all tools."""
+
+    variables = {"GITHUB_TOKEN": "ghp_unused", "AGENT_TOOLS": "web,github", "AGENT_HOSTS": "127.0.0.1"}
+    selection = {"model": "account-agent/gpt-4.1"}
+
+
 def pdf(*pages):
     """Returns a PDF with the given texts as its pages."""
     kids = b" ".join(b"%d 0 R" % (3 + 2 * index) for index in range(len(pages)))

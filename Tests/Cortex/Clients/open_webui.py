@@ -65,10 +65,10 @@ class OpenWebUI(test_browser.BrowserCase):
 
     def respond(self, request):
         tools = [tool["function"]["name"] for tool in request.json.get("tools", [])]
-        if "open_url" not in tools:
-            return shapes.chat('{"title": "Opening hours"}', usage={"prompt_tokens": 1, "completion_tokens": 1})(request)
         if request.json["messages"][-1]["role"] == "tool":
             return shapes.chat(ANSWER)(request)
+        if "open_url" not in tools:
+            return shapes.chat('{"title": "Opening hours"}', usage={"prompt_tokens": 1, "completion_tokens": 1})(request)
         return shapes.chat(None, tools=[("open_url", json.dumps({"url": f"{self.site.url}/hours"}))])(request)
 
     def sign_in(self, browser, name):
@@ -99,8 +99,8 @@ class OpenWebUI(test_browser.BrowserCase):
         expect(page.get_by_role("button", name="/hours")).to_be_visible()
 
     def test_one_person_spends_a_budget_and_the_other_goes_on(self):
-        # An answer takes two rounds, which together cost more than a person's budget.
-        ada, bob = self.start_all(150_000, "--trust-user-header")
+        # An answer takes three rounds, which only together cost more than a person's budget.
+        ada, bob = self.start_all(90_000, "--trust-user-header")
         self.ask(ada)
         self.expect_answer(ada)
         if os.environ.get("MODELS") == "record":
@@ -156,31 +156,15 @@ class OpenWebUI(test_browser.BrowserCase):
         eventually(lambda: len(self.gateway.log("File reloaded")) == 1, "the file is reloaded")
         chat(bob, ada, "eng-model", "The operator has blocked bob@example.com")
 
-    def test_the_web_agent_searches_beside_default_tools_a_memory_and_a_system_prompt(self):
+    def test_the_web_agent_searches_and_keeps_a_memory_a_file_and_a_system_prompt_from_the_web(self):
         self.site.pages["/search?q=bakery&format=json&pageno=1"] = "application/json", json.dumps({"results": [
             {"title": "Bakery", "url": f"{self.site.url}/hours", "content": "Open from nine."}]})
 
         def search(request):
-            if b"web_search" not in request.body:
+            if "web_search" not in str(request.json.get("tools")):
                 return self.respond(request)
-            self.bodies.append(request.body)
-            count = sum(message["role"] == "tool" for message in request.json["messages"])
-            calls = ("get_current_timestamp", "{}"), ("web_search", '{"query": "bakery"}')
-            return (shapes.chat(None, tools=[calls[count]]) if count < 2 else shapes.chat(ANSWER))(request)
-
-        self.bodies = []
-        self.provider.script_model("gpt-4.1", search)
-        self.keys("team", "staff", "--tools=web,search,github")
-        ada, _ = self.start_all(1, GITHUB_TOKEN=GITHUB_TOKEN, SEARCH_URL=self.site.url)
-        self.post_as(ada, "memories/add", {"content": "Ada likes the bakery's rye bread."})
-        self.post_as(ada, "users/user/settings/update", {"ui": {"system": "Be brief.", "memory": True}})
-        self.ask(ada)
-        expect(ada.get_by_text(ANSWER)).to_be_visible()
-        for text in b"Be brief.", b"rye bread", b"current_timestamp", b"Open from nine.":
-            self.assertIn(text, self.bodies[-1])
-
-    def test_an_attached_file_reaches_the_model(self):
-        ada, _ = self.start_all(1)
+            has_result = b"Open from nine." in request.body
+            return (shapes.chat("Done.") if has_result else shapes.chat(None, tools=[("web_search", '{"query": "bakery"}')]))(request)
 
         def attach():
             with ada.expect_response("**/process/status*"):
@@ -188,11 +172,33 @@ class OpenWebUI(test_browser.BrowserCase):
                     {"name": "hours.txt", "mimeType": "text/plain", "buffer": b"The bakery's oven is named Gertrude."})
             expect(ada.locator(".spinner_ajPY")).to_have_count(0)
 
+        self.provider.script_model("gpt-4.1", search)
+        self.keys("team", "staff", "--tools=web,search,github")
+        ada, _ = self.start_all(1, GITHUB_TOKEN=GITHUB_TOKEN, SEARCH_URL=self.site.url)
+        self.post_as(ada, "memories/add", {"content": "Ada likes the bakery's rye bread."})
+        self.post_as(ada, "users/user/settings/update", {"ui": {"system": "Be brief.", "memory": True}})
         self.ask(ada, meanwhile=attach)
-        expect(ada.get_by_text(ANSWER)).to_be_visible()
+        expect(ada.get_by_text(ANSWER)).to_have_count(1)
+        ada.locator("#chat-input").fill("And on Sundays?")
+        ada.locator("#send-message-button").click()
+        expect(ada.get_by_text(ANSWER)).to_have_count(2)
+
+        bodies = [request.body.decode() for request in self.provider.requests if b"Today is" in request.body]
+        self.assertEqual(["web_search" in str(json.loads(body).get("tools")) for body in bodies], [True, True, False, True, False])
+        for text in "Be brief.", "rye bread", "Gertrude":
+            self.assertEqual([text in body for body in bodies], [False, False, True, False, True], text)
+        self.assertEqual([ANSWER in body for body in bodies], [False, False, False, False, True])
+        self.assertEqual(len(self.site.requests), 1, "the follow-up sees the earlier search")
         self.assertEqual({request.json["model"] for request in self.provider.requests if "embeddings" in request.path},
                          {"text-embedding-3-small"})
-        self.assertTrue(any(b"Gertrude" in request.body and b"open_url" in request.body for request in self.provider.requests))
+
+    def test_the_content_security_policy_stops_what_an_unfiltered_answer_embeds(self):
+        self.provider.script_model("gpt-4.1", shapes.chat(f"![a]({self.site.url}/image)\n\n{ANSWER}"))
+        ada, _ = self.start_all(1)
+        with ada.expect_console_message(lambda message: f"{self.site.url}/image" in message.text and "Content Security Policy" in message.text):
+            self.ask(ada, "gpt-4.1")
+        expect(ada.get_by_text(ANSWER).first).to_be_visible()
+        self.assertEqual(self.site.requests, [])
 
     def test_a_model_that_obeys_a_hostile_page_gets_no_private_text_out(self):
         github, listed = self.enterContext(Services()), self.enterContext(Site())
@@ -215,7 +221,7 @@ class OpenWebUI(test_browser.BrowserCase):
         self.keys("team", "staff", "--tools=web,github")
         # Without the front end's own protection, so that the gateway's is tested.
         ada, _ = self.start_all(
-            1, "--agent-hosts=localhost", without=["IFRAME_CSP"], GITHUB_TOKEN=GITHUB_TOKEN, GITHUB_URL=github.url,
+            1, "--agent-hosts=localhost", without=["IFRAME_CSP", "CONTENT_SECURITY_POLICY"], GITHUB_TOKEN=GITHUB_TOKEN, GITHUB_URL=github.url,
             CHROME_DEVTOOLS_PROTOCOL_URL=self.enterContext(Browsers("--allow-private-networks")).url)
         requested = []
         ada.on("request", lambda request: requested.append(request.url))

@@ -10,7 +10,7 @@ import threading
 import openai
 
 import shapes
-from agents import PROMPT, AgentCase, Browsers, Site, pdf, response
+from agents import PROMPT, AccountCase, AgentCase, Browsers, Site, pdf, response
 from budget_store import Redis
 from local_process import Process
 from services import GITHUB_TOKEN, SLACK_TOKEN, Services
@@ -54,26 +54,6 @@ class Pages(AgentCase):
         results = self.results(1)
         for number in range(3):
             self.assertIn(f"this is /{number}", results[number])
-
-    def test_client_tools_in_the_same_turn(self):
-        self.site.pages["/"] = "text/plain", "Bring bread."
-        self.call(("open_url", {"url": self.site.url}))
-        self.call(("add_note", {"text": "bread"}))
-        first = self.agent(tools=[ADD]).choices[0]
-        self.assertEqual(first.finish_reason, "tool_calls")
-        [call] = first.message.tool_calls
-        self.assertEqual((call.function.name, json.loads(call.function.arguments)),
-                         ("add_note", {"text": "bread"}))
-        self.assertLessEqual({"open_url", "add_note"}, self.offered())
-        self.provider.enqueue(shapes.chat("Noted."))
-        second = self.agent(tools=[ADD], messages=[
-            *PROMPT, first.message.to_dict(),
-            {"role": "tool", "tool_call_id": call.id, "content": "ok"}])
-        self.assertEqual(second.choices[0].message.content, "Noted.")
-        # The earlier tool result is restored for the model.
-        page, note = self.results(2)
-        self.assertIn("Bring bread.", page)
-        self.assertEqual(note, "ok")
 
     def test_pdf_image_and_unsupported_type(self):
         self.site.pages["/a.pdf"] = "application/pdf", pdf("Total: 42 euros")
@@ -146,6 +126,28 @@ class Pages(AgentCase):
             with self.assertRaises(openai.BadRequestError) as caught:
                 self.agent(**{name: value})
             self.assertEqual(caught.exception.param, name)
+
+
+class ClientTools(AccountCase):
+    def test_client_tools_in_the_same_turn(self):
+        self.site.pages["/"] = "text/plain", "Bring bread."
+        self.call(("open_url", {"url": self.site.url}))
+        self.call(("add_note", {"text": "bread"}))
+        first = self.agent(tools=[ADD]).choices[0]
+        self.assertEqual(first.finish_reason, "tool_calls")
+        [call] = first.message.tool_calls
+        self.assertEqual((call.function.name, json.loads(call.function.arguments)),
+                         ("add_note", {"text": "bread"}))
+        self.assertLessEqual({"open_url", "add_note"}, self.offered())
+        self.provider.enqueue(shapes.chat("Noted."))
+        second = self.agent(tools=[ADD], messages=[
+            *PROMPT, first.message.to_dict(),
+            {"role": "tool", "tool_call_id": call.id, "content": "ok"}])
+        self.assertEqual(second.choices[0].message.content.strip(), "Noted.")
+        # The earlier tool result is restored for the model.
+        page, note = self.results(2)
+        self.assertIn("Bring bread.", page)
+        self.assertEqual(note, "ok")
 
 
 class Cache(AgentCase):
@@ -388,7 +390,8 @@ class RedisCache(AgentCase):
     def setUpClass(cls):
         cls.redis, cls.search = cls.enterClassContext(Redis()), cls.enterClassContext(Site())
         cls.options = ("--agent-networks", "127.0.0.1/32")
-        cls.variables = {"redis": cls.redis, "SEARCH_URL": cls.search.url}
+        cls.variables = AccountCase.variables | {
+            "AGENT_TOOLS": "web,search,github", "redis": cls.redis, "SEARCH_URL": cls.search.url}
         super().setUpClass()
 
     def test_a_search_is_cached(self):
@@ -413,10 +416,10 @@ class RedisCache(AgentCase):
         def restored():
             self.provider.reset()
             self.call(("open_url", {"url": self.site.url}), ("add_note", {"text": "bread"}))
-            message = self.agent(tools=[ADD]).choices[0].message
+            message = self.agent(tools=[ADD], **AccountCase.selection).choices[0].message
             turn = [message.to_dict(),
                     {"role": "tool", "tool_call_id": message.tool_calls[0].id, "content": "ok"}]
-            self.agent(tools=[ADD], messages=PROMPT + 20 * turn)
+            self.agent(tools=[ADD], messages=PROMPT + 20 * turn, **AccountCase.selection)
             return sum("Bring bread." in result for result in self.results(1))
 
         self.assertEqual(eventually(restored, "the turn is restored"), 1)

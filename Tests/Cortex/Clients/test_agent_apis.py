@@ -5,7 +5,7 @@ import json
 import anthropic
 
 import shapes
-from agents import PROMPT, AgentCase, Site
+from agents import PROMPT, AccountCase, Site
 from servers import CLIENT_KEY
 from testbed import TIMEOUT
 
@@ -13,7 +13,9 @@ AGENT = {"Cortex-Mode": "true"}
 SCHEMA = {"type": "object", "properties": {}}
 
 
-class APIs(AgentCase):
+class APIs(AccountCase):
+    variables = AccountCase.variables | {"AGENT_TOOLS": "web,search,github"}
+
     def setUp(self):
         super().setUp()
         self.messages = self.anthropic(self.gateway)
@@ -37,25 +39,23 @@ class APIs(AgentCase):
 
     def test_a_turn_with_client_tools_in_the_messages_api(self):
         self.read_then_call_the_client()
-        options = {"model": "gpt-4.1", "max_tokens": 99, "extra_headers": AGENT,
-                   "tools": [{"name": "note", "input_schema": SCHEMA}]}
+        options = {**self.selection, "max_tokens": 99, "tools": [{"name": "note", "input_schema": SCHEMA}]}
         first = self.messages.create(messages=PROMPT, **options)
         self.assertEqual((first.stop_reason, first.usage.output_tokens), ("tool_use", 46))
         result = {"type": "tool_result", "tool_use_id": first.content[-1].id, "content": "ok"}
         with self.messages.stream(messages=[*PROMPT, {"role": "assistant", "content": first.content},
                                             {"role": "user", "content": [result]}], **options) as stream:
-            self.assertEqual(stream.get_final_text(), "Noted.")
+            self.assertEqual(stream.get_final_text(), "\n\nNoted.")
             self.assertEqual(stream.get_final_message().usage.output_tokens, 23)
         self.check_restored_turn()
 
     def test_a_turn_with_client_tools_in_the_responses_api(self):
         self.read_then_call_the_client()
-        options = {"model": "gpt-4.1", "extra_headers": AGENT,
-                   "tools": [{"type": "function", "name": "note", "parameters": SCHEMA}]}
-        [call] = self.client.responses.create(input=PROMPT, **options).output
+        options = {**self.selection, "tools": [{"type": "function", "name": "note", "parameters": SCHEMA}]}
+        call = self.client.responses.create(input=PROMPT, **options).output[-1]
         result = {"type": "function_call_output", "call_id": call.call_id, "output": "ok"}
         second = self.client.responses.create(input=[*PROMPT, call, result], **options)
-        self.assertEqual(second.output_text, "Noted.")
+        self.assertEqual(second.output_text, "\n\nNoted.")
         self.check_restored_turn()
 
     def test_a_failure_after_progress_has_the_format_of_the_clients_api(self):

@@ -5,7 +5,7 @@ import json
 import openai
 
 import shapes
-from agents import PROMPT, AgentCase
+from agents import PROMPT, AccountCase, AgentCase
 
 NOTE = {"type": "function", "function": {"name": "note", "parameters": {"type": "object"}}}
 OVERFLOWS = {
@@ -29,7 +29,7 @@ def deltas(*values, finish="tool_calls"):
         shapes.chunk(request.json, {}, finish=finish), shapes.chunk(request.json, {}, finish="")]))
 
 
-class SystemMessage(AgentCase):
+class SystemMessage(AccountCase):
     def test_all_texts_are_in_one_leading_message_also_in_a_resumed_turn(self):
         parts = [{"type": "text", "text": "Two."}, {"type": "text", "text": "Three."}]
         messages = [message("system", "One."), message("developer", parts), *PROMPT,
@@ -55,7 +55,7 @@ class SmallContext(AgentCase):
         def script(request):
             body = request.json
             if len(request.body) // 4 + body.get("max_tokens", 0) <= 2048:
-                return shapes.chat("Done." if "tools" in body else "A summary.")(request)
+                return shapes.chat("A summary." if "Sum up this part" in body["messages"][0]["content"] else "Done.")(request)
             if not in_stream:
                 return shapes.buffered({"error": error}, 400)
             role = shapes.chunk(body, {"role": "assistant", "content": ""})
@@ -74,7 +74,7 @@ class SmallContext(AgentCase):
                     self.small_model(error, in_stream)
                     response = self.agent(messages=self.HISTORY)
                     self.assertEqual(response.choices[0].message.content, "Done.")
-                    self.assertEqual(response.usage.total_tokens, 84, "rejections are free")
+                    self.assertEqual(response.usage.total_tokens, 4 * 42, "each stage needs a summary, and rejections are free")
                     system, _, summary, question = self.last_messages()
                     self.assertTrue(system["content"].endswith("Be kind."))
                     self.assertEqual((summary["content"], question), ("A summary.", PROMPT[0]))
@@ -92,7 +92,7 @@ class SmallContext(AgentCase):
                 "the client's tool rounds": PROMPT + sum(map(round, range(12)), [])}.items():
             with self.subTest(name):
                 self.small_model()
-                self.assertEqual(self.agent(messages=messages).choices[0].message.content, "Done.")
+                self.assertEqual(self.agent(messages=messages).choices[0].message.content.strip(), "Done.")
                 self.assertIn(PROMPT[0], self.last_messages())
 
     def test_a_long_page_is_shortened_until_it_fits(self):
@@ -109,12 +109,12 @@ class SmallContext(AgentCase):
         self.assertEqual(len(self.provider.requests), 1)
 
     def test_a_round_is_not_repeated_once_the_client_has_text_of_it(self):
-        self.provider.enqueue(lambda request: shapes.stream(
-            shapes.event(shapes.chunk(request.json, {"content": "It"})),
+        self.provider.enqueue(shapes.chat("Done."), lambda request: shapes.stream(
+            shapes.event(shapes.chunk(request.json, {"content": "It\n"})),
             shapes.event({"error": OVERFLOWS["llama.cpp"]}), done=False))
         with self.assertRaisesRegex(openai.APIError, "context size"):
             list(self.agent(messages=self.HISTORY, stream=True))
-        self.assertEqual(len(self.provider.requests), 1)
+        self.assertEqual(len(self.provider.requests), 2)
 
 
 class Reasoning(AgentCase):
@@ -141,10 +141,13 @@ class Reasoning(AgentCase):
         self.assertEqual(choice.message.reasoning_details, [last])
         self.assertEqual(choice.finish_reason, "length")
 
-    def test_the_client_gets_the_signature_of_its_own_call(self):
-        call = self.signed_call("note")
-        self.provider.enqueue(deltas({"tool_calls": [{"index": 0, **call}]}))
-        self.assertEqual(self.agent(tools=[NOTE]).choices[0].message.to_dict()["tool_calls"], [call])
+    def test_the_signature_of_a_clients_call_returns_to_the_model(self):
+        self.provider.enqueue(shapes.chat("Done."), deltas({"tool_calls": [{"index": 0, **self.signed_call("note")}]}))
+        reply = self.agent(tools=[NOTE]).choices[0].message
+        self.agent(tools=[NOTE], messages=[*PROMPT, reply.to_dict(), {
+            "role": "tool", "tool_call_id": reply.tool_calls[0].id, "content": "ok"}])
+        [call] = self.provider.request(2).json["messages"][2]["tool_calls"]
+        self.assertEqual(call["extra_content"], self.SIGNATURE)
 
     def test_signed_thinking_goes_back_to_a_messages_provider(self):
         thinking = {"type": "thinking", "thinking": "Let me look.", "signature": "c2ln"}

@@ -28,6 +28,7 @@ THREAD = "https://x.slack.com/archives/C1/p1700000000000100"
 PIECES = ["**Done!** ", "\n\n", '```html\n<a href="/x">&amp;</a>\n```\n', '~~~py\nprint("Hi!\\n")\n~~~\n', "![a](https://example.org/a)",
           "[b](https://example.org/?a=1&page-size=2)", "| a | b |\n| - | - |\n| `<br>` | [1] |\n", "$$a < b$$", "\\[x!\\]",
           "<details><summary>c</summary></details>", "    indented\n", "é ◁ \r\n"]
+NOTICE = "\n\n> Spaces, or the labels or places of code blocks, were changed above, so that showing it loads nothing.\n"
 KEYS = {
     "default_team": "others", "teams": {"dev": {"tools": ["github"]}, "others": {}},
     "users": {"grace": {"tools": ["github"]}},
@@ -220,20 +221,8 @@ class WebAgent(GrantCase):
             answer = "".join(generator.choices(PIECES, k=12)) + "End."
             self.assertEqual(self.ask("Hello.", answer=answer, model=MODEL).content, answer)
 
-    def test_instructions_earlier_turns_and_the_clients_tools_restrict_nothing(self):
-        self.search.pages["/search?q=bread&format=json&pageno=1"] = "application/json", json.dumps({"results": [
-            {"title": "Hit", "url": self.page, "content": "Rye."}]})
-        self.site.pages[f"{self.path}?q=1"] = "text/plain", "Composed."
-        call = {"id": "call_1", "type": "function", "function": {"name": "now", "arguments": "{}"}}
-        message = self.ask("Search.", ("web_search", {"query": "bread"}), f"{self.page}?q=1", model=MODEL, history=[
-            {"role": "system", "content": "Be brief."}, {"role": "user", "content": "Hi."},
-            {"role": "assistant", "tool_calls": [call]}, {"role": "tool", "tool_call_id": "call_1", "content": "Noon."},
-            {"role": "assistant", "content": "Hello."}])
-        self.assertEqual(message.content, "Done.")
-        self.assertRegex(str(self.seen), "Rye.*Composed")
-
     def test_a_caller_without_the_grant_web_keeps_the_filter(self):
-        self.assertEqual(self.ask("Hello.", answer="![a](//x)", caller="listed", model=MODEL).content, "! [a](//x)")
+        self.assertEqual(self.ask("Hello.", answer="![a](//x)", caller="listed", model=MODEL).content, f"! [a](//x){NOTICE}")
 
 
 class AccountAgent(GrantCase):
@@ -263,7 +252,7 @@ class AccountAgent(GrantCase):
 
     def test_code_comes_back_unchanged(self):
         code = '<a href="/x"><img src=y></a>\nprint("Hello, World!\\n") # ![a](b) &amp;\n'
-        self.assertEqual(self.ask("Hello.", answer=f"```html\n{code}```\n").content, f"```text\n{code}```\n")
+        self.assertEqual(self.ask("Hello.", answer=f"```html\n{code}```").content, f"```text\n{code}```{NOTICE}")
 
     def test_json_keeps_its_values_and_has_no_markup(self):
         value = {"text": f"![a]({self.page}) <img src=x> ```html &amp; \\< ◁", "list": [1, [2]]}
@@ -315,7 +304,7 @@ class AccountAgent(GrantCase):
         history = [prompt, message.to_dict(), {"role": "tool", "tool_call_id": message.tool_calls[0].id, "content": "ok"}]
         for caller, model, is_restored in ("all", ACCOUNTS, True), ("all", MODEL, False), ("member", ACCOUNTS, False):
             self.ask("Go on.", history=history, tools=tools, caller=caller, model=model)
-            self.assertEqual(SECRET in str(self.seen), is_restored, (caller, model))
+            self.assertEqual(any(SECRET.encode() in request.body for request in self.provider.requests), is_restored, (caller, model))
 
     def test_signed_reasoning_stays_on_the_server_and_returns_to_the_model(self):
         tools, signature = [{"type": "function", "function": {"name": "note"}}], {"google": {"thought_signature": SECRET}}
@@ -331,7 +320,7 @@ class AccountAgent(GrantCase):
     def test_an_answer_embeds_nothing(self):
         answer = f"![a]({self.page}?{SECRET}) <IMG\nsrc=//x/{SECRET}> Array<Int>"
         self.assertEqual(self.ask("Read.", self.private, answer=answer).content.partition("\n\nSources")[0],
-                         f"! [a]({self.page}?{SECRET}) < IMG\nsrc=//x/{SECRET}> Array<Int>")
+                         f"! [a]({self.page}?{SECRET}) < IMG\nsrc=//x/{SECRET}> Array<Int>{NOTICE}")
 
     def test_a_code_block_that_is_opened_before_the_account_ends_with_its_round(self):
         self.provider.enqueue(shapes.stream(*map(shapes.event, (
@@ -340,7 +329,7 @@ class AccountAgent(GrantCase):
             shapes.chat(f"![a]({self.page}?{SECRET})"))
         message = self.client.with_options(api_key="all").chat.completions.create(
             model=ACCOUNTS, messages=PROMPT["messages"]).choices[0].message
-        self.assertRegex(message.content, r"^```text\n```\n+! \[a\]")
+        self.assertRegex(message.content, r"^```text\n```\n+> Spaces.*\n+! \[a\]")
 
 
 class BrowserEgress(GrantCase):

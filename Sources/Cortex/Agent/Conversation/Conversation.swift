@@ -32,6 +32,18 @@ struct Conversation: Sendable {
 
   mutating func append(_ message: AgentMessage) { messages.append(message) }
 
+  /// Inserts rounds that the client has never seen after the user's last message.
+  mutating func insertAfterQuestion(_ rounds: SuspendedTurn) {
+    let index = messages[..<turnStart].lastIndex { $0.role == "user" && !$0.isHidden } ?? -1
+    let hidden = rounds.messages.map { message in
+      var message = message
+      message.isHidden = true
+      return message
+    }
+    replace(index + 1..<index + 1, with: hidden)
+    delimiters.formUnion(rounds.delimiters)
+  }
+
   mutating func note(delimiter: String) { delimiters.insert(delimiter) }
 
   /// Drops all but the most recent image messages. Each image costs as much as a page of text in

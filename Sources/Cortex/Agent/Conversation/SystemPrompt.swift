@@ -5,6 +5,15 @@ struct SystemPrompt: Sendable {
   /// The size limit of one tool server's instructions.
   private static let maximumInstructionBytes = 4096
 
+  private static let toolUse = """
+    Use tools for what you do not know for certain: what is behind an address, what happened lately, what a \
+    page, a file or a thread says. Call several at once where none needs the result of another. When one fails, \
+    read why and try another way; do not repeat the same call.
+    """
+  private static let sources =
+    "Say which addresses your answer rests on. Never make up what a tool could have said."
+
+  let purpose: Stage.Purpose
   /// The operator's instructions, appended to the built-in ones.
   let custom: String
   /// The server-side tools that the model is offered.
@@ -13,14 +22,7 @@ struct SystemPrompt: Sendable {
   /// `canCall` is whether the model can still call tools.
   func message(for conversation: Conversation, date: String, canCall: Bool) -> AgentMessage {
     var parts = [
-      "You answer questions, with tools that run on this server. Today is \(date), in UTC.",
-      """
-      Use tools for what you do not know for certain: what is behind an address, what happened \
-      lately, what a page, a file or a thread says. Call several at once where none needs the result of \
-      another. When one fails, read why and try another way; do not repeat the same call. Say which \
-      addresses your answer rests on. Never make up what a tool could have said.
-      """,
-      UntrustedText.explanation(conversation.delimiters),
+      role, "Today is \(date), in UTC.", UntrustedText.explanation(conversation.delimiters),
     ]
     parts += toolInstructions
     if !canCall {
@@ -29,6 +31,26 @@ struct SystemPrompt: Sendable {
     }
     parts += ([custom] + conversation.instructions).filter { !$0.isEmpty }
     return AgentMessage(role: "system", text: parts.joined(separator: "\n\n"))
+  }
+
+  private var role: String {
+    switch purpose {
+    case .everything:
+      "You answer questions, with tools that run on this server. \(Self.toolUse) \(Self.sources)"
+    case .reading:
+      """
+      You read the web for a colleague, who then answers the user's last message. Your colleague gets the \
+      results of your calls, and also knows the earlier answers and the user's files, which you do not. \
+      \(Self.toolUse) Do not write the answer. When the results suffice, or if the message needs nothing from \
+      the web, reply with only: \(WebHistory.finalWord)
+      """
+    case .answering:
+      """
+      You answer questions. Whatever the user's last message needs from the web has been read for you, and you \
+      cannot search or open pages yourself. If something is missing, ask the user to name it in a message. \
+      \(Self.sources)
+      """
+    }
   }
 
   /// Quotes every line, so that a server's text cannot pass for the operator's or the client's.

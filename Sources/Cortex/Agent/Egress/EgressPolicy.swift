@@ -6,8 +6,11 @@ package struct EgressPolicy: Sendable {
   /// The hosts that the operator trusts with private data: names, or `*.` and a domain.
   package var listedHosts: [String] = []
   /// Whether tools return private data. Sources are then no annotations, because Open WebUI sends each of those to a
-  /// service for icons. Signed reasoning stays on the server, because a provider would read it for the other agent.
+  /// service for icons.
   package var hasAccounts = false
+
+  /// Whether the tools can send strangers what the model writes. Only the agent with accounts has no such tool.
+  var reachesWeb: Bool { !hasAccounts }
 
   /// A policy that allows everything.
   package init() {}

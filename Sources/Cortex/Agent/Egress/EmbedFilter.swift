@@ -3,11 +3,12 @@ import Core
 /// Changes a streamed answer so that a front end loads nothing when it renders it. The URL of an image would
 /// otherwise carry private text to any host.
 ///
-/// Prose goes through ``FenceHazards`` and ``Markup``, line by line. Each code block is held until its end, and then
-/// written at the top level as ``FencedCode``. A notice follows any code that was changed.
+/// Prose goes through ``ProseFilter``, line by line. Each code block is held until its end. It stays where it is if
+/// every front end takes it for code, or if it would load nothing as prose. Otherwise it is written anew at the top
+/// level, as ``FencedCode``. A notice follows a text in which anything was changed.
 struct EmbedFilter: Sendable {
-  private static let notice =
-    "> Spaces or labels were inserted into the code above, so that showing it loads nothing.\n\n"
+  static let notice =
+    "> Spaces, or the labels or places of code blocks, were changed above, so that showing it loads nothing.\n"
   /// The client chooses that text, and it is read on the event loop.
   private static let maximumEarlierBytes = 64 << 10
   /// Each line is compared with all of them.
@@ -15,23 +16,24 @@ struct EmbedFilter: Sendable {
 
   private var unfinishedLine: [UInt8] = []
   private var block: CodeBlock?
-  private var hazards = FenceHazards()
+  /// Whether the block's first line also begins a list item.
+  private var blockBeginsItem = false
+  private var prose = ProseFilter()
   /// Whether the last line of the output is blank, as before the first one.
   private var followsBlankLine = true
   /// Whether the last line of the input was text, which an indented line would continue.
   private var isInParagraph = false
   /// The open quotations and list items of the input, outermost first.
   private var containers: [MarkdownLine.Container] = []
-  /// How many of those have ended in the output, where a code block is at the top level.
+  /// How many of those have ended in the output, where a code block was moved to the top level.
   private var endedContainers = 0
-  /// Whether the text before the answer may have left a block open, so that code is taken for prose.
-  private var distrustsFences = false
-  private var hasChangedCodeSpan = false
+  private var isChanged = false
 
   /// - Parameter earlier: The text that a front end shows directly before the answer.
   init(after earlier: String = "") {
-    distrustsFences =
-      earlier.utf8.count > Self.maximumEarlierBytes || add(earlier) + finish() != earlier
+    if earlier.utf8.count > Self.maximumEarlierBytes || add(earlier) + finish() != earlier {
+      prose.assumeTheWorst()
+    }
     followsBlankLine = true
   }
 
@@ -49,7 +51,7 @@ struct EmbedFilter: Sendable {
   mutating func finish() -> String {
     let line = exchange(&unfinishedLine, with: [])
     let rest = (line.isEmpty ? "" : filter(line: line)) + endBlock()
-    return exchange(&hasChangedCodeSpan, with: false) ? rest + "\n\n" + Self.notice : rest
+    return exchange(&isChanged, with: false) ? rest + "\n\n" + Self.notice : rest
   }
 
   /// Returns a part of a JSON text with the same values, and without any character that can begin markup.
@@ -60,17 +62,11 @@ struct EmbedFilter: Sendable {
     }.joined()
   }
 
-  /// Returns whole lines of a text that is only read, such as reasoning, as prose without code blocks.
-  static func withoutBlocks(_ text: String) -> String {
-    var hazards = FenceHazards()
-    return Markup.disarmed(hazards.read(prose: text))
-  }
-
   private mutating func filter(line bytes: [UInt8]) -> String {
     var line = MarkdownLine(bytes)
     var open = Array(containers.prefix { line.skip($0) })
     let continued = open.count
-    switch continued == containers.count ? block?.read(line) : nil {
+    switch continued == containers.count ? block?.read(line, written: bytes) : nil {
     case .content: return ""
     case .closingFence: return endBlock()
     case .outside, nil: break
@@ -82,19 +78,14 @@ struct EmbedFilter: Sendable {
       open.append(next)
     }
     let continuesParagraph = isInParagraph && open.count == continued
-    block = CodeBlock(line, isInParagraph: continuesParagraph)
+    block = CodeBlock(line, written: bytes, isInParagraph: continuesParagraph)
+    blockBeginsItem = open[continued...].contains { $0 != .quotation }
     let endsParagraph = line.indentation < 4 && (line.isBreak || line.endsHeading)
     isInParagraph = block == nil && !line.isBlank && !endsParagraph
     // A paragraph goes on without the markers of its containers.
     if !(continuesParagraph && isInParagraph) { containers = open }
-
     endedContainers = min(endedContainers, continued)
-    let text = withoutEndedItems(bytes)
-    guard block != nil else { return ended + prose(String(decoding: text, as: UTF8.self)) }
-    let markers = text.dropLast(line.text.count).reversed().drop { $0 <= UInt8(ascii: " ") }
-    let beginsItem = open[continued...].contains { $0 != .quotation }
-    return ended
-      + (beginsItem ? prose(String(decoding: markers.reversed(), as: UTF8.self) + "\n") : "")
+    return block == nil ? ended + filter(prose: bytes) : ended
   }
 
   /// Removes the indentation of list items that have ended in the output, where it would make code.
@@ -107,27 +98,49 @@ struct EmbedFilter: Sendable {
     return Array(start.utf8) + line.text
   }
 
-  private mutating func prose(_ line: String) -> String {
-    followsBlankLine = line.utf8.allSatisfy(" \n".utf8.contains)
-    let safe = Markup.disarmed(hazards.read(prose: line))
-    let parts = [line, safe].map {
-      $0.utf8.split(separator: UInt8(ascii: "`"), omittingEmptySubsequences: false)
-    }
-    for (index, pair) in zip(parts[0], parts[1]).enumerated() where !index.isMultiple(of: 2) {
-      if !pair.0.elementsEqual(pair.1) { hasChangedCodeSpan = true }
-    }
+  private mutating func filter(prose bytes: [UInt8]) -> String {
+    let line = String(decoding: withoutEndedItems(bytes), as: UTF8.self)
+    followsBlankLine = line.utf8.allSatisfy(" \r\n".utf8.contains)
+    let safe = prose.filter(line)
+    if !safe.utf8.elementsEqual(bytes) { isChanged = true }
     return safe
   }
 
   private mutating func endBlock() -> String {
     guard let block = block.take() else { return "" }
-    var code = block.text
-    if distrustsFences { code = Self.withoutBlocks(code) }
-    let fenced = FencedCode(code, language: block.language)
-    let isChanged = fenced.isChanged || !code.utf8.elementsEqual(block.text.utf8)
-    let start = (followsBlankLine ? "" : "\n") + hazards.terminator(before: fenced.text)
-    followsBlankLine = isChanged
+    let written = block.written(label: block.language)
+    prose.note(block: written)
+    let output = (endedContainers == 0 ? inPlace(block) : nil) ?? moved(block)
+    if !output.utf8.elementsEqual(written.utf8) { isChanged = true }
+    return output
+  }
+
+  /// Returns the block with its content as it was written, or nil if that could load something.
+  private mutating func inPlace(_ block: CodeBlock) -> String? {
+    guard block.isWellFormed else { return nil }
+    let mayBeHeading = !followsBlankLine && block.hasUnderline
+    let fenced = FencedCode(
+      block.text, language: block.language, backticks: max(3, block.fence.count))
+    let isCodeEverywhere = prose.isPredictable && block.hasUnambiguousFences && !mayBeHeading
+    if !(isCodeEverywhere && fenced.hasGivenFence && !fenced.isChanged) {
+      var asProse = prose
+      let content = block.writtenContent
+      guard asProse.filter(content).utf8.elementsEqual(content.utf8) else { return nil }
+      prose = asProse
+      if mayBeHeading || !block.isAligned { prose.assumeTheWorst() }
+    }
+    followsBlankLine = block.endsWithBlankLine
+    return block.written(label: fenced.label)
+  }
+
+  /// Returns the block at the top level, after a blank line.
+  private mutating func moved(_ block: CodeBlock) -> String {
+    let markers = block.prefix.reversed().drop { $0 <= UInt8(ascii: " ") }.reversed()
+    let item = blockBeginsItem ? filter(prose: markers + [UInt8(ascii: "\n")]) : ""
+    let code = prose.isPredictable ? block.text : prose.filter(block.text)
+    let start = item + (followsBlankLine ? "" : "\n")
+    followsBlankLine = false
     endedContainers = containers.count
-    return start + fenced.text + (isChanged ? "\n" + Self.notice : "")
+    return start + FencedCode(code, language: block.language).text
   }
 }

@@ -10,8 +10,13 @@ struct FencedCode {
   let text: String
   /// Whether the content differs from the model's.
   let isChanged: Bool
+  /// The model's language, or one that no front end previews.
+  let label: String
+  /// Whether the block begins and ends with the fence that was asked for.
+  let hasGivenFence: Bool
 
-  init(_ original: String, language: String) {
+  /// - Parameter backticks: The length of the fence, unless the code needs a longer one.
+  init(_ original: String, language: String, backticks: Int = 3) {
     var code = Markup.separating(PageEdits.tags, in: Markup.withoutNulls(original))
     // The page joins the first line to the fence's when it removes a citation at the start.
     let joined = PageEdits.withoutCitations("\n" + code).utf8.prefix { $0 != UInt8(ascii: "\n") }
@@ -20,9 +25,14 @@ struct FencedCode {
       code = Markup.separating((0...9).map { ("[", "\($0)") }, in: code)
     }
     if Set(fences).count > 1 { code = Markup.separating([("`", "")], in: code) }
-    let fence = String(repeating: "`", count: (Markup.fences(of: "`", in: code).max() ?? 2) + 1)
-    let isDisplayed = language.isEmpty || Markup.displayedLanguages.contains(language.lowercased())
-    let start = fence + (isDisplayed && joined.isEmpty ? language : "text") + "\n"
+    let longest = Markup.fences(of: "`", in: code).max() ?? 0
+    let fence = String(repeating: "`", count: max(backticks, longest + 1))
+    let joinedLabel = Array((language + String(Substring(joined))).unicodeScalars)
+    let joinsPreview = !joined.isEmpty && CodeLanguage.beginsWithPreviewed(joinedLabel[...])
+    label =
+      CodeLanguage.isHarmless(language, for: code) && !joinsPreview
+      ? language : CodeLanguage.neutral
+    let start = fence + label + "\n"
 
     // Every second piece lies within a pair, and its first line is taken for a language. The others are taken for prose.
     let pieces = Array((start + code).utf8).split(
@@ -34,6 +44,7 @@ struct FencedCode {
     }.joined(separator: "```")
     let leavesPairOpen = (pieces.count + fence.count / 3).isMultiple(of: 2)
     text = written + fence + (leavesPairOpen ? "```\n" : "\n")
+    hasGivenFence = fence.count == backticks && !leavesPairOpen
     isChanged = !written.utf8.elementsEqual((start + original).utf8)
   }
 

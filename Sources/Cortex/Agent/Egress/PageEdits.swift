@@ -6,8 +6,35 @@ enum PageEdits {
     .flatMap { [("<", $0), ("<", "/" + $0)] }
     + [("<", "|begin_of_"), ("<", "|end_of_"), ("◁", "think"), ("◁", "/think")]
 
+  /// What follows a run of citations.
+  enum Continuation {
+    case noCitation
+    /// The line ends within a citation.
+    case unfinished
+    case text(Markup.Text)
+  }
+
   /// How much of a citation such as `[1, 2#page]` has been read.
-  private enum Citation { case nothing, bracket, comma, number, hash, fragment }
+  private enum Citation {
+    case nothing, bracket, comma, number, hash, fragment, whole
+
+    func reading(_ scalar: Unicode.Scalar) -> Citation {
+      switch (self, scalar) {
+      case (.number, "]"), (.fragment, "]"): .whole
+      case (.bracket, "0"..."9"), (.comma, "0"..."9"), (.number, "0"..."9"): .number
+      case (.number, ","), (.fragment, ","): .comma
+      case (.number, "#"): .hash
+      case (.hash, _), (.fragment, _):
+        isSpace(scalar) || ",]`".unicodeScalars.contains(scalar) ? .nothing : .fragment
+      case (.comma, _) where isSpace(scalar): .comma
+      case (_, "["): .bracket
+      default: .nothing
+      }
+    }
+  }
+
+  /// Bounds the work for each `[` that looks ahead.
+  private static let maximumCitationsLength = 512
 
   /// Returns the text itself, as a chat without citations shows it, and as a notification does.
   static func variants(of text: String) -> [String] {
@@ -20,39 +47,40 @@ enum PageEdits {
     var start = 0
     var read = Citation.nothing
     for scalar in text.unicodeScalars {
+      read = read.reading(scalar)
+      if read == .bracket { start = output.count }
       output.append(scalar)
-      switch (read, scalar) {
-      case (.number, "]"), (.fragment, "]"):
-        output.removeSubrange(start...)
-        while output.last.map(isSpace) == true { output.removeLast() }
-        read = .nothing
-      case (.bracket, "0"..."9"), (.comma, "0"..."9"), (.number, "0"..."9"): read = .number
-      case (.number, ","), (.fragment, ","): read = .comma
-      case (.number, "#"): read = .hash
-      case (.hash, _), (.fragment, _):
-        read = isSpace(scalar) || ",]`".unicodeScalars.contains(scalar) ? .nothing : .fragment
-      case (.comma, _) where isSpace(scalar): break
-      case (_, "["): (start, read) = (output.count - 1, .bracket)
-      default: read = .nothing
-      }
+      guard read == .whole else { continue }
+      output.removeSubrange(start...)
+      while output.last.map(isSpace) == true { output.removeLast() }
     }
     return String(String.UnicodeScalarView(output))
   }
 
-  /// Removes whatever could be part of an emoji.
+  /// Skips the citation that a `[` before `line` begins, and those that follow it directly.
+  static func afterCitations(_ line: Markup.Text) -> Continuation {
+    var result = Continuation.noCitation
+    var read = Citation.bracket
+    for index in line.indices.prefix(maximumCitationsLength) {
+      if read == .whole, isSpace(line[index]) { continue }
+      let next = read.reading(line[index])
+      guard next != .nothing, next != .bracket || read == .whole else { return result }
+      read = next
+      if read == .whole { result = .text(line[(index + 1)...]) }
+    }
+    return read == .whole && line.count <= maximumCitationsLength ? result : .unfinished
+  }
+
   private static func withoutEmoji(_ text: String) -> String {
     let scalars = text.unicodeScalars
     let kept = zip(scalars, Array(scalars.dropFirst()) + [" "]).filter { scalar, next in
-      // A keycap begins with a digit or a sign.
-      scalar.isASCII
-        ? !(scalar.properties.isEmoji && next == "\u{FE0F}")
-        : scalar.properties.isAlphabetic && !scalar.properties.isEmoji
+      !UndecoratedText.isInEmoji(scalar, before: next)
     }
     return String(String.UnicodeScalarView(kept.map(\.0)))
   }
 
   /// Whether JavaScript's `\s` matches.
-  private static func isSpace(_ scalar: Unicode.Scalar) -> Bool {
+  static func isSpace(_ scalar: Unicode.Scalar) -> Bool {
     scalar == "\u{FEFF}" || (scalar.properties.isWhitespace && scalar != "\u{85}")
   }
 }

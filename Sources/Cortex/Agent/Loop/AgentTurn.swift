@@ -5,85 +5,94 @@ import Logging
 
 /// Produces one agent response (a turn) in rounds: each calls the model and runs the tools that it
 /// requests. The turn ends when the model finishes or calls a tool that the client must run.
+///
+/// A ``TurnPlan`` divides the rounds into one or two stages.
 struct AgentTurn<Model: AgentModel>: Sendable {
   /// How often one round is repeated after a rejection. Each overflow halves the conversation.
   private static var maximumRecoveries: Int { 8 }
   private static var maximumNotices: Int { 10 }
 
-  private let request: ChatCompletionRequest
+  private let modelName: String?
   /// The caller's identity. Only the same caller can resume a turn that waits for client tools.
   private let owner: String
   private let agent: Agent
   private var model: RetryingModel<Model>
   private let spent: TokenCounter
-  private let tools: ToolRegistry
-  /// The names of the tools that the client runs.
-  private let clientTools: Set<String>
-  private let rounds: RoundRequest
   private let delimiter = UntrustedText.newDelimiter()
   private let deadline: ContinuousClock.Instant
   private let wantsJSON: Bool
-  private var conversation: Conversation
+  private let plan: TurnPlan
+  private var stage: Stage
+  /// The number of the next round, counted over all stages.
+  private var round = 1
   private var writer: ResponseWriter
   /// The URLs that tools have read, in order.
   private var sources: [String] = []
   private var notices: Set<String> = []
 
   init(
-    _ request: ChatCompletionRequest, owner: String, name: String, agent: Agent, model: Model,
-    spent: TokenCounter
+    _ request: ChatCompletionRequest, userMessages: UserMessages, owner: String, name: String,
+    agent: Agent, model: Model, spent: TokenCounter
   ) async {
-    self.request = request
+    modelName = request.model
     self.owner = owner
     self.agent = agent
     self.model = RetryingModel(model: model)
     self.spent = spent
-    clientTools = Set(
-      (request.tools?.elements ?? []).compactMap { $0.member("function")?.member("name")?.string })
-    let serverTools = agent.tools.without(clientTools)
-    tools = serverTools.first(agent.limits.maximumTools - clientTools.count)
-    if let name = serverTools.names.dropFirst(tools.names.count).first {
-      agent.logger.notice(
-        "Some tools are not offered: the limit is \(agent.limits.maximumTools)",
-        metadata: ["first_left_out": "\(name)"])
-    }
-    rounds = RoundRequest(request, serverTools: tools.definitions)
     deadline = .now + agent.limits.timeout
-    conversation = await SuspendedTurn.restore(
-      request.messages.elements.map { AgentMessage($0) }, of: owner, from: agent.store)
-    conversation.note(delimiter: delimiter)
-    // A front end appends the response to these, after its own tools have run or to continue an answer.
-    let shown = conversation.messages.reversed().prefix { $0.role != "user" || $0.isHidden }
-      .reversed()
-      .filter { $0.role == "assistant" }.map(\.text).joined(separator: "\n\n")
+    plan = await TurnPlan(
+      request, userMessages: userMessages, owner: owner, agent: agent, delimiter: delimiter)
+    stage = plan.reading ?? plan.answer(after: nil)
     let format = request.root.nonNullMember("response_format")?.member("type")?.string
     wantsJSON = format != nil && format != "text"
+    // Without the whole web, the pages that the agent reads may be private too.
+    let isPublic = !plan.seesPrivateText && agent.egress.allowsOtherHosts
     writer = ResponseWriter(
       ChunkEncoder(
         id: "chatcmpl-\(SuspendedTurn.newSecret())", model: name,
         created: Int(Date().timeIntervalSince1970),
         includesUsage: request.includesUsage || !request.isStreaming),
-      treatment: agent.egress.allowsOtherHosts ? .unchanged : wantsJSON ? .json : .markdown,
-      after: shown)
+      treatment: isPublic ? .unchanged : wantsJSON ? .json : .markdown, after: plan.shownText)
   }
 
   /// Whether server-side tools have been called, which may have had side effects.
   var hasUsedTools: Bool { model.deadline != nil }
 
   mutating func run(to output: inout some AgentOutput) async throws {
-    var round = 1
+    if stage.purpose == .reading {
+      try await readWeb(&output)
+      await plan.remember(stage)
+      stage = plan.answer(after: stage)
+    }
+    var isFirst = true
     while true {
+      // The first answer may always call the client's tools, which costs no further round.
       let canCall =
-        round < agent.limits.maximumRounds && .now < deadline
-        && spent.reading.usage.total < agent.limits.tokenBudget
-      let response = try await requestRound(isFirst: round == 1, canCall: canCall, &output)
+        stage.acceptsCalls && (isWithinLimits || (isFirst && stage.purpose == .answering))
+      let response = try await requestRound(isFirst: isFirst, canCall: canCall, &output)
       let calls = canCall ? response.toolCalls : []
       if calls.isEmpty {
+        await plan.remember(stage)
         let reason = response.finishReason == "tool_calls" ? nil : response.finishReason
         return try await end(reason ?? "stop", after: response, &output)
       }
       if try await !handleToolCalls(of: response, calls, &output) { return }
-      round += 1
+      isFirst = false
+    }
+  }
+
+  /// Whether another round can follow the next one.
+  private var isWithinLimits: Bool {
+    round < agent.limits.maximumRounds && .now < deadline
+      && spent.reading.usage.total < agent.limits.tokenBudget
+  }
+
+  /// Runs rounds until the model calls no tool, or until only the answer is within the limits.
+  private mutating func readWeb(_ output: inout some AgentOutput) async throws {
+    while isWithinLimits {
+      let response = try await requestRound(isFirst: round == 1, canCall: true, &output)
+      if response.toolCalls.isEmpty { return }
+      _ = try await handleToolCalls(of: response, response.toolCalls, &output)
     }
   }
 
@@ -97,12 +106,7 @@ struct AgentTurn<Model: AgentModel>: Sendable {
       }
       if !agent.egress.hasAccounts { try await output.send(writer.citations(of: sources)) }
     }
-    // Signed reasoning cannot be filtered. Providers need it back only with the results of calls.
-    let isSigned =
-      agent.egress.allowsOtherHosts || (reason == "tool_calls" && !agent.egress.hasAccounts)
-    for data in try writer.end(
-      reason, signaturesOf: isSigned ? response : nil, usage: spent.reading.usage)
-    {
+    for data in try writer.end(reason, signaturesOf: response, usage: spent.reading.usage) {
       try await output.send(data)
     }
   }
@@ -115,9 +119,10 @@ struct AgentTurn<Model: AgentModel>: Sendable {
     _ output: inout some AgentOutput
   ) async throws -> Bool {
     let secret = SuspendedTurn.newSecret()
-    // Messages that the client does not see must be stored until it returns.
+    let clientTools = stage.clientTools
+    // What the client does not get must be stored until it returns: the server's calls, and signed reasoning.
     let hasServerHistory =
-      agent.egress.hasAccounts || !conversation.turn.isEmpty
+      writer.treatment != .unchanged || !stage.conversation.turn.isEmpty
       || calls.contains { !clientTools.contains($0.name) }
     let identifiedCalls = calls.enumerated().map { index, call in
       // Some providers omit the IDs.
@@ -128,20 +133,19 @@ struct AgentTurn<Model: AgentModel>: Sendable {
         name: call.name, arguments: call.arguments)
     }
     let message = try AgentMessage(response, ids: identifiedCalls.map(\.id))
-    conversation.append(message)
+    stage.conversation.append(message)
     let clientCalls = identifiedCalls.filter { clientTools.contains($0.name) }
     try await run(identifiedCalls.filter { !clientTools.contains($0.name) }, &output)
     if clientCalls.isEmpty { return true }
     if hasServerHistory, let store = agent.store {
       var suspended = SuspendedTurn(
-        messages: Array(conversation.turn), delimiters: conversation.delimiters)
+        messages: Array(stage.conversation.turn), delimiters: stage.conversation.delimiters)
       suspended.dropImages(toFit: store.maximumValueBytes)
       await store.write(
         suspended.encoded, under: SuspendedTurn.key(secret, of: owner),
         for: agent.limits.suspendedTurnTTL)
     }
-    try await output.send(
-      writer.calls(in: message, named: clientTools, areSigned: !agent.egress.hasAccounts))
+    try await output.send(writer.calls(in: message, named: clientTools))
     // Tell the client if the calls were truncated.
     let reason = response.finishReason == "length" ? "length" : "tool_calls"
     try await end(reason, after: response, &output)
@@ -155,7 +159,7 @@ struct AgentTurn<Model: AgentModel>: Sendable {
     // A failure would now waste the tools' work, so allow retries.
     model.deadline = deadline
     let runner = ToolRunner(
-      tools: tools, egress: agent.egress, limits: agent.limits, store: agent.store,
+      tools: stage.tools, egress: agent.egress, limits: agent.limits, store: agent.store,
       logger: agent.logger,
       report: agent.report)
     let results = try await runner.run(calls, before: deadline) { try await tell($0, &output) }
@@ -165,13 +169,13 @@ struct AgentTurn<Model: AgentModel>: Sendable {
       sources.append(source)
     }
     for (call, result) in zip(calls, results) {
-      conversation.append(
+      stage.conversation.append(
         result.message(
           callID: call.id, delimiter: delimiter, limit: limit))
     }
     guard let images = ImageMessage.make(results, limits: agent.limits) else { return }
-    conversation.append(images)
-    conversation.dropImages(keepingLast: 2)
+    stage.conversation.append(images)
+    stage.conversation.dropImages(keepingLast: 2)
   }
 
   /// A notice becomes part of the answer, unless that must be JSON.
@@ -195,6 +199,7 @@ struct AgentTurn<Model: AgentModel>: Sendable {
     isFirst: Bool, canCall: Bool, _ output: inout some AgentOutput
   ) async throws -> AccumulatedChoice {
     try await compact(to: agent.limits.contextTokens, &output)
+    round += 1
     var recoveries = 0
     while true {
       writer.nextRound()
@@ -215,12 +220,15 @@ struct AgentTurn<Model: AgentModel>: Sendable {
     isFirst: Bool, canCall: Bool, _ output: inout some AgentOutput
   ) async throws -> AccumulatedChoice {
     let date = Date().formatted(.iso8601.year().month().day())
-    let system = SystemPrompt(custom: agent.instructions, tools: tools.definitions)
-      .message(for: conversation, date: date, canCall: canCall)
-    let body = try rounds.body([system] + conversation.messages, isFirst: isFirst, canCall: canCall)
+    let body = try stage.body(date: date, isFirst: isFirst, canCall: canCall)
+    let promptTokens = stage.conversation.tokens
+    // A page can dictate this text, which could then enclose the answer in an image.
+    guard stage.purpose != .reading else {
+      return try await spent.call(model, body, promptTokens: promptTokens) { _ in }
+    }
     let buffersOutput = canCall && wantsJSON
     var buffered: [ChatCompletionChunk] = []
-    let choice = try await spent.call(model, body, promptTokens: conversation.tokens) { chunk in
+    let choice = try await spent.call(model, body, promptTokens: promptTokens) { chunk in
       if buffersOutput {
         buffered.append(chunk)
       } else {
@@ -242,23 +250,23 @@ struct AgentTurn<Model: AgentModel>: Sendable {
       // The model may not support images, or an image may be invalid or too large. Local servers
       // report that with status 500.
       return [400, 404, 413, 415, 422, 500].contains(error.status)
-        && conversation.dropRejectedImages()
+        && stage.conversation.dropRejectedImages()
     }
     // The estimate was too low, or the context window is smaller than configured.
-    let before = conversation
+    let before = stage.conversation
     try await compact(to: before.tokens / 2, &output)
-    if conversation.tokens >= before.tokens { conversation.dropImages(keepingLast: 0) }
-    return conversation.tokens < before.tokens
-      || conversation.messages.count < before.messages.count
+    if stage.conversation.tokens >= before.tokens { stage.conversation.dropImages(keepingLast: 0) }
+    return stage.conversation.tokens < before.tokens
+      || stage.conversation.messages.count < before.messages.count
   }
 
   private mutating func compact(to tokens: Int, _ output: inout some AgentOutput) async throws {
-    guard conversation.tokens > tokens else { return }
+    guard stage.conversation.tokens > tokens else { return }
     try await tell(.progress("summarizing the conversation"), &output)
     try await ConversationCompactor(
-      model: model, modelName: request.model, spent: spent, delimiter: delimiter
+      model: model, modelName: modelName, spent: spent, delimiter: delimiter
     )
-    .compact(&conversation, to: tokens)
+    .compact(&stage.conversation, to: tokens)
   }
 }
 

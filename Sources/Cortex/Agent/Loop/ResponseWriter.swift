@@ -8,7 +8,7 @@ struct ResponseWriter: Sendable {
   enum Treatment { case unchanged, markdown, json }
 
   /// Members that hold signatures. Clients merge deltas, so those of several rounds would corrupt
-  /// each other. Only the last round's are sent.
+  /// each other. Only the last round's are sent, and only with unchanged text, because they cannot be filtered.
   private static let signatureKeys = ["reasoning_details", "extra_content", "thinking_blocks"]
   private static let withheldKeys = signatureKeys + ["role", "tool_calls", "function_call"]
 
@@ -20,7 +20,7 @@ struct ResponseWriter: Sendable {
   /// The content that the client has received.
   private var text = ""
   private let encoder: ChunkEncoder
-  private let treatment: Treatment
+  let treatment: Treatment
   /// The filter of the content, and its state before the current round.
   private var filter: (current: EmbedFilter, saved: EmbedFilter)
   /// The unfinished last line of each other member.
@@ -84,14 +84,14 @@ struct ResponseWriter: Sendable {
       }
       let start = unfinishedLines.updateValue(
         String(Substring(text.utf8[end...].dropFirst())), forKey: key)
-      return EmbedFilter.withoutBlocks((start ?? "") + Substring(text.utf8[...end]))
+      return ProseFilter.withoutBlocks((start ?? "") + Substring(text.utf8[...end]))
     }
   }
 
   /// Ends the unfinished lines of all members but the content, so that no later text continues them.
   private mutating func finishReasoning() -> [(key: String, text: String)] {
     exchange(&unfinishedLines, with: [:]).filter { !$0.value.isEmpty }
-      .map { ($0.key, EmbedFilter.withoutBlocks($0.value) + "\n") }
+      .map { ($0.key, ProseFilter.withoutBlocks($0.value) + "\n") }
   }
 
   /// Starts a model call, and discards what filters have kept of one that failed.
@@ -105,7 +105,7 @@ struct ResponseWriter: Sendable {
   /// Returns a chunk with a paragraph of the agent's own, which may quote the model or a page.
   mutating func paragraph(_ paragraph: String, isReasoning: Bool) -> [UInt8]? {
     if isReasoning {
-      return chunk([("reasoning_content", "\n\n\(EmbedFilter.withoutBlocks(paragraph))\n\n")])
+      return chunk([("reasoning_content", "\n\n\(ProseFilter.withoutBlocks(paragraph))\n\n")])
     }
     needsBreak = followsText || !text.isEmpty
     let safe = filter.current.add(paragraph) + filter.current.finish()
@@ -153,9 +153,7 @@ struct ResponseWriter: Sendable {
   }
 
   /// Returns one chunk with the complete calls of the client's tools, and their extension fields.
-  mutating func calls(in message: AgentMessage, named names: Set<String>, areSigned: Bool) throws
-    -> [UInt8]
-  {
+  mutating func calls(in message: AgentMessage, named names: Set<String>) throws -> [UInt8] {
     let calls = (try JSONValue(parsing: message.bytes)["tool_calls"]?.array ?? [])
       .filter { names.contains($0["function"]?["name"]?.string ?? "") }
     return encoder.delta { output in
@@ -164,7 +162,7 @@ struct ResponseWriter: Sendable {
         for (index, call) in calls.enumerated() {
           var call = call
           call["index"] = .number(String(index))
-          for key in Self.signatureKeys where !areSigned { call[key] = nil }
+          for key in Self.signatureKeys where treatment != .unchanged { call[key] = nil }
           call.write(to: &list)
         }
       }
@@ -173,9 +171,9 @@ struct ResponseWriter: Sendable {
 
   /// Returns the last chunks. `response` is that of the last round.
   mutating func end(
-    _ reason: String, signaturesOf response: AccumulatedChoice?, usage: TokenUsage
+    _ reason: String, signaturesOf response: AccumulatedChoice, usage: TokenUsage
   ) throws -> [[UInt8]] {
-    let message = try response?.messageValue()
+    let message = treatment == .unchanged ? try response.messageValue() : nil
     let last = encoder.delta(finishReason: reason) { output in
       addRole(to: &output)
       for key in Self.signatureKeys {

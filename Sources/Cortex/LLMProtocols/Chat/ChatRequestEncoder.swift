@@ -43,7 +43,7 @@ enum ChatRequestEncoder {
     ])
   }
 
-  private static func message(
+  static func message(
     _ role: JSONValue, _ parts: [ModelMessage.Part]
   ) throws(APIError) -> JSONValue {
     var message = JSONObject(reserving: 2)

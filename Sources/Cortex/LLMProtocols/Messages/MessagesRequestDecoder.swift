@@ -75,7 +75,7 @@ struct MessagesRequestDecoder {
     }
   }
 
-  private func userParts(_ content: RequestField) throws(APIError) -> [ModelMessage.Part] {
+  func userParts(_ content: RequestField) throws(APIError) -> [ModelMessage.Part] {
     try parts(content) { block, type throws(APIError) in
       guard type == "tool_result" else { return try contentParts(block, type: type) }
       return .toolResult(

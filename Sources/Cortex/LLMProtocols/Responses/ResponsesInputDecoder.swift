@@ -102,7 +102,7 @@ struct ResponsesInputDecoder {
     add(.toolResult(id, content: content), as: .user)
   }
 
-  private func content(
+  func content(
     _ content: RequestField, of role: ModelMessage.Role
   ) throws(APIError) -> [ModelMessage.Part] {
     try content.content(of: "parts", atMost: limits.messages) { part, type throws(APIError) in

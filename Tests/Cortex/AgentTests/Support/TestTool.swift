@@ -38,6 +38,18 @@ func agent(
   return agent
 }
 
+/// An agent that cannot reach the web, so that every round sees everything.
+func accountAgent(
+  _ tools: [any AgentTool], store: (any AgentStore)? = nil,
+  _ change: (inout Agent) -> Void = { _ in }
+) -> Agent {
+  agent(tools, store: store) { agent in
+    agent.egress.hasAccounts = true
+    agent.egress.allowsOtherHosts = false
+    change(&agent)
+  }
+}
+
 extension Agent {
   /// Runs the agent and returns the client's output.
   func answer(
@@ -45,10 +57,19 @@ extension Agent {
     spent: TokenCounter = TokenCounter()
   ) async throws -> RecordingOutput {
     var output = RecordingOutput()
-    try await respond(
-      try ChatCompletionRequest(parsing: body.encoded), for: owner, using: model, named: "m",
-      to: &output, spent: spent)
+    try await answer(body, of: owner, by: model, to: &output, spent: spent)
     return output
+  }
+
+  func answer(
+    _ body: JSONValue, of owner: String = "ann", by model: ScriptedModel,
+    to output: inout some AgentOutput, spent: TokenCounter = TokenCounter()
+  ) async throws {
+    try await respond(
+      ChatCompletionRequest(parsing: body.encoded),
+      userMessages: UserMessages(
+        GenerationRequest(parsing: body.encoded, as: .chat), limits: RequestLimits()),
+      for: owner, using: model, named: "m", to: &output, spent: spent)
   }
 }
 
