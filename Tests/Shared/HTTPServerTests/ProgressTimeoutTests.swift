@@ -33,9 +33,13 @@ import Testing
     #expect(end { _ in .cancellation(since: Self.time(0)) } == ("replaceResponder", Self.time(3)))
   }
 
-  @Test func aClientIsDisconnectedOneTimeoutAfterItHasStoppedReading() {
+  @Test func aClientIsDisconnectedOneIdleTimeoutAfterTheCheckThatSawItsLastRead() {
     let end = end(
       unsentBytes: { -Int(min($0, Self.time(100)).uptimeNanoseconds) }, wait: { _ in .write })
-    #expect(end == ("close", Self.time(116)))
+    #expect(end == ("close", Self.time(112 + 120)))
+  }
+
+  @Test func anUploadMayPauseForTheIdleTimeout() {
+    #expect(end { _ in .body } == ("failBodyRead", Self.time(120)))
   }
 }

@@ -54,13 +54,11 @@ struct ConnectionTimeouts {
     (opened, lastRead, lastWrite) = (now, now, now)
   }
 
-  /// The longest time between two checks. It is the shortest timeout, so none is noticed late.
-  var checkInterval: TimeAmount { min(headTimeout, stallTimeout) }
-  /// The time between two looks at a client that does not read, if its request has a deadline.
-  var writeCheckInterval: TimeAmount? {
-    progressTimeout.map { _ in .nanoseconds(stallTimeout.nanoseconds / 4) }
+  /// The longest time between two checks. No timeout is shorter, so none is noticed late. The time at
+  /// which a client stopped reading is known only to within one interval.
+  var checkInterval: TimeAmount {
+    min(headTimeout, progressTimeout ?? headTimeout, .nanoseconds(idleTimeout.nanoseconds / 4))
   }
-  private var stallTimeout: TimeAmount { min(idleTimeout, progressTimeout ?? idleTimeout) }
 
   var lastActivity: NIODeadline { max(lastRead, lastWrite) }
   var writeStalledSince: NIODeadline { lastWrite }
@@ -72,13 +70,12 @@ struct ConnectionTimeouts {
   ///   - wait: `nil` while a responder works that has timeouts of its own.
   ///   - unsentBytes: The bytes that the client has not acknowledged, including those in the kernel.
   mutating func check(_ wait: Wait?, now: NIODeadline, unsentBytes: () -> Int) -> Action {
-    var nextCheck = now + checkInterval
+    let nextCheck = now + checkInterval
     guard let wait else { return .checkAgain(at: nextCheck) }
-    if case .write = wait, writeCheckInterval != nil || deadline(for: wait) <= now {
+    if case .write = wait {
       // A slow client's progress shows in the kernel's queue long before the channel is writable.
       let unsent = unsentBytes()
       if unsent != lastUnsentBytes { (lastUnsentBytes, lastWrite) = (unsent, now) }
-      nextCheck = now + (writeCheckInterval ?? checkInterval)
     }
     let deadline = deadline(for: wait)
     guard deadline <= now else { return .checkAgain(at: min(deadline, nextCheck)) }
@@ -96,8 +93,8 @@ struct ConnectionTimeouts {
     case .request(let isFirst):
       isFirst ? opened + min(headTimeout, idleTimeout) : lastActivity + idleTimeout
     case .head(let start, let isFirst): (isFirst ? opened : start) + headTimeout
-    case .body: min(lastRead + stallTimeout, bodyDeadline)
-    case .write: lastWrite + stallTimeout
+    case .body: min(lastRead + idleTimeout, bodyDeadline)
+    case .write: lastWrite + idleTimeout
     case .responder(let progress):
       progressTimeout.map { max(progress, lastActivity) + $0 } ?? .distantFuture
     case .cancellation(let start): start + HTTPServerLimits.cancellationTimeout

@@ -44,7 +44,6 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
   private var client: String?
   private var timeouts: ConnectionTimeouts
   private var timer: Scheduled<Void>?
-  private var nextTimeoutCheck = NIODeadline.distantFuture
   /// When the responder was cancelled for a lack of progress.
   private var cancellationTime: NIODeadline?
   private var heartbeat: Heartbeat?
@@ -346,9 +345,6 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
     let now = NIODeadline.now()
     timeouts.recordWrite(at: now)
     registryEntry.markStalled(since: now)
-    if let interval = timeouts.writeCheckInterval, now + interval < nextTimeoutCheck {
-      scheduleTimeoutCheck(at: now + interval)
-    }
   }
 
   private func writeAndFlush(_ bytes: ByteBuffer) {
@@ -450,7 +446,6 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
 
   private func scheduleTimeoutCheck(at deadline: NIODeadline) {
     timer?.cancel()
-    nextTimeoutCheck = deadline
     timer = channel.eventLoop.assumeIsolated().scheduleTask(deadline: deadline) { [self] in
       checkTimeouts()
     }

@@ -34,8 +34,8 @@ package struct HTTPServerLimits: Sendable {
   /// The time between two requests, and the time that a body or response may make no progress. A
   /// slow client that does make progress is not disconnected.
   package var idleTimeout: TimeAmount = .seconds(120)
-  /// If set, a request ends after this long without progress: bytes from or to the client, or what
-  /// the responder reports to `ProgressTracker.current`. The responder is then cancelled, and has
+  /// If set, how long a responder that is not waiting for its client may work without reporting
+  /// progress to `ProgressTracker.current`. The responder is then cancelled, and has
   /// ``cancellationTimeout`` to send an error, before the server responds with 503 or disconnects.
   package var progressTimeout: TimeAmount?
   /// Whether a client that closes its side after the request still gets the response (RFC 9112,
