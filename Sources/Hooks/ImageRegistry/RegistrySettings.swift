@@ -47,7 +47,9 @@ package struct RegistrySettings: Sendable {
 
   /// Returns a TLS context that trusts the CAs in a PEM file in addition to the system's.
   package static func tls(trusting file: String) -> NIOSSLContext? {
-    guard let authorities = try? NIOSSLCertificate.fromPEMFile(file) else { return nil }
+    guard let pem = try? SmallFile.read(file, limit: 4 << 20),
+      let authorities = try? NIOSSLCertificate.fromPEMBytes(pem)
+    else { return nil }
     var settings = ClientTLSSettings()
     settings.additionalRoots = DefaultTrust.settings.additionalRoots + [.certificates(authorities)]
     return try? settings.makeContext()

@@ -116,8 +116,7 @@ class RealExportersTest(unittest.TestCase):
         def problems(metrics):
             return set(promtool(metrics).stderr.splitlines())
 
-        # The first file has no final newline.
-        sources = [*self.exporters, file_source(self, AWKWARD.rstrip()), file_source(self, WITH_EXEMPLAR)]
+        sources = [*self.exporters, file_source(self, AWKWARD), file_source(self, WITH_EXEMPLAR)]
         before = set().union(*(problems(get(url).text) for url in self.exporters))
         merged = Merger(self, sources).scrape()
         for url in sources:

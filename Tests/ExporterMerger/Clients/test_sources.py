@@ -57,7 +57,7 @@ class SourcesTest(unittest.TestCase):
             ("encoding", (200, {"Content-Encoding": "br"}, GOOD)), strict=True)
         broken = dict(zip(start_sources(self, responses), reasons, strict=True)) | {
             f"http://127.0.0.1:{free_port()}/metrics": "connection", "unix:/nonexistent:/metrics": "connection",
-            "file:/nonexistent": "file"}
+            "file:/nonexistent": "file", file_source(self, "a 1\nbytes 12"): "syntax"}
         first, last = start_sources(self, [(200, {}, GOOD), (200, {}, "good 1\n")])
         merger = Merger(self, [first, *broken, last], "--max-body-bytes", "1000000")
         metrics = merger.scrape()
@@ -69,6 +69,12 @@ class SourcesTest(unittest.TestCase):
         (good,) = [family for family in text_string_to_metric_families(metrics) if family.name == "good"]
         self.assertEqual([(sample.labels["merger_url"], sample.value) for sample in good.samples], [(first, 1), (last, 1)])
         merger.wait_for_log("line 1: expected the name")
+
+    def test_a_file_may_begin_with_a_byte_order_mark_and_openmetrics_needs_no_final_line_end(self):
+        urls = [file_source(self, text) for text in ("\ufeff" + GOOD, "\ufeff" + GOOD + "# EOF", "")]
+        metrics = Merger(self, urls).scrape()
+        for url in urls:
+            self.assertIn(f'source_up{{merger_url="{url}"}} 1\n', metrics)
 
     def test_hanging_sources_do_not_delay_others_on_their_host(self):
         urls = start_sources(self, [hang] * 20 + [drip] + [(200, {}, GOOD)] * 5)

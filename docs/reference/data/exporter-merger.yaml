@@ -19,7 +19,7 @@ tables:
     rows:
       "http://host:port/path, https://…": "An HTTP endpoint. Up to five redirects are followed. `user:password@` is sent as Basic authentication, but not to another host."
       "unix:/socket, unix:/socket:/path": "HTTP over a Unix socket. The default path is `/metrics`. Redirects are not followed."
-      "file:/path": "A file that is read for each scrape. It is parsed as OpenMetrics if it ends with `# EOF`, and otherwise as Prometheus text."
+      "file:/path": "A file that is read for each scrape. It is parsed as OpenMetrics if it ends with `# EOF`, and otherwise as Prometheus text, which must end with a line end. Write it under another name and rename it, so that no scrape sees half of it."
   Scrape failure reasons:
     columns: [Reason, Meaning]
     rows:

@@ -65,7 +65,24 @@ enum FileSourceReader {
       try request.reserve(count)
       bytes.append(contentsOf: chunk[..<count])
     }
-    return SourceResponse(bytes: bytes, format: ExpositionFormat(sniffing: bytes))
+    return try response(bytes)
+  }
+
+  private static func response(_ file: consuming [UInt8]) throws(ScrapeFailure) -> SourceResponse {
+    let bytes: [UInt8]
+    do throws(SmallFile.Failure) {
+      bytes = try SmallFile.contents(of: file)
+    } catch {
+      throw ScrapeFailure(.file, "the file cannot be read: \(error.reason)")
+    }
+    let format = ExpositionFormat(sniffing: bytes)
+    // A file has no length to show that it is whole, and a number that was cut is still a number.
+    if format == .text, let last = bytes.last, last != UInt8(ascii: "\n") {
+      throw ScrapeFailure(
+        .syntax, "the file does not end with a line end: write it under another name, and rename it"
+      )
+    }
+    return SourceResponse(bytes: bytes, format: format)
   }
 
   private static func tooLarge(_ limit: Int) -> ScrapeFailure {

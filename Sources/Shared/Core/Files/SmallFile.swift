@@ -1,6 +1,9 @@
 import Glibc
 
-/// Reads whole files that are known to be small.
+/// Reads whole files that are known to be small, such as configuration files and credentials.
+///
+/// A UTF-8 byte order mark, as Windows editors write it, is not part of a file's contents. The final
+/// line ends are not part of a secret.
 package enum SmallFile {
   /// Why a file could not be read.
   package struct Failure: Error, CustomStringConvertible {
@@ -22,13 +25,24 @@ package enum SmallFile {
 
   private static let diskGuard = DiskGuard()
 
-  /// Returns the contents of a file. Throws if it is larger than `limit` bytes, or if its disk hangs.
+  /// Returns the contents of a file.
+  ///
+  /// - Throws: If the file is larger than `limit` bytes or is UTF-16 text, or if its disk hangs.
   package static func read(_ path: String, limit: Int) throws(Failure) -> [UInt8] {
     let result = diskGuard.run(path) {
       Result { () throws(Failure) in try readAll(path, limit: limit) }
     }
     guard let result else { throw Failure(reason: "its disk does not respond", isTemporary: true) }
-    return try result.get()
+    return try contents(of: result.get())
+  }
+
+  /// Returns the bytes of a file without its byte order mark. Throws if that is the mark of UTF-16.
+  package static func contents(of bytes: consuming [UInt8]) throws(Failure) -> [UInt8] {
+    if bytes.starts(with: [0xFF, 0xFE]) || bytes.starts(with: [0xFE, 0xFF]) {
+      throw Failure(reason: "it is UTF-16 text; save it as UTF-8")
+    }
+    if bytes.starts(with: [0xEF, 0xBB, 0xBF]) { bytes.removeFirst(3) }
+    return bytes
   }
 
   private static func readAll(_ path: String, limit: Int) throws(Failure) -> [UInt8] {
@@ -68,8 +82,16 @@ package enum SmallFile {
     try text(of: try read(path, limit: 1 << 20))
   }
 
-  /// Returns the contents of a file as text. Throws if they are not UTF-8.
-  package static func text(of contents: [UInt8]) throws(Failure) -> String {
+  /// Returns the contents of a file as a secret, without their final line ends.
+  ///
+  /// - Throws: If the secret is empty or not UTF-8.
+  package static func secret(of contents: [UInt8]) throws(Failure) -> String {
+    let last = contents.lastIndex { $0 != UInt8(ascii: "\n") && $0 != UInt8(ascii: "\r") }
+    guard let last else { throw Failure(reason: "it is empty") }
+    return try text(of: Array(contents[...last]))
+  }
+
+  private static func text(of contents: [UInt8]) throws(Failure) -> String {
     guard let text = String(validating: contents, as: UTF8.self) else {
       throw Failure(reason: "it is not UTF-8 text")
     }

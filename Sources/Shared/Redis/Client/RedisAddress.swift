@@ -84,9 +84,8 @@ package struct RedisAddress: Sendable, Hashable {
     if let credentials { return credentials }
     var password = fallback?.password
     if let passwordFile {
-      password = try? SmallFile.text(passwordFile)
-      if password?.last?.isNewline == true { password?.removeLast() }
-      guard password?.isEmpty == false else {
+      password = try? SmallFile.secret(of: SmallFile.read(passwordFile, limit: 1 << 20))
+      guard password != nil else {
         throw RedisError(
           .configuration, address: description, "\(passwordFile) is empty or cannot be read")
       }

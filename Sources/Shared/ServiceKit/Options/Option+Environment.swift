@@ -39,7 +39,7 @@ extension Option where Value: Sendable {
   /// Declares a secret. It never comes from an argument, which every user of the machine can see.
   ///
   /// The sources are the file in `--<name>-file`, then either the variable `<NAME>` or the file in
-  /// `<NAME>_FILE`. One trailing newline is removed from a file. Errors never include the secret.
+  /// `<NAME>_FILE`. A file's final line ends are removed. Errors never include the secret.
   ///
   /// - Parameters:
   ///   - name: The option's name without `-file`, such as `redis-password`.

@@ -25,7 +25,7 @@ package struct Secret: Hashable, Sendable, CustomStringConvertible, CustomDebugS
 }
 
 extension Secret {
-  /// Reads a file of at most 64 KiB, and removes one trailing newline.
+  /// Reads a file of at most 64 KiB, and removes its final line ends.
   ///
   /// - Throws: If the file is unreadable, empty or not UTF-8.
   package init(contentsOf path: String) throws(SmallFile.Failure) {
@@ -34,10 +34,7 @@ extension Secret {
 
   /// Like ``init(contentsOf:)``, for a file that has already been read.
   package init(fileContents: [UInt8], file: String? = nil) throws(SmallFile.Failure) {
-    var text = try SmallFile.text(of: fileContents)
-    if text.last?.isNewline == true { text.removeLast() }
-    guard !text.isEmpty else { throw SmallFile.Failure(reason: "it is empty") }
-    self.init(text, file: file)
+    self.init(try SmallFile.secret(of: fileContents), file: file)
   }
 }
 

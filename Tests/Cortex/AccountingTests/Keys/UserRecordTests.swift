@@ -78,7 +78,7 @@ import Testing
 
   @Test(arguments: [(1, true), (2, false)])
   func aLaterVersionIsRefused(version: Int, isRead: Bool) {
-    let text = "\u{FEFF}{\"version\": \(version), \"keys\": []}"
+    let text = "{\"version\": \(version), \"keys\": []}"
     #expect(((try? APIKeysReader.read(Array(text.utf8))) != nil) == isRead)
   }
 }
