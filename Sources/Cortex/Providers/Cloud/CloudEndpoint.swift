@@ -1,3 +1,4 @@
+import CloudCredentials
 import HTTPClient
 import LLMProtocols
 
@@ -28,8 +29,7 @@ struct CloudEndpoint: Sendable {
     let host = origin.host.lowercased()
     let labels = host.split(separator: ".").map(String.init)
     let awsLabels = labels.drop { Self.awsServices[$0] == nil }
-    let isAWS =
-      !awsLabels.isEmpty && [".api.aws", ".amazonaws.com"].contains(where: host.hasSuffix)
+    let isAWS = !awsLabels.isEmpty && AWSPartition(host: host) != nil
     let isGoogle =
       host.hasSuffix(".googleapis.com")
       && labels.contains { $0 == "claude" || $0.hasSuffix("aiplatform") }

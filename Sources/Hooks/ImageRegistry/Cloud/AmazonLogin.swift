@@ -26,8 +26,8 @@ struct AmazonLogin: Sendable {
 
   func password(region: String, apiHost: String) async throws(CredentialError) -> CloudPassword {
     // Other companies run the other partitions, and must not see a session token.
-    let home = AWSEnvironment.domain(ofRegion: environment.region ?? "")
-    guard AWSEnvironment.domain(ofRegion: region) == home else {
+    let home = AWSPartition(region: environment.region ?? "")
+    guard AWSPartition(region: region) == home else {
       throw CredentialError("the region \(region) is not in the partition of AWS_REGION")
     }
     let address = environment["AWS_ENDPOINT_URL_ECR"] ?? environment["AWS_ENDPOINT_URL"]

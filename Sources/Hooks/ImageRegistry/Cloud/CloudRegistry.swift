@@ -38,14 +38,15 @@ enum CloudRegistry: Sendable, Hashable {
     let pattern = #/[0-9]{12}\.dkr([.\-])(ecr|ecr-fips)\.([a-z]{2,4}(?:-[a-z]+){1,2}-[0-9])\.(.+)/#
     guard let (_, separator, service, region, suffix) = host.wholeMatch(of: pattern)?.output
     else { return nil }
-    let domain = AWSEnvironment.domain(ofRegion: String(region))
-    if separator == ".", suffix == domain {
+    let partition = AWSPartition(region: String(region))
+    if separator == ".", suffix == partition.domain {
       let name = service == "ecr" ? "api.ecr" : "ecr-fips"
-      return .amazon(region: String(region), apiHost: "\(name).\(region).\(domain)")
+      return .amazon(region: String(region), apiHost: "\(name).\(region).\(partition.domain)")
     }
     // The dual-stack endpoints.
-    guard separator == "-", suffix == "on.aws", domain == "amazonaws.com" else { return nil }
-    return .amazon(region: String(region), apiHost: "\(service).\(region).api.aws")
+    guard separator == "-", suffix == "on.aws", partition == .standard else { return nil }
+    return .amazon(
+      region: String(region), apiHost: "\(service).\(region).\(partition.dualStackDomain)")
   }
 
   /// Whether the operator must list the registry before it gets credentials or may have a private

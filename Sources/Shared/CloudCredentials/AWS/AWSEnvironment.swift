@@ -18,12 +18,6 @@ package struct AWSEnvironment: Sendable {
     read(name).flatMap { $0.isEmpty ? nil : $0 }
   }
 
-  /// Returns the DNS suffix of a region's services, such as `amazonaws.com`.
-  package static func domain(ofRegion region: String) -> String {
-    if region.hasPrefix("cn-") { return "amazonaws.com.cn" }
-    return region.hasPrefix("eusc-") ? "amazonaws.eu" : "amazonaws.com"
-  }
-
   /// The region in which the process runs, if the environment names it.
   package var region: String? { self["AWS_REGION"] ?? self["AWS_DEFAULT_REGION"] }
   var profile: String { self["AWS_PROFILE"] ?? self["AWS_DEFAULT_PROFILE"] ?? "default" }

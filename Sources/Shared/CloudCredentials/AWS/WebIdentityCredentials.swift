@@ -57,8 +57,8 @@ struct WebIdentityCredentials: AWSCredentialSource {
   ) throws(CredentialError) -> (HTTPOrigin, String) {
     let address =
       environment["AWS_ENDPOINT_URL_STS"] ?? environment["AWS_ENDPOINT_URL"]
-      ?? environment.region.map { "https://sts.\($0).\(AWSEnvironment.domain(ofRegion: $0))" }
-      ?? "https://sts.amazonaws.com"
+      ?? environment.region.map { "https://" + AWSPartition.host(of: "sts", region: $0) }
+      ?? "https://sts.\(AWSPartition.standard.domain)"
     guard let (origin, path) = HTTPOrigin.parse(address) else {
       throw CredentialError("AWS_ENDPOINT_URL_STS is not an HTTP or HTTPS URL")
     }

@@ -1,3 +1,4 @@
+import CloudCredentials
 import Core
 import HTTPClient
 
@@ -10,6 +11,11 @@ struct S3Endpoint: Sendable {
   let base: String
   let bucket: String
 
+  /// Whether the server is Amazon S3, and not another one on a machine or load balancer in AWS.
+  var isAmazon: Bool {
+    AWSPartition(host: origin.host) != nil && origin.host.split(separator: ".").contains("s3")
+  }
+
   /// Throws `unavailable` if the endpoint or the bucket name is invalid.
   init(_ configuration: S3Configuration, region: String) throws(ObjectStoreError) {
     bucket = configuration.bucket
@@ -19,8 +25,7 @@ struct S3Endpoint: Sendable {
       throw ObjectStoreError(
         .unavailable, "a bucket name must have 3 to 63 lowercase letters, digits, dots and hyphens")
     }
-    let suffix = region.hasPrefix("cn-") ? "amazonaws.com.cn" : "amazonaws.com"
-    let address = configuration.endpoint ?? "https://s3.\(region).\(suffix)"
+    let address = configuration.endpoint ?? "https://" + AWSPartition.host(of: "s3", region: region)
     guard let (server, path) = HTTPOrigin.parse(address) else {
       throw ObjectStoreError(
         .unavailable, "the S3 endpoint must be an HTTP or HTTPS URL without a query")
