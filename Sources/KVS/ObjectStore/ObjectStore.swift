@@ -7,7 +7,8 @@ package import ServiceLifecycle
 /// to the disk or the network is reported to `ProgressTracker.current`, whose owner sets the deadline. If
 /// the task is cancelled, methods throw `cancelled`, or the error of the caller's closure.
 ///
-/// An expired value counts as missing for reads, listings and preconditions.
+/// An expired value counts as missing for reads, listings and preconditions. A value that cannot be
+/// read never does: it is listed, reading it throws, and it can be replaced or deleted.
 ///
 /// The store must run as a service while it is in use, for background work such as removing expired
 /// values. On graceful shutdown, stop it after the requests in flight have finished.
@@ -47,6 +48,17 @@ package protocol ObjectStore: Service {
 
 extension ObjectStore {
   package func dropCopies(below prefix: String) async {}
+
+  /// Returns a value's metadata as a listing would show it, also if the value cannot be read.
+  package func listedInfo(
+    of key: ObjectKey, _ request: ReadRequest
+  ) async throws(ObjectStoreError) -> ObjectInfo? {
+    do throws(ObjectStoreError) {
+      return try await head(key, request).info
+    } catch  where error.isUnreadableValue {
+      return .unreadable
+    }
+  }
 
   /// Deletes a value if the condition holds, and otherwise does nothing.
   package func delete(_ key: ObjectKey, onlyIf condition: WriteCondition)

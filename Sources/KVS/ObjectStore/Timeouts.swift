@@ -1,6 +1,6 @@
 /// How long http-kvs waits.
 package enum Timeouts {
-  /// A request is cancelled after this long without progress.
+  /// A request is cancelled after it has waited this long for the store without progress.
   package static let request = Duration.seconds(15)
   /// A bucket or a disk that has not answered for this long is down. It is shorter than ``request``,
   /// so that a client's retry fails at once.

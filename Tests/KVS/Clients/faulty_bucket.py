@@ -6,7 +6,8 @@ import threading
 
 from testbed import free_port
 
-FAULTS = ["hang", "close", "lose the response", "apply late"]
+FAULTS = ["hang", "close", "lose the response", "fail", "fail after applying", "apply late"]
+SERVER_ERROR = b"<Error><Code>InternalError</Code></Error>"
 
 
 class FaultyBucket(http.server.ThreadingHTTPServer):
@@ -17,6 +18,7 @@ class FaultyBucket(http.server.ThreadingHTTPServer):
     def __init__(self, upstream_port):
         super().__init__(("127.0.0.1", free_port()), Handler)
         self.upstream_port, self.url, self.mutex = upstream_port, f"http://127.0.0.1:{self.server_port}", threading.Lock()
+        self.finished = set()
         self.plan()
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
@@ -27,12 +29,21 @@ class FaultyBucket(http.server.ThreadingHTTPServer):
     def handle_error(self, *_):
         """The client closes the connections that it has given up."""
 
-    def plan(self, index=None, fault=None):
-        """Fails the request with this index. With "apply late", `deliver` then sends it to the server."""
-        self.index, self.fault, self.requests, self.deliver = index, fault, [], lambda: None
+    def plan(self, index=None, fault=None, meanwhile=lambda: None):
+        """Fails the request with this index, and calls `meanwhile` before its client notices.
+
+        With "apply late", `deliver` then sends it to the server, and returns the status.
+        """
+        self.index, self.fault, self.requests, self.deliver, self.meanwhile = index, fault, [], None, meanwhile
+
+    def finish(self):
+        """Takes later requests for the objects of this plan as background work, such as the release of their locks."""
+        paths = {target.partition("?")[0] for _, target in self.requests}
+        shared = "/.kvslocks", "/announced", "/enabled"
+        self.finished |= {path for path in paths if path.count("/") > 1 and not path.endswith(shared)}
 
     def fault_of(self, method, target):
-        if target.endswith(("/.http-kvs/check", "locks%2F")):
+        if target.endswith(("/.http-kvs/check", "/.http-kvs/format", "locks%2F")) or target.partition("?")[0] in self.finished:
             return None
         with self.mutex:
             self.requests.append((method, target))
@@ -58,9 +69,14 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if fault == "hang":
             self.rfile.read()
         elif fault == "apply late":
-            self.server.deliver = forward
-        elif fault != "close":
+            self.server.deliver = lambda: forward()[0].status
+        elif fault not in ("close", "fail"):
             response, content = forward()
+        if fault and fault != "hang":
+            self.server.meanwhile()
+        if fault in ("fail", "fail after applying"):
+            self.wfile.write(b"HTTP/1.1 500 Error\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%s" % (
+                len(SERVER_ERROR), b"" if method == "HEAD" else SERVER_ERROR))
         if fault:
             self.close_connection = True
             return

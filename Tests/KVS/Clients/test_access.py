@@ -141,3 +141,22 @@ class Browsers(ServerTest):
         self.assertIn("PUT", preflight.headers["Access-Control-Allow-Methods"])
         headers = server.request("GET", "/key", headers={"Origin": "https://evil.example"}).headers
         self.assertEqual((headers["Access-Control-Allow-Origin"], headers["Vary"]), (None, "origin"))
+
+    def test_without_credentials_a_foreign_page_can_neither_write_nor_read(self):
+        server = self.start("--cors-origins", "https://app.example")
+        self.assertEqual(server.status("PUT", "/a/state", b"kept", {"Origin": "https://app.example"}), 200)
+        for foreign in {"Origin": "http://127.0.0.1:3000"}, {"Origin": "null"}, {"Host": "rebound.example"}:
+            for method in "GET", "HEAD", "POST", "PUT", "DELETE", "LOCK", "UNLOCK", "PROPFIND", "MKCOL", "COPY", "MOVE":
+                status = server.status(method, "/a/state", headers=foreign | {"Destination": "/b"})
+                self.assertEqual(status, 403, (method, foreign))
+            for method, path, status in ("GET", "/?prefix=", 403), ("PROPFIND", "/a/", 403), ("GET", "/healthz", 200):
+                self.assertEqual(server.status(method, path, headers=foreign), status, (path, foreign))
+        self.assertEqual(server.request("GET", "/a/state", headers={"Host": "localhost:1"}).body, b"kept")
+
+    def test_any_host_is_accepted_with_credentials_or_behind_a_proxy(self):
+        service = {"Host": "http-kvs.http-kvs.svc.cluster.local:8080"}
+        server = self.start("--allow-anonymous")
+        for origin, status in ({}, 200), ({"Origin": "null"}, 403):
+            self.assertEqual(server.status("POST", "/key", b"x", service | origin), status)
+        server = self.start_with_tokens("--allow-anonymous-reads")
+        self.assertEqual([server.status("GET", "/key", headers=service | token) for token in (bearer("reader"), {})], [404, 403])

@@ -45,7 +45,7 @@ class Buckets(ServerTest):
         bucket = self.store.new_bucket()
         self.store.client.put_bucket_versioning(Bucket=bucket, VersioningConfiguration={"Status": "Enabled"})
         server = self.start("--store", f"s3://{bucket}", environment=self.store.environment)
-        self.assertEqual([server.status(method, "/key", b"") for method in ("PUT", "PUT", "DELETE")], [200] * 3)
+        self.assertEqual([server.status(method, "/key", b"") for method in ("PUT", "PUT", "DELETE", "PUT")], [200] * 4)
         versions = self.store.client.list_object_versions(Bucket=bucket, Prefix=".http-kvs/")
         self.assertEqual(versions.get("Versions", []) + versions.get("DeleteMarkers", []), [])
 

@@ -117,7 +117,7 @@ class InABucket(BazelTest):
         self.proxy.edit = lambda _, data: data if not data.endswith(b"end") or rest.wait(TIMEOUT) else b""
         readers = [self.enterContext(RawConnection(server.port)) for _ in range(2)]
         for reader in readers:
-            reader.send(f"GET {blob(value)} HTTP/1.1\r\nHost: kvs\r\n\r\n")
+            reader.send(f"GET {blob(value)} HTTP/1.1\r\nHost: localhost\r\n\r\n")
             self.assertEqual(reader.read_head().status, 200)
             self.assertTrue(reader.reader.read(1 << 20) == value[:1 << 20])
         rest.set()

@@ -1,14 +1,17 @@
-"""Each operation meets each fault at each of its requests to MinIO."""
+"""Each operation meets each fault at each of its requests, to a bucket with locks and to one without."""
 
 import concurrent.futures
 import contextlib
 import itertools
 import queue
+import threading
 import time
 
 from faulty_bucket import FAULTS, FaultyBucket
+from register import Register
 from s3_server import MinIO
 from servers import ServerTest
+from standard_bucket import StandardBucket
 from test_locks import info
 
 REPLICAS = 24
@@ -21,6 +24,8 @@ OPERATIONS = {
     "read a range if unchanged": lambda key, etag: (("GET", key, None, {"If-Match": etag, "Range": "bytes=1-"}), b"old"),
     "list": lambda key, etag: (("GET", f"/?prefix={key[1:]}"), b"old"),
     "write": lambda key, etag: (("PUT", key, b"new"), b"new"),
+    "write the same again": lambda key, etag: (("PUT", key, b"old"), b"old"),
+    "write a first value": lambda key, etag: (("PUT", key, b"new"), b"new"),
     "write with an expiry": lambda key, etag: (("PUT", key, b"new", {"x-kvs-ttl": "3600"}), b"new"),
     "write in parts": lambda key, etag: (("PUT", key, LARGE), LARGE),
     "write if unchanged": lambda key, etag: (("PUT", key, b"new", {"If-Match": etag}), b"new"),
@@ -32,18 +37,72 @@ OPERATIONS = {
     "lock": lambda key, etag: (("LOCK", key, info(key)), b"old"),
     "unlock": lambda key, etag: (("UNLOCK", key, info(key)), b"old"),
 }
+# These begin without a value.
+CREATIONS = {"create", "write a first value"}
+# These make several changes, so an error can follow one that has been applied.
+COMPOUND = {"move", "lock", "unlock"}
+# When a late attempt arrives: after its request's answer, after another change, or after the key is as it was before.
+ARRIVALS = ["at once", "after a change", "after a return"]
 
 
-class BucketFaults(ServerTest):
+def changes_a_value(method, target):
+    """Whether a request to the bucket changes a value or the record of an OpenTofu lock."""
+    is_abort = method == "DELETE" and "uploadId" in target
+    return method not in ("GET", "HEAD") and not is_abort and not any(
+        part in target for part in ("/.http-kvs/", "?uploads", "partNumber"))
+
+
+class Client:
+    """Uses one key, and checks the histories of its value and of its lock."""
+
+    def __init__(self, test, server, key, value, is_locked):
+        self.test, self.server, self.key = test, server, key
+        self.value, self.lock = Register(value), Register(is_locked)
+
+    def read(self):
+        response = self.server.request("GET", self.key)
+        self.test.assertIn(response.status, (200, 404))
+        self.value.read(response.body if response.status == 200 else GONE)
+
+    def read_lock(self):
+        """Only a key that is not locked accepts the release of a lock that nobody has."""
+        status = self.server.status("UNLOCK", self.key, info(f"{self.key}-nobody"))
+        self.test.assertIn(status, (200, 423))
+        self.lock.read(status == 423)
+
+    def set_value(self, value):
+        """Returns whether that succeeded. A failure must have no effect."""
+        status = self.test.timed(self.server, "DELETE" if value is GONE else "PUT", self.key, value).status
+        self.test.assertIn(status, (200, 404, 423, 503))
+        if status in (200, 404):
+            self.value.write(value)
+        return status in (200, 404)
+
+    def set_lock(self, is_locked):
+        status = self.test.timed(self.server, "LOCK" if is_locked else "UNLOCK", self.key, info(self.key)).status
+        self.test.assertIn(status, (200, 503))
+        if status == 200:
+            self.lock.write(is_locked)
+        else:
+            self.lock.begin(not is_locked, is_locked)
+        return status == 200
+
+
+class OnEveryBucket:
     def setUp(self):
-        store, self.replicas, self.numbers = self.enterContext(MinIO()), queue.Queue(), itertools.count()
+        self.store, self.replicas, self.numbers = self.enterContext(self.store_type()), queue.Queue(), itertools.count()
         for _ in range(REPLICAS):
-            bucket = self.enterContext(FaultyBucket(store.port))
-            server = self.start("--store", f"s3://{store.bucket}", "--part-memory", "5MiB",
-                                environment=store.environment | {"S3_ENDPOINT_URL": bucket.url})
-            # After its first lock and write, a replica sends the same requests for every operation of a kind.
-            self.assertEqual([server.status(method, "/first", info("first")) for method in ("LOCK", "UNLOCK", "PUT")], [200] * 3)
-            self.replicas.put((server, bucket))
+            bucket = self.enterContext(FaultyBucket(self.store.port))
+            self.replicas.put((self.start_replica(bucket.url), bucket))
+        self.direct = self.start_replica(self.store.environment["S3_ENDPOINT_URL"])
+
+    def start_replica(self, url):
+        server = self.start("--store", f"s3://{self.store.bucket}", "--part-memory", "5MiB",
+                            environment=self.store.environment | {"S3_ENDPOINT_URL": url})
+        # After its first lock and write, a replica sends the same requests for every operation of a kind.
+        self.assertEqual([server.status(method, "/first", info("first")) for method in ("LOCK", "UNLOCK", "PUT")], [200] * 3)
+        self.assertRegex(server.output, f'"locks": ?"{str(self.has_locks).lower()}"')
+        return server
 
     @contextlib.contextmanager
     def replica(self):
@@ -51,6 +110,7 @@ class BucketFaults(ServerTest):
         try:
             yield replica
         finally:
+            replica[1].finish()
             self.replicas.put(replica)
 
     def timed(self, server, *request):
@@ -59,45 +119,79 @@ class BucketFaults(ServerTest):
         self.assertLess(time.monotonic() - start, DEADLINE, request[:2])
         return response
 
-    def run_case(self, operation, index=None, fault=None):
-        """Returns the number of requests that the operation has sent to the bucket."""
-        key = f"/key-{next(self.numbers)}"
+    def run_case(self, operation, index=None, fault=None, variant=None):
+        """Returns the requests that the operation has sent to the bucket."""
+        key, before = f"/key-{next(self.numbers)}", GONE if operation in CREATIONS else b"old"
+        was_locked = operation == "unlock"
         with self.replica() as (server, bucket):
-            def value():
-                response = server.request("GET", key)
-                self.assertIn(response.status, (200, 404))
-                return response.body if response.status == 200 else GONE
-
             bucket.plan()
-            etag = None if operation == "create" else server.request("PUT", key, b"old").headers["ETag"]
-            if operation == "unlock":
+            etag = before and server.request("PUT", key, before).headers["ETag"]
+            if was_locked:
                 self.assertEqual(server.status("LOCK", key, info(key)), 200)
-            before, (request, after) = value(), OPERATIONS[operation](key, etag)
-            bucket.plan(index, fault)
-            response = self.timed(server, *request)
-            requests, bucket.index = list(bucket.requests), None
-            self.assertIn(response.status, (200, 201, 206, 503) if fault else (200, 201, 206), response.body)
-            may_have_run = b"may have been applied" in response.body or operation == "move"
-            self.assertIn(value(), [after] if response.status != 503 else [before, after] if may_have_run else [before])
-            if not fault:
-                return len(requests)
+            # Behind a lock that has to stay, any other replica would only wait.
+            client = Client(self, server if self.has_locks else self.direct, key, before, was_locked)
+            request, after = OPERATIONS[operation](key, etag)
+            is_about_lock = operation in ("lock", "unlock")
+            register, *states = (client.lock, was_locked, not was_locked) if is_about_lock else (client.value, before, after)
+            change, is_overtaken = register.begin(*states), threading.Event()
 
-            method, target = requests[index]
-            is_change = method != "GET" and method != "HEAD" and not any(
-                part in target for part in ("/.http-kvs/", "?uploads", "partNumber"))
-            allowed = (200, 503) if is_change and fault != "lose the response" else (200,)
-            unlocked = self.timed(server, "UNLOCK", key, info(key)).status
-            later = self.timed(server, "PUT", key, b"later").status
-            self.assertIn(unlocked, allowed, (method, target))
-            self.assertIn(later, allowed + (423,) * (unlocked != 200), (method, target))
-            bucket.deliver()
-            self.assertIn(value(), [b"later"] if later == 200 else [after] if response.status != 503 else [before, after])
+            def overtake():
+                client.read()
+                if client.set_value(before):
+                    is_overtaken.set()
+
+            bucket.plan(index, fault, *[overtake] * (variant == "overtaken"))
+            response = self.timed(server, *request)
+            requests, bucket.index, succeeded = list(bucket.requests), None, response.status != 503
+            self.assertEqual(is_overtaken.is_set(), variant == "overtaken")
+            is_change = fault and changes_a_value(*requests[index])
+            is_unanswered = is_change and fault in ("hang", "close", "apply late")
+            # Without a lock, the bucket cannot always show whether an attempt has been applied.
+            may_fail = fault == "hang" or is_unanswered or (is_change and not self.has_locks)
+            self.assertIn(response.status, (200, 201, 206) + (503,) * bool(may_fail), response.body)
+            if succeeded:
+                register.succeed(change)
+            elif b"may have been applied" not in response.body and operation not in COMPOUND:
+                register.fail_without_effect(change)
+            client.read()
+
+            if fault and variant != "at once":
+                is_free = client.set_lock(False) and client.set_value(b"later")
+                self.assertTrue(is_free or (self.has_locks and is_unanswered and not succeeded), requests[index])
+                client.read()
+            if variant == "after a return":
+                client.set_value(before)
+                client.set_lock(was_locked)
+            if bucket.deliver:
+                status = bucket.deliver()
+                self.assertFalse(succeeded and is_change and status < 300, f"{requests[index]} took effect after its answer")
+            client.read()
+            if is_about_lock:
+                client.read_lock()
+            return requests
+
+    def variants(self, operation, request, fault):
+        if not changes_a_value(*request):
+            return [None]
+        if fault == "apply late":
+            return ARRIVALS
+        can_be_overtaken = not self.has_locks and fault != "hang" and operation not in COMPOUND
+        return [None] + ["overtaken"] * can_be_overtaken
 
     def test_every_request_ends_in_time_and_no_acknowledged_change_is_undone(self):
-        cases = [(operation, index, fault) for fault in FAULTS for operation, count in
-                 {operation: self.run_case(operation) for operation in OPERATIONS}.items() for index in range(count)]
+        requests = {operation: self.run_case(operation) for operation in OPERATIONS}
+        cases = [(operation, index, fault, variant) for fault in FAULTS for operation in OPERATIONS
+                 for index, request in enumerate(requests[operation]) for variant in self.variants(operation, request, fault)]
         with concurrent.futures.ThreadPoolExecutor(REPLICAS) as pool:
             for case, outcome in [(case, pool.submit(self.run_case, *case)) for case in cases]:
-                with self.subTest(case=case):
+                with self.subTest(case=case, request=requests[case[0]][case[1]]):
                     outcome.result()
         print(f"{len(cases)} cases")
+
+
+class WithLocks(OnEveryBucket, ServerTest):
+    store_type, has_locks = MinIO, True
+
+
+class WithoutLocks(OnEveryBucket, ServerTest):
+    store_type, has_locks = StandardBucket, False

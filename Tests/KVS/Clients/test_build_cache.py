@@ -92,6 +92,23 @@ class Eviction(ServerTest):
             self.assertEqual(server.status("PUT", "/large", body), 413)
         self.assertEqual(server.keys(), ["a"])
 
+    def test_with_a_build_cache_prefix_only_its_values_are_evicted_and_others_take_their_room(self):
+        self.put(self.start("--store", self.store), "state/a")
+        options = "--store", self.store, "--max-store-bytes", "128KiB", "--build-cache-prefix", "ccache/,a b/c/"
+        server = self.start(*options)
+        self.put(server, "ccache-not/a", "a%20b/c/1", "ccache/1", "ccache/2", "ccache/3")
+        self.assertEqual(server.keys(), ["ccache-not/a", "ccache/2", "ccache/3", "state/a"])
+        for key in "/ccache/large", "/state/large":
+            self.assertEqual(server.status("PUT", key, self.VALUE * 3), 507)
+        self.assertEqual(len(server.keys()), 4, "a value that cannot fit evicts nothing")
+        self.put(server, "state/b", "state/c", "state/c")
+        for replica in server, self.start(*options):
+            self.assertEqual([replica.status("PUT", key, b"x") for key in ("/ccache/4", "/state/d")], [507, 507])
+        self.assertEqual(server.keys(), ["ccache-not/a", "state/a", "state/b", "state/c"])
+        self.assertEqual(server.status("LOCK", "/state/a", b'{"ID": "1"}'), 200)
+        self.assertEqual(server.status("DELETE", "/state/b"), 200)
+        self.put(server, "ccache/4")
+
     def test_a_lock_is_never_evicted(self):
         server = self.start_cache()
         self.assertEqual(server.status("LOCK", "/state", b'{"ID": "1"}'), 200)

@@ -79,7 +79,7 @@ class Protocol(ConnectionTest):
 
     def test_http_1_0_and_absolute_targets_are_served(self):
         self.assertRegex(self.exchange("GET /key HTTP/1.0\r\n\r\n"), "(?s)connection: close\r\n.*\r\nhello$")
-        response = self.connect(self.server, head("GET http://kvs.example/key")).read_response()
+        response = self.connect(self.server, head("GET http://localhost:8080/key")).read_response()
         self.assertEqual((response.status, response.text), (200, "hello"))
 
     def test_continue_is_sent_only_for_acceptable_requests(self):

@@ -24,7 +24,7 @@ class ChangedFiles(ServerTest):
         server = self.start("--store", store)
         self.assertEqual(server.status("PUT", "/key", value), 200)
         with RawConnection(server.port) as client:
-            client.send(b"GET /key HTTP/1.1\r\nHost: kvs\r\n\r\n")
+            client.send(b"GET /key HTTP/1.1\r\nHost: localhost\r\n\r\n")
             server.wait_until(lambda: server.metric("kvs_sent_bytes_total") >= len(value), "the socket has the value")
             with open(store / "values/key=", "r+b") as file:
                 file.seek(60_000)
@@ -93,6 +93,13 @@ class FullDisk(ServerTest):
                 self.assertEqual(server.request("GET", f"/values/{number}").body, value)
             self.assertEqual(server.status("GET", "/values/0"), 404)
             self.assertEqual(server.status("LOCK", "/state", b'{"ID": "2"}'), 423)
+
+    def test_a_full_disk_evicts_only_below_a_build_cache_prefix(self):
+        server = self.start_on_small_disk("--store", self.disk, "--max-store-bytes", "1GiB", "--build-cache-prefix", "cas/")
+        for key in "state", "cas/1", "cas/2", "cas/3":
+            self.assertEqual(server.status("PUT", f"/{key}", bytes(2 << 20)), 200)
+        self.assertEqual(server.status("PUT", "/cas/large", bytes(7 << 20)), 507)
+        self.assertEqual(server.keys(), ["cas/2", "cas/3", "state"])
 
     def test_a_value_that_can_never_fit_evicts_nothing(self):
         server = self.start_on_small_disk("--store", self.disk, "--max-store-bytes", "1GiB")

@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import os
+import threading
 import time
 
 from fault_proxy import FaultProxy
@@ -33,7 +34,12 @@ class Outages(ServerTest):
 
     def begin_upload(self, server, key, length, start):
         client = self.enterContext(RawConnection(server.port))
-        client.send(f"PUT {key} HTTP/1.1\r\nHost: kvs\r\nContent-Length: {length}\r\n\r\n".encode() + start)
+        client.send(f"PUT {key} HTTP/1.1\r\nHost: localhost\r\nContent-Length: {length}\r\n\r\n".encode() + start)
+        return client
+
+    def begin_download(self, server, key):
+        client = self.enterContext(RawConnection(server.port))
+        client.send(f"GET {key} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
         return client
 
     def test_requests_to_a_hung_bucket_end_in_time_then_fail_at_once_and_succeed_after_its_return(self):
@@ -58,16 +64,53 @@ class Outages(ServerTest):
         for server in servers:
             eventually(lambda server=server: server.status("PUT", "/key", b"new") == 200, "a write succeeds", timeout=5)
 
-    def test_a_stalled_client_ends_in_time_and_leaves_the_store_available(self):
-        server = self.replica()
+    def test_a_stalled_client_ends_by_the_idle_timeout_and_leaves_the_store_available(self):
+        server = self.replica("--idle-timeout", "5s")
         self.assertEqual(server.status("PUT", "/large", bytes(32 * MIB)), 200)
-        reader = self.enterContext(RawConnection(server.port))
-        reader.send(b"GET /large HTTP/1.1\r\nHost: kvs\r\n\r\n")
+        self.begin_download(server, "/large")
         writer = self.begin_upload(server, "/stalled", 20 * MIB, bytes(9 * MIB))
         server.wait_for_requests_in_flight(2)
         self.assertLess(timed(server.wait_for_requests_in_flight, 0)[1], DEADLINE)
         self.assertEqual(writer.read_response().status, 408)
         self.assertEqual(server.status("PUT", "/next", b"value"), 200)
+
+    def test_clients_that_pause_for_longer_than_the_store_may_are_served(self):
+        servers, value = (self.replica(), self.start()), os.urandom(24 * MIB)
+        clients = []
+        for server in servers:
+            self.assertEqual(server.status("PUT", "/large", value), 200)
+            clients.append((self.begin_download(server, "/large"), self.begin_upload(server, "/paused", 2, b"a")))
+        time.sleep(DEADLINE + 5)
+        for server, (reader, writer) in zip(servers, clients, strict=True):
+            writer.send(b"b")
+            self.assertTrue(reader.read_response().body == value)
+            self.assertEqual(writer.read_response().status, 200)
+            self.assertEqual(server.request("GET", "/paused").body, b"ab")
+
+    def test_slow_and_paused_downloads_fail_no_change_of_their_key(self):
+        server, value = self.replica(), os.urandom(48 * MIB)
+
+        def read_slowly(client, has_changed):
+            client.read_head()
+            received = b""
+            while not has_changed.wait(0.1):
+                received += client.reader.read1(50_000)
+            return received + client.read_to_end()
+
+        for method, body in ("PUT", value[::-1]), ("DELETE", None):
+            self.assertEqual(server.status("PUT", "/large", value), 200)
+            paused, *slow = (self.begin_download(server, "/large") for _ in range(4))
+            self.assertEqual(paused.read_head().status, 200)
+            server.wait_for_requests_in_flight(4)
+            has_changed = threading.Event()
+            with concurrent.futures.ThreadPoolExecutor(len(slow)) as pool:
+                downloads = [pool.submit(read_slowly, client, has_changed) for client in slow]
+                try:
+                    self.assertEqual(server.status(method, "/large", body), 200)
+                finally:
+                    has_changed.set()
+            for received in [download.result() for download in downloads] + [paused.read_to_end()]:
+                self.assertTrue(value.startswith(received))
 
     def test_slow_uploads_hold_up_no_other_and_all_succeed(self):
         server, value = self.replica(), os.urandom(8 * MIB)

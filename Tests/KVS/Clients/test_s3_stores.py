@@ -6,12 +6,15 @@ The behavior of a single store is in ObjectStoreIntegrationTests/Conformance.
 import concurrent.futures
 import functools
 import gzip
+import hashlib
+import http.client
 import threading
 import urllib.parse
 
 from fault_proxy import FaultProxy
 from s3_server import Garage, MinIO, SeaweedFS
 from servers import TOKENS, Server, ServerTest, bearer
+from standard_bucket import crc32
 from test_locks import LocksOnEveryStore, info
 from testbed import TIMEOUT, eventually, free_port, size
 
@@ -45,6 +48,8 @@ def pages(server, **query):
 
 class OnEveryServer(LocksOnEveryStore):
     """A test that needs no empty bucket uses the shared replicas `a` and `b`. The others start their own."""
+
+    has_checksums = True
 
     @classmethod
     def setUpClass(cls):
@@ -194,10 +199,54 @@ class OnEveryServer(LocksOnEveryStore):
         self.assertEqual(server.keys(), [])
         self.assertIn("corrupted on its way", server.output)
         corrupt("download")
-        self.assertEqual(server.status("PUT", "/cas/a", small), 200)
-        self.assertEqual(server.status("GET", "/cas/a"), 500)
+        self.assertEqual(server.status("PUT", "/small", small), 200)
+        self.assertEqual(server.status("GET", "/small"), 500)
         proxy.edit = None
-        self.assertEqual(server.request("GET", "/cas/a").body, small)
+        self.assertEqual(server.request("GET", "/small").body, small)
+
+    def test_a_large_value_with_a_changed_byte_is_neither_served_whole_nor_cached(self):
+        def flip_once(direction, data):
+            if direction == "download" and b"\xfe" in data:
+                proxy.edit = None
+                return data.replace(b"\xfe", b"?")
+            return data
+
+        proxy = self.enterContext(FaultProxy(self.store.port))
+        server = self.replica("--cache-dir", self.folder(), "--build-cache-prefix", "bazel/", environment=(
+            self.store.environment | {"S3_ENDPOINT_URL": f"http://{proxy.address}"}))
+        # The byte lies beyond what the buffers take of a response that is closed at once.
+        value = bytes(9 << 20) + b"\xfe"
+        blob = f"bazel/cas/{hashlib.sha256(value).hexdigest()}"
+        self.put_object(blob, value)
+        cases = [(blob, {})] + [("whole", {}), ("range", {"Range": "bytes=0-"})] * self.has_checksums
+        for key, headers in cases:
+            if key != blob:
+                self.assertEqual(server.status("PUT", f"/{key}", value), 200)
+            proxy.edit = flip_once
+            self.assertRaises(http.client.IncompleteRead, server.request, "GET", f"/{key}", headers=headers)
+            for _ in range(2):
+                response = server.request("GET", f"/{key}", headers=headers)
+                self.assertEqual((response.status, response.body == value), (206 if headers else 200, True), key)
+
+    def test_a_blob_that_another_tool_stored_under_a_wrong_digest_is_removed(self):
+        server = self.replica("--cache-dir", self.folder(), "--build-cache-prefix", "bazel/")
+        blob = f"bazel/cas/{hashlib.sha256(b'right').hexdigest()}"
+        self.put_object(blob, b"wrong")
+        self.assertEqual([server.status("GET", f"/{blob}") for _ in range(2)], [500, 404])
+
+    def test_an_object_with_a_checksum_of_its_parts_is_served(self):
+        client, target = self.store.client, {"Bucket": self.bucket, "Key": "key"}
+        target["UploadId"] = client.create_multipart_upload(**target, ChecksumAlgorithm="CRC32")["UploadId"]
+        etag = client.upload_part(**target, PartNumber=1, Body=b"value", ChecksumCRC32=crc32(b"value"))["ETag"]
+        client.complete_multipart_upload(**target, MultipartUpload={
+            "Parts": [{"PartNumber": 1, "ETag": etag, "ChecksumCRC32": crc32(b"value")}]})
+        self.assertEqual(self.replica().request("GET", "/key").body, b"value")
+
+    def test_the_signature_of_an_artifact_comes_back_also_from_the_cache(self):
+        server, tag = self.replica("--cache-dir", self.folder()), "T3J5+/w="
+        self.assertEqual(server.status("PUT", "/v8/artifacts/abc?slug=team", b"value", {"x-artifact-tag": tag}), 200)
+        self.assertEqual([server.request("GET", "/v8/artifacts/abc").headers["x-artifact-tag"] for _ in range(2)], [tag] * 2)
+        self.assertEqual(server.metric('kvs_cache_reads_total{result="revalidated"}'), 1)
 
     def test_replicas_with_caches_serve_what_the_bucket_has(self):
         a, b = (self.replica("--cache-dir", self.folder(), "--build-cache-prefix", "cas/") for _ in range(2))
@@ -291,6 +340,7 @@ class OnMinIO(OnServersWithDirectories, ServerTest):
 
 class OnSeaweedFS(OnServersWithDirectories, ServerTest):
     store_type = SeaweedFS
+    has_checksums = False
     # The loser of each race waits one second for a lock in the server.
     race_rounds = 5
     nested_listing = ["users/1", "users/1/avatar"]

@@ -30,6 +30,16 @@ class Values(ServerTest):
         self.expect("DELETE", "/page/style", status=404)
         self.assertEqual(self.expect("GET", "/page/style", status=404).text, "Not Found")
 
+    def test_the_signature_of_an_artifact_stays_with_its_value(self):
+        server, path = self.server, "/v8/artifacts/abc"
+        self.assertEqual(server.status("PUT", path, b"value", {"x-artifact-tag": "T3J5+/w="}), 200)
+        self.assertEqual(server.status("COPY", path, headers={"Destination": f"{path}-copy"}), 201)
+        self.assertEqual(server.status("PUT", path, b"other", {"x-artifact-tag": "x" * 601}), 400)
+        for method, target in ("GET", path), ("HEAD", path), ("GET", f"{path}-copy"):
+            self.assertEqual(server.request(method, target).headers["x-artifact-tag"], "T3J5+/w=")
+        self.assertEqual(server.status("PUT", path, b"unsigned"), 200)
+        self.assertIsNone(server.request("GET", path).headers["x-artifact-tag"])
+
     def test_unusual_keys_are_distinct(self):
         paths = ["/a", "/a/", "/a/b", "//a", "/a//b", "/a%20b", "/a+b", "/%5Bx%5D", "/%C3%BC", "/%2525", "/a%3Fb",
                  "/a%23b", "/.a", "/...", "/%0A", "/%01", "/%EF%BF%BD", "/a%2Fb%2F", "/healthz/", "/" + "a" * 1024,

@@ -134,7 +134,8 @@ class InFiles(OnEveryStore, ServerTest):
     environment = None
 
     def store_options(self):
-        return "--store", self.folder()
+        self.store = self.folder()
+        return "--store", self.store
 
     def test_a_name_that_is_a_value_and_a_directory_is_not_deleted(self):
         self.put({"a/": b"value", "a/b": b"child", "marked/": b"", "marked/b": b"child"})
@@ -142,6 +143,19 @@ class InFiles(OnEveryStore, ServerTest):
                          [409, 200])
         self.assertEqual(self.server.status("DELETE", "/a/", headers=basic("owner") | {"If-Match": "*"}), 200)
         self.assertEqual(self.values(), {"a/b": b"child"})
+
+    def test_rclone_keeps_its_copy_of_a_damaged_value_and_can_repair_or_delete_it(self):
+        values, local = {"a": b"first", "b": b"second", "c": b"third"}, self.folder()
+        self.put({f"team/docs/{name}": value for name, value in values.items()})
+        self.rclone("sync", "kvs:team/docs", local)
+        os.truncate(self.store / "values/team/docs/b=", 70)
+        self.assertIn("the value is corrupt", self.rclone("sync", "kvs:team/docs", local, status=1))
+        self.assertEqual(tree(local), values)
+        self.rclone("sync", local, "kvs:team/docs")
+        self.assertEqual(self.values()["team/docs/b"], b"second")
+        os.truncate(self.store / "values/team/docs/b=", 0)
+        self.rclone("deletefile", "kvs:team/docs/b")
+        self.assertEqual(list(self.values()), ["team/docs/a", "team/docs/c"])
 
     def test_restic_backs_up_prunes_and_restores(self):
         local, restored = self.folder(), self.folder()

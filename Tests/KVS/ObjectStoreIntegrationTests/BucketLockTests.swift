@@ -130,7 +130,7 @@ struct BucketLockTests {
   }
 
   @Test(
-    "A lock outlasts a change whose first attempt may still arrive",
+    "A change whose attempt may still arrive fails, and its lock stays",
     arguments: [HTTPMethod.PUT, .DELETE])
   func unconfirmedAttempt(_ method: HTTPMethod) async throws {
     let server = try await SharedS3Server.server()
@@ -143,7 +143,14 @@ struct BucketLockTests {
       return hasDropped.update { exchange(&$0, with: true) } ? .none : .drop
     } _: { proxy in
       let store = try s3Store(proxy.endpoint, bucket: bucket) { $0.capabilities = capabilities }
-      if method == .PUT { try await store.put("key", "new") } else { try await store.remove("key") }
+      let outcome = try await failure {
+        if method == .PUT {
+          try await store.put("key", "new")
+        } else {
+          try await store.remove("key")
+        }
+      }
+      #expect(outcome == .unavailable)
       let request = ListRequest(prefix: S3Bucket.recordsDirectory)
       #expect(try await store.bucket.listPage(request, nil, limit: 100).entries.count == 1)
     }
@@ -181,7 +188,9 @@ struct BucketLockTests {
       isDown.current && request.method == .PUT && request.target.contains(target) ? fault : .none
     } _: { proxy in
       let store = try s3Store(proxy.endpoint, bucket: bucket) { $0.capabilities = capabilities }
-      #expect(try await failure { try await store.put("key", "first") } == .unavailable)
+      let isApplied = target == "/key" && fault == .refuseAfter(499, "ClientDisconnected")
+      let outcome = try await failure { try await store.put("key", "first") }
+      #expect(outcome == (isApplied ? nil : .unavailable))
       isDown.update { $0 = false }
       try await withDeadline(.now + .seconds(30)) { _ = try await store.put("key", "second") }
       #expect(try await store.text("key") == "second")

@@ -14,7 +14,7 @@ struct ProbeTests {
       keyRestrictions: [.emptySegment, .leadingSlash, .longSegment, .minioDirectorySuffix])
     #expect(try await SharedS3Server.capabilities(.minio) == minio)
     let seaweedfs = S3Capabilities(
-      nestedKeys: false, sortedListings: false, hasDirectories: true,
+      fullChecksums: false, nestedKeys: false, sortedListings: false, hasDirectories: true,
       keyRestrictions: S3KeyRestriction.allCases.filter { $0 != .minioDirectorySuffix })
     #expect(try await SharedS3Server.capabilities(.seaweedfs) == seaweedfs)
     let garage = S3Capabilities(

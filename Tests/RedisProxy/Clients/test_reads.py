@@ -87,8 +87,8 @@ class Reads(unittest.TestCase):
             with self.subTest(names_reader=names_reader):
                 primary, replica = self.start_with_user()
                 def start():
-                    return self.enterContext(
-                        Proxy(primary, reader=replica) if names_reader else Proxy(address_list(primary, replica), "--reader-routing"))
+                    return self.enterContext(Proxy(primary, reader=replica) if names_reader
+                                             else Proxy(address_list(primary, replica), "--reader-routing"))
                 proxy = start()
                 reader, writer = (self.enterContext(RawClient(proxy.port)) for _ in range(2))
                 self.assertEqual(reader("SELECT", 1), OK)

@@ -6,7 +6,7 @@ metrics:
   kvs_sent_bytes_total: "Response body bytes sent."
   kvs_requests_in_flight: "Requests whose response is not complete yet."
   kvs_connections: "Open client connections."
-  kvs_store_errors_total{kind}: "Failed store operations: `full` (no space), `denied` (access refused), `unavailable` (no response), `busy` (throttling or contention), `corrupt` (invalid data) or `cancelled` (client disconnect or shutdown)."
+  kvs_store_errors_total{kind}: "Failed store operations: `full` (no space), `denied` (access refused), `unavailable` (no response), `busy` (throttling or contention), `corrupt` (invalid data), `format` (data of a newer release) or `cancelled` (client disconnect or shutdown)."
   kvs_evictions_total: "Values evicted to stay within `--max-store-bytes` or `--max-cache-bytes`, or because the disk was full."
   kvs_action_reads_total{result}: "Reads of Bazel's actions below a `--build-cache-prefix`: `hit`, or `miss` if the action or one of its outputs is missing."
   kvs_cache_reads_total{result}: "Reads with `--cache-dir`: `hit` (served without asking the bucket), `revalidated` (served after the bucket confirmed the copy) or `miss`."
@@ -18,7 +18,7 @@ tables:
     columns: [Request, Meaning]
     rows:
       "GET /KEY": "Reads a value. `HEAD` returns only its headers. Supports one `Range`, and conditional headers."
-      "POST /KEY": "Writes a value, as does `PUT`. Supports `If-Match`, `If-None-Match: *`, `x-kvs-ttl`, `X-OC-Mtime` (the modification time in listings), `Content-MD5`, and `Content-Digest`, `Repr-Digest` or `Digest` with `sha-256`, `sha-512`, `sha` or `md5`. A value without a `Content-Type`, or with curl's default `application/x-www-form-urlencoded`, is served as `application/octet-stream`."
+      "POST /KEY": "Writes a value, as does `PUT`. Supports `If-Match`, `If-None-Match: *`, `x-kvs-ttl`, `X-OC-Mtime` (the modification time in listings), `x-artifact-tag` (Turborepo's signature, which reads return), `Content-MD5`, and `Content-Digest`, `Repr-Digest` or `Digest` with `sha-256`, `sha-512`, `sha` or `md5`. A value without a `Content-Type`, or with curl's default `application/x-www-form-urlencoded`, is served as `application/octet-stream`."
       "DELETE /KEY": "Deletes a value. Supports `If-Match`. A missing key returns 404."
       "DELETE /DIRECTORY/": "Deletes all keys with this prefix, up to 100,000, unless one is locked. It also needs the right `list`. If a non-empty value has this name too, the request is refused, and `If-Match: *` deletes that value. `DELETE /` is refused."
       "COPY, MOVE": "Copies or moves a value, or a directory of up to 100,000 keys, to `Destination`. Supports `Overwrite`, and `If-Match` for a value. A directory also needs the right `list`. A directory is merged into an existing one, and a value does not replace a directory."
@@ -31,20 +31,20 @@ tables:
     rows:
       400: "The request is invalid, the body or a Bazel blob does not match its digest, or the S3 server cannot store this key."
       401: "The token is missing or unknown."
-      403: "The token lacks the right, or a browser wrote with Basic authentication."
+      403: "The token lacks the right, a browser wrote with Basic authentication, or a request without credentials has a foreign `Origin` or `Host`."
       404: "The key is missing or has expired, or it is a Bazel action below a `--build-cache-prefix` whose outputs are gone."
-      408: "The request stalled."
+      408: "The client paused for longer than `--idle-timeout`."
       409: "The lock is no longer held, or MinIO or SeaweedFS cannot store both `a` and `a/b`."
       412: "The condition failed."
       413: "The value exceeds `--max-value-bytes` or `--max-store-bytes`."
       415: "`Content-Encoding` is unsupported."
       423: "Another client holds the lock."
       431: "The request line and headers exceed 64 KiB."
-      500: "The stored value is corrupt."
+      500: "The stored value is corrupt, or has the format of a newer release."
       501: "The S3 server lacks a feature, or needs locks that the credentials do not permit."
       502: "The store denied access, or `Destination` is on another server."
       503: "The store is unavailable or busy, or http-kvs is stopping."
-      507: "The store is full."
+      507: "The store is full, or `--max-store-bytes` can evict nothing to make room."
   Tokens file:
     columns: [Key, Meaning]
     rows:

@@ -10,6 +10,8 @@ struct AccessControl: Sendable {
   var trustedHeader: String?
   /// Keys with this prefix can be read without credentials; nil if none can.
   var anonymousReadPrefix: String?
+  /// Keeps web pages from using what needs no credentials.
+  var browsers: BrowserGuard
 
   private static let tokenRequired = "a token is required, as a Bearer token or as a Basic password"
 
@@ -20,7 +22,7 @@ struct AccessControl: Sendable {
   func check(
     _ permission: Permission, _ key: String, for context: borrowing RequestContext
   ) throws(ErrorResponse) {
-    if isOpen { return }
+    if isOpen { return try checkAnonymous(context) }
     let headers = context.headers
     if let trustedHeader,
       context.exchange.request.headers.first(name: trustedHeader)?.isEmpty == false
@@ -30,7 +32,9 @@ struct AccessControl: Sendable {
     let isPublic =
       permission == .read && anonymousReadPrefix.map { key.utf8.starts(with: $0.utf8) } == true
     // An invalid token is rejected even for a public key, so that its owner notices.
-    if isPublic, tokens == nil || headers.authorization == nil { return }
+    if isPublic, tokens == nil || headers.authorization == nil {
+      return try checkAnonymous(context)
+    }
     guard let tokens else {
       throw .unauthorized("the request was not authenticated by the reverse proxy")
     }
@@ -51,6 +55,12 @@ struct AccessControl: Sendable {
       let object = permission == .list ? "keys of this prefix" : "this key"
       throw ErrorResponse(
         .forbidden, "the token has no \(permission.rawValue) permission for \(object)")
+    }
+  }
+
+  private func checkAnonymous(_ context: borrowing RequestContext) throws(ErrorResponse) {
+    if let refusal = browsers.refusal(of: context.exchange.request.headers) {
+      throw ErrorResponse(.forbidden, refusal)
     }
   }
 

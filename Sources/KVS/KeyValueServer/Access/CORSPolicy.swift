@@ -12,9 +12,10 @@ struct CORSPolicy: Sendable, Hashable {
   private static let methods = "GET, HEAD, POST, PUT, DELETE"
   private static let requestHeaders =
     "authorization, content-digest, content-md5, content-type, if-match, if-none-match, "
-    + "if-modified-since, if-unmodified-since, if-range, range, x-kvs-ttl"
+    + "if-modified-since, if-unmodified-since, if-range, range, x-artifact-tag, x-kvs-ttl"
   private static let responseHeaders =
-    "accept-ranges, content-length, content-range, etag, last-modified, retry-after, x-kvs-ttl"
+    "accept-ranges, content-length, content-range, etag, last-modified, retry-after, "
+    + "x-artifact-tag, x-kvs-ttl"
 
   private var isEnabled: Bool { allowsAll || !origins.isEmpty }
 

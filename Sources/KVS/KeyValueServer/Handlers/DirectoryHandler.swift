@@ -25,7 +25,7 @@ struct DirectoryHandler {
     }
     let name = Array(path.utf8.dropLast(Self.isDirectory(path) ? 1 : 0))
     if let key = try? ObjectKey(name), access.allows(.read, key.text, for: context),
-      try await store.head(key, ReadRequest()) != .missing
+      try await store.listedInfo(of: key, ReadRequest()) != nil
     {
       var response = ErrorResponse.methodNotAllowed(KeyValueService.keyMethods)
       response.message = "a value has this name"
@@ -92,7 +92,7 @@ struct DirectoryHandler {
     let mayList = access.allows(.list, directory, for: context)
     if !mayList { try access.check(.read, key.text, for: context) }
     if access.allows(.read, key.text, for: context),
-      case .content(let info, _) = try await store.head(key, ReadRequest())
+      let info = try await store.listedInfo(of: key, ReadRequest())
     {
       return .object(ListedObject(key, info))
     }

@@ -55,6 +55,7 @@ struct ReadHandler {
     }
     head.add("content-type", info.contentType ?? "application/octet-stream")
     if let encoding = info.contentEncoding { head.add("content-encoding", encoding) }
+    if let tag = info.artifactTag { head.add("x-artifact-tag", tag) }
     // Browsers must not sniff a different content type.
     head.add("x-content-type-options", "nosniff")
     // A browser remembers credentials, so a stored page could use those of its reader (XSS).

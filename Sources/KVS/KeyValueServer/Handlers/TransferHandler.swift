@@ -75,7 +75,7 @@ struct TransferHandler {
       for right in rights { try access.check(right, name.text, for: context) }
     }
     if rights.allSatisfy({ access.allows($0, name.text, for: context) }) {
-      resource.value = try await store.head(name, .uncached).info
+      resource.value = try await store.listedInfo(of: name, .uncached)
     }
     return resource
   }

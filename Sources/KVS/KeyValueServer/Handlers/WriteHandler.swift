@@ -22,6 +22,7 @@ struct WriteHandler {
     request.expires = try headers.expires(now: clock.objectTime)
     request.fileTime = try headers.modificationTime()
     request.contentType = try headers.explicitContentType()
+    request.artifactTag = try headers.checkedArtifactTag()
     request.length = try length(context)
     let lockID = try RequestTarget.lockID(in: context.exchange.request.uri)
     let digests = try BodyDigest.all(in: headers)
@@ -70,7 +71,7 @@ struct WriteHandler {
   private func deleteDirectory(_ directory: ObjectKey, _ context: RequestContext) async throws
     -> Bool
   {
-    let value = try await store.head(directory, .uncached).info
+    let value = try await store.listedInfo(of: directory, .uncached)
     if value != nil, !access.allows(.list, directory.text, for: context) { return false }
     try access.check(.list, directory.text, for: context)
     // Another replica may have deleted the keys already.
@@ -108,7 +109,7 @@ struct WriteHandler {
   private func checkConditionBeforeBody(_ key: ObjectKey, _ condition: WriteCondition) async throws
   {
     if case .none = condition { return }
-    let info = try await store.head(key, .uncached).info
+    let info = try await store.listedInfo(of: key, .uncached)
     if !condition.holds(for: info) { throw ErrorResponse.preconditionFailed }
   }
 }

@@ -96,7 +96,7 @@ struct StateLocks: Sendable {
     do {
       holder = try await self.holder(of: key)
       if holder == nil { return }
-    } catch let error as ObjectStoreError where error.kind == .corrupt {
+    } catch let error as ObjectStoreError where error.isUnreadableValue {
       // The record is deleted below.
     }
     try await store.delete(Self.record("key", key.text), if: .none)
@@ -120,7 +120,8 @@ struct StateLocks: Sendable {
       if id == nil, try await !mayBeLocked(key) { return }
       current = try await holder(of: key)
     } catch let error as ObjectStoreError where error.kind == .denied && id == nil {
-      // Store credentials that cannot read lock records cannot take locks either.
+      // A bucket's credentials that cannot read lock records cannot take locks either.
+      if error.isUnreadableValue { throw error }
       return
     }
     if let current {

@@ -36,8 +36,8 @@ struct AccessOptions: ParsableArguments {
     "cors-origins",
     .list(of: "origins such as https://example.com, or *") {
       $0 == "*" || $0.contains("://") ? $0 : nil
-    }, help: "Comma-separated origins that CORS allows, or *.")
-  private var origins: [String] = []
+    }, help: "Comma-separated origins whose pages may use the server, or *.")
+  var origins: [String] = []
 
   var requiresAuthentication: Bool { tokensFile != nil || trustedHeader != nil }
 

@@ -20,7 +20,7 @@ package struct ServingOptions: ParsableArguments, Sendable {
 
   @Option(
     "idle-timeout", .duration(in: .milliseconds(100)...(.seconds(86_400))),
-    help: "How long a connection may be idle between requests.")
+    help: "How long a client may pause: between two requests, in an upload or in a download.")
   var idleTimeout = Duration.seconds(120)
 
   @Option(
@@ -55,6 +55,12 @@ package struct ServingOptions: ParsableArguments, Sendable {
 
   /// `--max-value-bytes`, or less if the store's size is limited.
   var maximumValueBytes: Int { min(valueLimit, store.sizeLimit?.maximumValueBytes ?? .max) }
+
+  /// The rule for requests without credentials.
+  var browsers: BrowserGuard {
+    BrowserGuard(
+      listeningOn: address, allowsAnonymous: access.allowsAnonymous, origins: access.origins)
+  }
 
   private var isOpenToOtherMachines: Bool { !access.requiresAuthentication && !address.isLoopback }
 

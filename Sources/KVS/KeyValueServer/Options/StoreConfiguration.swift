@@ -33,10 +33,12 @@ package struct StoreConfiguration: Sendable, CustomStringConvertible {
   /// The directory of a bucket's local cache, and its size limit in bytes.
   var cache: (directory: String, maximumBytes: Int)?
 
-  /// The size limit, from which OpenTofu and Terraform state locks are exempt.
+  /// The size limit, from which OpenTofu and Terraform state locks are exempt. If there are build
+  /// caches, it evicts nothing else.
   var sizeLimit: SizeLimit? {
     maximumBytes.map { bytes in
-      SizeLimit(bytes: bytes, exemptDirectory: StateLocks.directory) { Self.evictions.increment() }
+      SizeLimit(bytes: bytes, exemptDirectory: StateLocks.directory, evictableKeys: rebuildableKeys)
+      { Self.evictions.increment() }
     }
   }
 
@@ -67,6 +69,9 @@ package struct StoreConfiguration: Sendable, CustomStringConvertible {
     // Exports the counter before the first eviction.
     Self.evictions.increment(by: 0)
     if !prefix.isEmpty { store = PrefixedObjectStore(store, prefix: prefix) }
+    store = DamageRemovingStore(
+      store, rebuildableKeys: rebuildableKeys, verifiesBlobs: location.bucket != nil, logger: logger
+    ) { KeyValueMetrics.storeErrors(of: $0.kind).increment() }
     let actions = ["miss", "hit"].map {
       Counter(label: "kvs_action_reads_total", dimensions: [("result", $0)])
     }

@@ -69,8 +69,8 @@ struct StoreOptions: ParsableArguments {
     "max-store-bytes", .bytes(in: (64 << 10)...(1 << 60)),
     help: """
       Limit a directory store to this size, such as 20GiB, by deleting the least recently \
-      used values. Uploads in progress do not count. Processes that share the directory need \
-      the same limit (default: none).
+      used values: those below a --build-cache-prefix, or any if there is none. Uploads in \
+      progress do not count. Processes that share the directory need the same limit (default: none).
       """)
   private var maximumBytes: Int?
 
@@ -136,6 +136,15 @@ struct StoreOptions: ParsableArguments {
     if let cacheDirectory, configuration.location.bucket == nil {
       OptionContext.reject(
         "cache-dir", value: cacheDirectory, allowed: "only with a bucket as the store")
+    }
+    if configuration.location.bucket == nil, !OptionContext.isSet("s3-bucket") {
+      // Otherwise, values that are meant for a bucket would go to a directory that nobody keeps.
+      for name in ["s3-endpoint-url", "s3-encryption", "s3-kms-key-id", "s3-path-style"]
+      where OptionContext.isSet(name) {
+        OptionContext.reject(
+          name, value: nil,
+          allowed: "only with a bucket as the store: set --s3-bucket, or --store s3://bucket")
+      }
     }
     if case .directory = configuration.location { return }
     if let maximumBytes {

@@ -71,6 +71,7 @@ struct ErrorResponse: Error, Sendable, Hashable {
       case .busy: ErrorResponse(.serviceUnavailable, "the store is busy")
       case .cancelled: ErrorResponse(.serviceUnavailable, "the service is shutting down")
       case .corrupt: ErrorResponse(.internalServerError, "the value is corrupt")
+      case .format: ErrorResponse(.internalServerError, error.message)
       }
     if status == .serviceUnavailable { retryAfter = 1 }
     if error.mayHaveRun { message += "; the change may have been applied, or may still be" }

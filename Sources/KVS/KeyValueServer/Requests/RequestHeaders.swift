@@ -25,6 +25,7 @@ struct RequestHeaders: Hashable {
   var expect: String?
   var timeToLive: String?
   var modified: String?
+  var artifactTag: String?
 
   init() {}
 
@@ -73,6 +74,7 @@ struct RequestHeaders: Hashable {
       Header(name: "expect", path: \.expect),
       Header(name: "x-kvs-ttl", path: \.timeToLive),
       Header(name: "x-oc-mtime", path: \.modified),
+      Header(name: "x-artifact-tag", path: \.artifactTag),
     ]
     let longest = all.map(\.name.utf8.count).max() ?? 0
     return (0...longest).map { length in all.filter { $0.name.utf8.count == length } }
@@ -142,6 +144,8 @@ struct RequestHeaders: Hashable {
   static let maximumTimeToLive = 315_360_000
   /// In bytes.
   static let maximumContentTypeLength = 256
+  /// In bytes.
+  private static let maximumArtifactTagLength = 600
 
   /// Returns the expiry that `x-kvs-ttl` sets, in seconds since 1970, or nil without that header.
   func expires(now: Int64) throws(ErrorResponse) -> Int64? {
@@ -162,6 +166,21 @@ struct RequestHeaders: Hashable {
       throw .badRequest("x-oc-mtime must be a number of seconds since 1970")
     }
     return Int64(UInt32(clamping: seconds))
+  }
+
+  /// Returns Turborepo's signature of the value, which its client expects back with it.
+  ///
+  /// See https://turborepo.com/docs/core-concepts/remote-caching#artifact-integrity-and-authenticity-verification.
+  func checkedArtifactTag() throws(ErrorResponse) -> String? {
+    guard let artifactTag, !artifactTag.isEmpty else { return nil }
+    guard artifactTag.utf8.count <= Self.maximumArtifactTagLength,
+      artifactTag.utf8.allSatisfy({ (0x21...0x7e).contains($0) })
+    else {
+      throw .badRequest(
+        "x-artifact-tag must have at most \(Self.maximumArtifactTagLength) visible ASCII characters"
+      )
+    }
+    return artifactTag
   }
 
   /// Rejects partial and encoded bodies. A partial body would replace the whole value (RFC 9110,

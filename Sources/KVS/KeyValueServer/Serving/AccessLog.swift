@@ -33,7 +33,7 @@ struct AccessLog: Sendable {
       case .conditionFailed, .sourceFailed, .tooLarge, .cancelled: .debug
       case .invalidKey, .conflict, .unsupported: .debug
       case .unavailable, .busy: .warning
-      case .full, .denied, .corrupt: .error
+      case .full, .denied, .corrupt, .format: .error
       }
     guard level >= logger.logLevel else { return }
     var metadata = Self.metadata(context)

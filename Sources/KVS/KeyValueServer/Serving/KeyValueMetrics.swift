@@ -33,16 +33,19 @@ struct KeyValueMetrics: Sendable {
   init() {
     var storeErrors: [ObjectStoreError.Kind: Counter] = [:]
     for kind in Self.kinds {
-      storeErrors[kind] = Counter(
-        label: "kvs_store_errors_total", dimensions: [("kind", "\(kind)")])
+      storeErrors[kind] = Self.storeErrors(of: kind)
     }
     self.storeErrors = storeErrors
   }
 
   /// The kinds that are failures of the storage backend, unlike a failed precondition, for example.
   private static let kinds: [ObjectStoreError.Kind] = [
-    .full, .denied, .unavailable, .busy, .corrupt, .cancelled,
+    .full, .denied, .unavailable, .busy, .corrupt, .format, .cancelled,
   ]
+
+  static func storeErrors(of kind: ObjectStoreError.Kind) -> Counter {
+    Counter(label: "kvs_store_errors_total", dimensions: [("kind", "\(kind)")])
+  }
 
   /// Records the start of a request, and returns its start time.
   func begin() -> ContinuousClock.Instant {

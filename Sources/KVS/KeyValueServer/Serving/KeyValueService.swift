@@ -29,7 +29,7 @@ final class KeyValueService: Sendable {
   ) {
     let access = AccessControl(
       tokens: tokens, trustedHeader: options.access.trustedHeader,
-      anonymousReadPrefix: options.access.anonymousReadPrefix)
+      anonymousReadPrefix: options.access.anonymousReadPrefix, browsers: options.browsers)
     let listing = KeyListing(store: store)
     listings = ListHandler(listing: listing, access: access)
     locks = LockHandler(

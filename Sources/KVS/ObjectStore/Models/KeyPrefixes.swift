@@ -1,6 +1,6 @@
 /// The keys that begin with any of some prefixes.
 package struct KeyPrefixes: Sendable {
-  private let prefixes: [String]
+  let prefixes: [String]
 
   package init(_ prefixes: [String]) { self.prefixes = prefixes }
 

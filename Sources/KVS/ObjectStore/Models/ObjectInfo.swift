@@ -10,6 +10,8 @@ package struct ObjectInfo: Sendable, Hashable {
   package var contentEncoding: String?
   /// The time from which the value counts as missing, in seconds since 1970. Nil means never.
   package var expires: Int64?
+  /// Turborepo's signature of the value, in visible ASCII characters.
+  package var artifactTag: String?
   /// The modification time of the client's file, in seconds since 1970. Listings report it. It can
   /// go backward, so it is not used for preconditions.
   var fileTime: Int64?
@@ -27,6 +29,11 @@ package struct ObjectInfo: Sendable, Hashable {
     self.contentEncoding = contentEncoding
     self.expires = expires
   }
+
+  /// Stands for the metadata of a value that cannot be read. It is not empty, so that clients try to
+  /// read it, and is older than any other file, so that they replace it.
+  package static let unreadable = ObjectInfo(
+    size: 1, etag: ETag(validated: "unreadable"), modified: 0)
 
   /// - Parameter now: In seconds since 1970.
   package func isExpired(at now: Int64) -> Bool { expires.map { $0 <= now } ?? false }

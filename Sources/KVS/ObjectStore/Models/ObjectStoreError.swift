@@ -26,6 +26,8 @@ package struct ObjectStoreError: Error, Sendable, CustomStringConvertible {
     case busy
     /// Stored data or a backend's response is malformed.
     case corrupt
+    /// A newer release has stored the data. The message is meant for the client.
+    case format
     /// The task was cancelled.
     case cancelled
   }
@@ -48,6 +50,11 @@ package struct ObjectStoreError: Error, Sendable, CustomStringConvertible {
 
   package var description: String { message }
 
+  /// Whether a read has failed because of the value or its file's permissions, and other values may be fine.
+  package var isUnreadableValue: Bool {
+    kind == .corrupt || kind == .format || (cause as? FileError)?.isDenied == true
+  }
+
   /// The same error, for a preparatory step that failed before the change itself was attempted.
   var withoutEffect: ObjectStoreError { ObjectStoreError(kind, message, cause: cause) }
 
@@ -60,6 +67,18 @@ package struct ObjectStoreError: Error, Sendable, CustomStringConvertible {
   package static func noProgress(mayHaveRun: Bool) -> ObjectStoreError {
     ObjectStoreError(
       .unavailable, "the request made no progress for \(Timeouts.request)", mayHaveRun: mayHaveRun)
+  }
+
+  /// - Parameter subject: What has the format, such as "the bucket".
+  static func newerFormat(_ version: String, of subject: String) -> ObjectStoreError {
+    ObjectStoreError(
+      .format,
+      "\(subject) has format \(version.prefix(16)), which only a newer release of http-kvs can read"
+    )
+  }
+
+  static func newerFormat(_ version: String, of key: ObjectKey) -> ObjectStoreError {
+    newerFormat(version, of: "the value of \(key.text.debugDescription)")
   }
 
   static func conditionFailed(_ condition: WriteCondition) -> ObjectStoreError {

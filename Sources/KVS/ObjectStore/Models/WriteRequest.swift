@@ -6,6 +6,7 @@ package struct WriteRequest: Sendable, Hashable {
   package var maximumLength: Int
   package var contentType: String?
   package var contentEncoding: String?
+  package var artifactTag: String?
   /// In seconds since 1970. Nil means never.
   package var expires: Int64?
   /// The modification time for listings, in seconds since 1970. Nil means the time of the write.
@@ -31,6 +32,7 @@ package struct WriteRequest: Sendable, Hashable {
     self.init(
       length: info.size, contentType: info.contentType, expires: info.expires, condition: condition)
     contentEncoding = info.contentEncoding
+    artifactTag = info.artifactTag
     fileTime = info.fileTime
     isCopy = true
   }
@@ -40,6 +42,7 @@ package struct WriteRequest: Sendable, Hashable {
     var info = ObjectInfo(
       size: size, etag: etag, modified: now, contentType: contentType,
       contentEncoding: contentEncoding, expires: expires)
+    info.artifactTag = artifactTag
     info.fileTime = fileTime
     return info
   }

@@ -36,6 +36,13 @@ package struct BrowserGuard: Sendable {
 
   /// Whether the value of a `Host` header names this machine, whatever DNS says.
   static func isLoopback(host: String) -> Bool {
+    // Most requests take this path, which allocates nothing.
+    if let colon = host.utf8.lastIndex(of: UInt8(ascii: ":")),
+      UInt16(host[colon...].dropFirst()) != nil,
+      host[..<colon] == "127.0.0.1" || host[..<colon] == "localhost"
+    {
+      return true
+    }
     let host = host.lowercased()
     guard let address = ListenAddress(host) ?? ListenAddress(host + ":80") else { return false }
     return address.port != nil && address.isLoopback

@@ -76,6 +76,18 @@ import Testing
     #expect(store.description == "s3://values/team/a/")
   }
 
+  @Test(arguments: [
+    ("S3_ENDPOINT_URL", "http://minio:9000"), ("S3_ENCRYPTION", "AES256"), ("S3_KMS_KEY_ID", "key"),
+    ("S3_PATH_STYLE", "true"),
+  ])
+  func anOptionForS3NeedsABucket(variable: String, value: String) throws {
+    let option = "--" + variable.lowercased().replacing("_", with: "-")
+    #expect(throws: UsageError.self) { try read(option, value) }
+    #expect(throws: UsageError.self) { try read(environment: [variable: value, "S3_BUCKET": ""]) }
+    _ = try read(environment: [variable: value, "S3_BUCKET": "values"])
+    _ = try read(option, value, "--store", "s3://values")
+  }
+
   @Test func onlyADirectoryCanHaveASizeLimit() throws {
     #expect(try read("--max-store-bytes", "1GiB").store.sizeLimit?.bytes == 1 << 30)
     #expect(throws: UsageError.self) { try read("--max-store-bytes", "1KiB") }

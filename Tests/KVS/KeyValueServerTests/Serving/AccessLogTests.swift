@@ -22,7 +22,8 @@ import Testing
 
   @Test func anAbortedReadIsLogged() async throws {
     _ = try await response(
-      to: "GET /the-key HTTP/1.1\r\nhost: x\r\n\r\n", from: ScriptedStore(failsAfterBytes: 300_000),
+      to: "GET /the-key HTTP/1.1\r\nhost: localhost\r\n\r\n",
+      from: ScriptedStore(failsAfterBytes: 300_000),
       logger: logger(.warning))
     #expect(lines.current.contains("the store failed"))
     #expect(lines.current.contains("the-key"))
@@ -36,7 +37,8 @@ import Testing
       let tokens = try TokenTable.file(at: path, logger: logger)
       for token in ["geheim", "unbekannt"] {
         _ = try await response(
-          to: "PUT /the-key HTTP/1.1\r\nhost: x\r\nconnection: close\r\ncontent-length: 7\r\n"
+          to:
+            "PUT /the-key HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\ncontent-length: 7\r\n"
             + "authorization: Bearer \(token)\r\n\r\nvaluable",
           from: MemoryObjectStore(), logger: logger, logsEveryRequest: true, tokens: tokens)
       }

@@ -5,7 +5,7 @@ import Testing
 
 /// What clients see when the store fails.
 @Suite struct StoreFailureTests {
-  private static let close = "host: x\r\nconnection: close\r\n"
+  private static let close = "host: localhost\r\nconnection: close\r\n"
 
   @Test(arguments: [
     (ObjectStoreError.Kind.conditionFailed, 412), (.tooLarge, 413), (.full, 507), (.denied, 502),
@@ -52,7 +52,8 @@ import Testing
   /// Closing the connection keeps the client from mistaking a truncated body for the whole value.
   @Test func aFailedReadClosesTheConnection() async throws {
     let text = try await response(
-      to: "GET /v HTTP/1.1\r\nhost: x\r\n\r\n", from: ScriptedStore(failsAfterBytes: 300_000))
+      to: "GET /v HTTP/1.1\r\nhost: localhost\r\n\r\n",
+      from: ScriptedStore(failsAfterBytes: 300_000))
     #expect(text.contains("content-length: 1048576\r\n"))
     #expect(text.utf8.count < 301_000)
     #expect(text.split(separator: "HTTP/1.1 ").count == 1)

@@ -39,9 +39,9 @@ struct FaultyWriteTests {
   }
 
   @Test(
-    "A write that was not stored is retried",
+    "A write that the server has refused is retried",
     arguments: [
-      Fault.drop, .refuse(500, "InternalError"), .refuse(503, "SlowDown"),
+      Fault.refuse(503, "SlowDown"), .refuse(429, ""),
       .refuse(409, "ConditionalRequestConflict"), .refuse(409, "OperationAborted"),
     ])
   func again(_ fault: Fault) async throws {
@@ -51,6 +51,30 @@ struct FaultyWriteTests {
         #expect(try await direct.text("key") == "value")
         #expect(proxy.requestLines.count { $0.hasPrefix("PUT") } == 2)
       }
+    }
+  }
+
+  @Test("After an error of the server, a write is retried only if the value is untouched")
+  func serverError() async throws {
+    for hasValue in [true, false] {
+      try await withFaultyStore(Self.first(.refuse(500, "InternalError"))) { store, direct, _ in
+        if hasValue { try await direct.put("key", "old") }
+        let outcome = try await failure { try await store.put("key", "new") }
+        #expect(outcome == (hasValue ? nil : .unavailable))
+        #expect(try await direct.text("key") == (hasValue ? "new" : nil))
+      }
+    }
+  }
+
+  @Test(
+    "An attempt that may still arrive is not repeated",
+    arguments: [Fault.drop, .refuse(503, ""), .refuse(504, "GatewayTimeout")])
+  func unanswered(_ fault: Fault) async throws {
+    try await withFaultyStore(Self.first(fault)) { store, direct, proxy in
+      try await direct.put("key", "old")
+      let error = await #expect(throws: ObjectStoreError.self) { try await store.put("key", "new") }
+      #expect(error?.mayHaveRun == true)
+      #expect(proxy.requestLines.count { $0.hasPrefix("PUT") } == 1)
     }
   }
 
@@ -101,6 +125,8 @@ struct FaultyWriteTests {
         try await failure { try await store.put("key", "mine", if: .isMissing) } == .conditionFailed
       )
       #expect(proxy.requestLines.count < 5)
+      #expect(try await failure { try await store.put("key", "mine") } == .denied)
+      try await store.put("new", "mine")
     }
   }
 
@@ -112,20 +138,23 @@ struct FaultyWriteTests {
           try await store.put("key", "mine", if: .isMissing)
         } else {
           try await direct.put("key", "theirs")
-          let kind = try await failure { try await store.put("key", "mine", if: .isMissing) }
-          #expect(kind == .unavailable)
+          let error = await #expect(throws: ObjectStoreError.self) {
+            try await store.put("key", "mine", if: .isMissing)
+          }
+          #expect(error?.mayHaveRun == true)
         }
       }
     }
   }
 
-  @Test("A delete succeeds if its response was lost")
+  @Test("Without a lock, a delete whose response was lost has an unknown outcome")
   func lostRemoval() async throws {
     for fault in [Fault.loseResponse, .refuseAfter(500, "InternalError"), .drop] {
-      try await withFaultyStore(Self.first(fault, .DELETE)) { store, direct, _ in
-        let info = try await direct.put("key", "value")
-        try await store.remove("key", if: .matches(.oneOf([info.etag])))
-        #expect(try await direct.get("key") == .missing)
+      try await withFaultyStore(Self.first(fault, .DELETE)) { store, direct, proxy in
+        try await direct.put("key", "value")
+        let error = await #expect(throws: ObjectStoreError.self) { try await store.remove("key") }
+        #expect(error?.mayHaveRun == true)
+        #expect(proxy.requestLines.count { $0.hasPrefix("DELETE") } == 1)
       }
     }
   }

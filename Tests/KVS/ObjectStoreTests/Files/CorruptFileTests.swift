@@ -1,5 +1,6 @@
 import Glibc
 import LocalServers
+import NIOCore
 import Testing
 
 @testable import ObjectStore
@@ -17,7 +18,7 @@ struct CorruptFileTests {
     try await withTemporaryDirectory { directory in
       let store = try fileStore(directory)
       let text = String(repeating: "x", count: size)
-      try await store.put("a/key", text)
+      let info = try await store.put("a/key", text)
       try await store.put("a/other", text)
       let path = "\(directory)/values/a/key="
       switch damage {
@@ -36,12 +37,12 @@ struct CorruptFileTests {
         #expect(error.kind == .corrupt)
         #expect(error.message.contains("a/key"))
       }
-      for condition in [WriteCondition.isMissing, .matches(.any)] {
+      for condition in [WriteCondition.isMissing, .isVersion(info)] {
         #expect(
           try await failure { try await store.put("a/key", "new", if: condition) } == .corrupt)
         #expect(try await failure { try await store.remove("a/key", if: condition) } == .corrupt)
       }
-      #expect(try await store.names() == (damage == .otherKey ? [] : ["a/other"]))
+      #expect(try await store.names() == (damage == .otherKey ? ["a/key"] : ["a/key", "a/other"]))
 
       try await store.put("a/key", "new")
       #expect(try await store.text("a/key") == "new")
@@ -83,6 +84,35 @@ struct CorruptFileTests {
         }
       }
       #expect(kind == .corrupt)
+    }
+  }
+
+  @Test(
+    "A file that is overwritten in place gives no mix of two values",
+    arguments: [(0, false), (1, false), (1, true)])
+  func overwrittenInPlace(afterChunks: Int, keepsHeader: Bool) async throws {
+    try await withTemporaryDirectory { directory in
+      let stores = try ["old", "new"].map { try fileStore("\(directory)/\($0)") }
+      let info = try await stores[0].put("key", String(repeating: "a", count: 600_000))
+      try await stores[1].put("key", String(repeating: "b", count: 600_000))
+      var other: [UInt8] = []
+      try Self.change("\(directory)/new/values/key=") { other = $0 }
+      let key = try ObjectKey("key")
+      // A writer may come to the header last.
+      let start = keepsHeader ? ValueHeader(key: key, info: info).length : 0
+      var received = ""
+      let kind = try await failure {
+        try await stores[0].read(key, ReadRequest()) { result in
+          guard case .content(_, _, let content) = result else { return }
+          if afterChunks > 0 {
+            received += try await content.next().map(String.init(buffer:)) ?? ""
+          }
+          try Self.change("\(directory)/old/values/key=") { $0[start...] = other[start...] }
+          while let chunk = try await content.next() { received += String(buffer: chunk) }
+        }
+      }
+      #expect(kind == .corrupt)
+      #expect(!received.utf8.contains(UInt8(ascii: "b")))
     }
   }
 

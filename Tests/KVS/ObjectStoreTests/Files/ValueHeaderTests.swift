@@ -26,6 +26,18 @@ struct ValueHeaderTests {
     }
   }
 
+  @Test("An artifact tag is kept beside the write ID", arguments: [nil, "id"], [nil, "dGFn+/="])
+  func attributes(writeID: String?, tag: String?) throws {
+    var header = try Self.header("key", expires: nil, contentType: nil)
+    header.info.writeID = writeID
+    header.info.artifactTag = tag
+    var bytes = header.bytes
+    guard case .header(let read) = ValueHeader.read(header.key, from: &bytes) else {
+      throw TestError("not read")
+    }
+    #expect(read.info == header.info)
+  }
+
   @Test("Every corrupted byte is detected")
   func damage() throws {
     let header = try Self.header("key", expires: 5, contentType: "text/plain")

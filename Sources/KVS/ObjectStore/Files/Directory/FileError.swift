@@ -6,6 +6,8 @@ struct FileError: Error, Hashable {
 
   var isMissing: Bool { code == ENOENT || code == ENOTDIR || code == ENAMETOOLONG }
 
+  var isDenied: Bool { code == EACCES || code == EPERM }
+
   var isOutOfSpace: Bool { code == ENOSPC || code == EDQUOT }
 
   /// Converts the error. `operation` starts the message, as in "cannot read a value".
@@ -26,10 +28,14 @@ struct FileError: Error, Hashable {
   static let corrupt = FileError(code: EBADMSG)
 
   func readError(of key: ObjectKey) -> ObjectStoreError {
-    if self != .corrupt { return storeError("cannot read a value") }
+    guard [EBADMSG, EIO, EISDIR, ELOOP, EUCLEAN].contains(code) else {
+      return storeError("cannot read a value")
+    }
+    let reason = self == .corrupt ? "" : " (\(String(cString: strerror(code))))"
     // Escaping keeps the message on one line.
     let name = key.text.debugDescription
-    return ObjectStoreError(.corrupt, "the file of key \(name) is corrupt: overwrite or delete it")
+    return ObjectStoreError(
+      .corrupt, "the file of key \(name) is corrupt\(reason): overwrite or delete it")
   }
 }
 

@@ -7,11 +7,15 @@ import Synchronization
 /// the same for all processes. Files are placed and removed only while the ledger (a shared file
 /// with the total size) is locked, which also keeps an eviction from removing a value that has just
 /// been replaced.
+///
+/// A value is refused if it would exceed the limit together with the values that are protected.
 final class LRUEvictor: Sendable {
   let reads: ReadLog
   private let limit: SizeLimit
   private let tree: ValueFileTree
   private let ledger: UsageLedger
+  /// The size of the protected values, if there can be any. It is locked after `ledger`.
+  private let protectedLedger: UsageLedger?
   /// The remaining eviction candidates of the last scan, oldest first; nil before the first scan.
   /// Access times only increase, so every other file is newer than these.
   private let candidates = Mutex<ArraySlice<FileUsage>?>(nil)
@@ -21,21 +25,38 @@ final class LRUEvictor: Sendable {
     tree = ValueFileTree(root: directory.values)
     reads = ReadLog(root: directory.values)
     ledger = try UsageLedger(in: directory.root, timeout: timeout)
+    protectedLedger =
+      limit.protectsValues
+      ? try UsageLedger("usage-protected", in: directory.root, timeout: timeout) : nil
   }
 
   /// Runs `change`, which places or removes the file at `path`, and records the difference.
+  ///
+  /// - Parameter size: The disk space of the new file in bytes, or 0 for a removal.
+  /// - Throws: `full` if no eviction could make room for the file.
   func record(
-    at path: ValuePath, _ change: () throws(ObjectStoreError) -> Void
+    at path: ValuePath, size: Int, _ change: () throws(ObjectStoreError) -> Void
   ) throws(ObjectStoreError) {
     if let exempt = limit.exemptDirectory, path.text.hasPrefix("\(exempt)/") {
       return try change()
     }
     reads.flush()
     try ledger.update { (totals) throws(ObjectStoreError) -> Void in
-      let old = FileUsage(path.text, in: tree.root)
+      let old = FileUsage(path.text, in: tree.root)?.size ?? 0
+      let isProtected = limit.isProtected(path.text)
+      if size > old, try protectedTotals().used - (isProtected ? old : 0) + size > limit.bytes {
+        throw ObjectStoreError(
+          .full,
+          "the values outside --build-cache-prefix leave no room within --max-store-bytes: "
+            + "delete some, or raise the limit")
+      }
       try change()
       _ = utimensat(tree.root.rawValue, path.text, FileUsage.currentTimes, 0)
-      totals.record(old: old?.size ?? 0, new: FileUsage(path.text, in: tree.root)?.size ?? 0)
+      totals.record(old: old, new: size)
+      guard isProtected else { return }
+      try protectedLedger?.update { (totals) throws(ObjectStoreError) -> Void in
+        totals.record(old: old, new: size)
+      }
     }
   }
 
@@ -58,7 +79,7 @@ final class LRUEvictor: Sendable {
   }
 
   /// The disk space that evictions could free, in bytes.
-  var evictableBytes: Int { (try? totals().used) ?? 0 }
+  var evictableBytes: Int { (try? totals().used - protectedTotals().used) ?? 0 }
 
   /// Evicts the least recently used value whatever the limit, and returns whether there was one.
   func evictOldest() throws(ObjectStoreError) -> Bool {
@@ -75,11 +96,21 @@ final class LRUEvictor: Sendable {
     try ledger.update { (totals) throws(ObjectStoreError) -> UsageLedger.Totals in totals }
   }
 
+  private func protectedTotals() throws(ObjectStoreError) -> UsageLedger.Totals {
+    try protectedLedger?.update { (totals) throws(ObjectStoreError) -> UsageLedger.Totals in totals
+    }
+      ?? UsageLedger.Totals()
+  }
+
   private func scan(_ cancellation: CancellationFlag) throws(ObjectStoreError) -> ArraySlice<
     FileUsage
   > {
     let start = try totals()
-    let found = try UsageScan(of: tree.root, exempt: limit.exemptDirectory, cancellation)
+    let protectedStart = try protectedTotals()
+    let found = try UsageScan(of: tree.root, limit, cancellation)
+    try protectedLedger?.update { (totals) throws(ObjectStoreError) -> Void in
+      totals.correct(scanned: found.protected, since: protectedStart)
+    }
     try ledger.update { (totals) throws(ObjectStoreError) -> Void in
       totals.correct(scanned: found.total, since: start)
     }

@@ -36,8 +36,8 @@ final class UsageLedger: Sendable {
   private let timeout: Duration
 
   /// - Parameter timeout: How long to wait for another process that has locked the ledger.
-  init(in root: Descriptor, timeout: Duration) throws(FileError) {
-    file = Mutex(try Descriptor(in: root.rawValue, "usage", O_RDWR | O_CREAT))
+  init(_ name: String = "usage", in root: Descriptor, timeout: Duration) throws(FileError) {
+    file = Mutex(try Descriptor(in: root.rawValue, name, O_RDWR | O_CREAT))
     self.timeout = timeout
   }
 

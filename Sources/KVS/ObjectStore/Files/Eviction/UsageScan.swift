@@ -40,29 +40,32 @@ struct UsageScan {
 
   /// In bytes.
   private(set) var total = 0
-  /// The least recently used files, oldest first.
+  /// The part of the total that cannot be evicted.
+  private(set) var protected = 0
+  /// The least recently used files that can be evicted, oldest first.
   private(set) var oldest: [FileUsage] = []
 
   /// Scans the tree. Blocks.
-  ///
-  /// - Parameter exempt: A directory to leave out.
-  init(of root: Descriptor, exempt: String?, _ cancellation: CancellationFlag)
+  init(of root: Descriptor, _ limit: SizeLimit, _ cancellation: CancellationFlag)
     throws(ObjectStoreError)
   {
-    try scan("", in: root, exempt: exempt, cancellation)
+    try scan("", in: root, limit, cancellation)
     keepOldest()
   }
 
   private mutating func scan(
-    _ directory: String, in root: Descriptor, exempt: String?, _ cancellation: CancellationFlag
+    _ directory: String, in root: Descriptor, _ limit: SizeLimit, _ cancellation: CancellationFlag
   ) throws(ObjectStoreError) {
     try DirectoryStream.forEach(in: root, directory) { bytes throws(ObjectStoreError) in
       try cancellation.check()
       let name = String(decoding: bytes, as: UTF8.self)
       let path = directory.isEmpty ? name : "\(directory)/\(name)"
-      guard path != exempt, let file = FileUsage(path, in: root) else { return }
+      guard path != limit.exemptDirectory, let file = FileUsage(path, in: root) else { return }
       if file.isDirectory {
-        try scan(path, in: root, exempt: exempt, cancellation)
+        try scan(path, in: root, limit, cancellation)
+      } else if limit.isProtected(path) {
+        total += file.size
+        protected += file.size
       } else {
         total += file.size
         oldest.append(file)

@@ -7,8 +7,8 @@ struct FileListing {
   private let batchSize: Int
   /// The stack of directories that the walk is in.
   private var levels: [DirectoryCursor] = []
-  /// The keys that were skipped because their files are corrupt.
-  private(set) var corrupt: [ObjectKey] = []
+  /// Why some of the listed values cannot be read.
+  private(set) var errors: [ObjectStoreError] = []
 
   init(_ files: BlockingFileStore, _ request: ListRequest, _ cancellation: CancellationFlag) {
     self.files = files
@@ -69,16 +69,16 @@ struct FileListing {
     }
   }
 
-  /// Returns nil if the value was deleted, has expired or is corrupt.
+  /// Returns nil if the value was deleted or has expired.
   private mutating func object(_ child: DirectoryEntry) throws(ObjectStoreError) -> ListedObject? {
     let key: ObjectKey
     do { key = try ObjectKey(child.keyPrefix) } catch { return nil }
     do throws(ObjectStoreError) {
       return try files.info(key).map { ListedObject(key, $0) }
     } catch {
-      guard error.kind == .corrupt else { throw error }
-      corrupt.append(key)
-      return nil
+      guard error.isUnreadableValue else { throw error }
+      errors.append(error)
+      return ListedObject(key, .unreadable)
     }
   }
 }

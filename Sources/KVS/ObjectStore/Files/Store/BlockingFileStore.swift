@@ -50,7 +50,15 @@ final class BlockingFileStore: Sendable {
   func check(_ condition: WriteCondition, for key: ObjectKey) throws(ObjectStoreError) {
     // An unconditional change must be able to replace a corrupt file.
     if condition == .none { return }
-    guard condition.holds(for: try info(key)) else { throw .conditionFailed(condition) }
+    let current: ObjectInfo?
+    do throws(ObjectStoreError) {
+      current = try info(key)
+    } catch {
+      // `If-Match: *` and the ETag from a listing also name a value that cannot be read.
+      guard error.isUnreadableValue, condition.holds(for: .unreadable) else { throw error }
+      return
+    }
+    guard condition.holds(for: current) else { throw .conditionFailed(condition) }
   }
 
   /// Renames a completed file to its key's path, if the condition holds.
@@ -63,7 +71,7 @@ final class BlockingFileStore: Sendable {
     try withLockedKey(key, "cannot commit a value", cancellation) {
       path throws(ObjectStoreError) in
       try check(condition, for: key)
-      try changeFile(at: path, "cannot commit a value") { () throws(FileError) in
+      try changeFile(at: path, to: file, "cannot commit a value") { () throws(FileError) in
         try tree.place(file.name, in: file.directory, at: path)
       }
     }
@@ -131,12 +139,14 @@ final class BlockingFileStore: Sendable {
 
   /// Places or removes a file, and accounts for it if the store has a size limit.
   private func changeFile(
-    at path: ValuePath, _ operation: String, _ body: () throws(FileError) -> Void
+    at path: ValuePath, to file: TemporaryFile? = nil, _ operation: String,
+    _ body: () throws(FileError) -> Void
   ) throws(ObjectStoreError) {
     // The next read of each value must be recorded as later than this change.
     defer { openFiles.removeAll() }
     guard let evictor else { return try withStoreError(operation, body) }
-    try evictor.record(at: path) { () throws(ObjectStoreError) in
+    let size = file.flatMap { FileUsage($0.name, in: $0.directory) }?.size ?? 0
+    try evictor.record(at: path, size: size) { () throws(ObjectStoreError) in
       try withStoreError(operation, body)
     }
   }

@@ -44,13 +44,14 @@ package final class FileObjectStore: ObjectStore {
 
   /// Opens the directory, and removes the temporary files of dead processes. Blocks.
   ///
-  /// - Throws: `denied`, `full` or `unavailable`.
+  /// - Throws: `denied`, `full`, `format` or `unavailable`.
   package init(
     _ configuration: Configuration, clock: any TimeSource = SystemTime(), logger: Logger
   ) throws(ObjectStoreError) {
     self.configuration = configuration
     self.clock = clock
     self.logger = logger
+    try StoreFormat.check(configuration.directory)
     do throws(FileError) {
       let directory = try StoreDirectory(configuration.directory)
       var evictor: LRUEvictor?
@@ -103,13 +104,15 @@ package final class FileObjectStore: ObjectStore {
   }
 
   package func list(_ request: ListRequest) async throws(ObjectStoreError) -> ListPage {
-    let (page, corrupt) = try await FileThreadPool.scans.runCancellable(timeout: timeout) {
+    let (page, errors) = try await FileThreadPool.scans.runCancellable(timeout: timeout) {
       [files] (cancellation) throws(ObjectStoreError) in
       var listing = FileListing(files, request, cancellation)
-      return (try listing.page(), listing.corrupt)
+      return (try listing.page(), listing.errors)
     }
-    if !corrupt.isEmpty {
-      logger.error("a listing skipped corrupt files", metadata: ["count": "\(corrupt.count)"])
+    if let first = errors.first {
+      logger.error(
+        "a listing has values that cannot be read",
+        metadata: ["count": "\(errors.count)", "reason": "\(first)"])
     }
     return page
   }
@@ -245,7 +248,9 @@ package final class FileObjectStore: ObjectStore {
     await enforceSizeLimit()
   }
 
-  /// Removes expired values and orphaned files once, and returns the number of removed values.
+  /// Removes expired values and orphaned files once, and migrates files of an earlier format.
+  ///
+  /// - Returns: The number of removed values.
   @discardableResult
   package func sweep() async throws(ObjectStoreError) -> Int {
     let outcome = try await FileThreadPool.scans.runCancellable {
@@ -253,10 +258,13 @@ package final class FileObjectStore: ObjectStore {
       try withStoreError("cannot remove orphaned temporary files") { () throws(FileError) in
         try files.directory.removeOrphanedFiles()
       }
-      // Skip the scan if no value ever had an expiry.
-      guard files.mayExpire else { return FileSweep.Outcome() }
+      let isMigrated = StoreFormat.isCurrent(files.directory)
+      guard files.mayExpire || !isMigrated else { return FileSweep.Outcome() }
       var sweep = FileSweep(files, cancellation)
-      return try sweep.run()
+      let outcome = try sweep.run()
+      // After a failure, the next sweep scans the directory again.
+      if !isMigrated, outcome.unreadable == 0 { try? StoreFormat.markCurrent(files.directory) }
+      return outcome
     }
     if outcome.corrupt > 0 {
       logger.error("the sweep found corrupt files", metadata: ["count": "\(outcome.corrupt)"])
@@ -265,6 +273,9 @@ package final class FileObjectStore: ObjectStore {
       logger.warning(
         "the sweep could not read some files",
         metadata: ["count": "\(outcome.unreadable)", "reason": "\(firstError)"])
+    }
+    if outcome.migrated > 0 {
+      logger.notice("values of format 1 were migrated", metadata: ["count": "\(outcome.migrated)"])
     }
     if outcome.removed > 0 {
       logger.debug("expired values were removed", metadata: ["count": "\(outcome.removed)"])

@@ -1,7 +1,9 @@
-/// One pass over a file store's directory tree that removes expired values. Blocks the thread.
+/// One pass over a file store's directory tree that removes expired values, and migrates files of
+/// format 1. Blocks the thread.
 struct FileSweep {
   struct Outcome: Sendable {
     var removed = 0
+    var migrated = 0
     /// The number of corrupt files.
     var corrupt = 0
     /// The number of files and directories that could not be read.
@@ -56,7 +58,7 @@ struct FileSweep {
         name throws(ObjectStoreError) in
         try cancellation.check()
         switch DirectoryEntry.kind(of: name, below: prefix, &scratch) {
-        case .value: removeIfExpired(scratch)
+        case .value: try visit(scratch)
         case .directory, .continuation: hasDirectories = true
         case nil: break
         }
@@ -76,28 +78,51 @@ struct FileSweep {
     }
   }
 
-  /// Counts an unreadable directory, so that the sweep continues with the others.
+  /// Counts an unreadable file or directory, so that the sweep continues with the others.
   private mutating func recordUnreadable(_ error: ObjectStoreError) throws(ObjectStoreError) {
     if error.kind == .cancelled { throw error }
     outcome.unreadable += 1
     outcome.firstError = outcome.firstError ?? error
   }
 
-  private mutating func removeIfExpired(_ bytes: [UInt8]) {
+  private mutating func visit(_ bytes: [UInt8]) throws(ObjectStoreError) {
     let key: ObjectKey
     do { key = try ObjectKey(bytes) } catch { return }
     do throws(ObjectStoreError) {
-      guard case .value(let file) = try files.open(key, blocking: true),
-        file.info.isExpired(at: files.clock.objectTime)
-      else { return }
-      if try files.removeExpired(key) { outcome.removed += 1 }
-    } catch {
-      if error.kind == .corrupt {
-        outcome.corrupt += 1
-      } else {
-        outcome.unreadable += 1
-        outcome.firstError = outcome.firstError ?? error
+      guard case .value(let file) = try files.open(key, blocking: true) else { return }
+      if file.info.isExpired(at: files.clock.objectTime) {
+        if try files.removeExpired(key) { outcome.removed += 1 }
+      } else if !file.hasChecksums {
+        try migrate(file)
+        outcome.migrated += 1
       }
+    } catch {
+      switch error.kind {
+      case .corrupt: outcome.corrupt += 1
+      // A client has changed the value during its migration.
+      case .conditionFailed: break
+      default: try recordUnreadable(error)
+      }
+    }
+  }
+
+  /// Replaces a file with one of the current format, which has the same content and metadata.
+  private func migrate(_ file: ValueFile) throws(ObjectStoreError) {
+    let header = ValueHeader(key: file.key, info: file.info)
+    let size = file.info.size
+    let write = FileWrite(in: files, headerLength: header.length, length: size)
+    defer { write.discardBlocking() }
+    for start in stride(from: 0, to: size, by: FileContent.chunkSize) {
+      try cancellation.check()
+      let range = start..<min(size, start + FileContent.chunkSize)
+      guard let chunk = try file.read(range, endingAt: size, known: nil, blocking: true) else {
+        throw FileError.corrupt.readError(of: file.key)
+      }
+      try write.append(chunk.bytes)
+    }
+    let copy = try write.finish(header)
+    guard try files.publish(copy, as: file.key, if: .isVersion(file.info), cancellation) else {
+      throw ObjectStoreError(.busy, "another process has locked a key that is to be migrated")
     }
   }
 }

@@ -7,11 +7,12 @@ import NIOCore
 /// change after their checksum has been verified.
 final class FileContent: ObjectContent {
   /// The maximum size of one read, in bytes.
-  private static let chunkSize = 4 * BlockChecksums.blockSize
+  static let chunkSize = 4 * BlockChecksums.blockSize
 
   /// Nil after the last read, so that a slow client does not keep a small file open.
   private var file: ValueFile?
   private var remaining: Range<Int>
+  private var checksums: ValueFile.Checksums?
   private let timeout: Duration
 
   init(_ file: ValueFile, _ range: Range<Int>, timeout: Duration) {
@@ -27,10 +28,16 @@ final class FileContent: ObjectContent {
     let chunk = remaining.prefix(Self.chunkSize - remaining.lowerBound % BlockChecksums.blockSize)
     remaining = chunk.upperBound..<remaining.upperBound
     if remaining.isEmpty { self.file = nil }
-    if let bytes = try file.read(chunk, blocking: false) { return bytes }
-    return try await FileThreadPool.reads.run(timeout: timeout) { () throws(ObjectStoreError) in
-      try file.read(chunk, blocking: true)
+    let end = remaining.upperBound
+    var result = try file.read(chunk, endingAt: end, known: checksums, blocking: false)
+    if result == nil {
+      result = try await FileThreadPool.reads.run(timeout: timeout) {
+        [checksums] () throws(ObjectStoreError) in
+        try file.read(chunk, endingAt: end, known: checksums, blocking: true)
+      }
     }
+    checksums = result?.checksums
+    return result?.bytes
   }
 }
 

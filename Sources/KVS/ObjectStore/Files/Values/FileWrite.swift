@@ -79,10 +79,10 @@ final class FileWrite: Sendable {
 
   /// Removes the temporary file.
   func discard() async {
-    await FileThreadPool.writes.runEventually(timeout: files.timeout) {
-      self.state.withLock { $0.file.take() }?.discard()
-    }
+    await FileThreadPool.writes.runEventually(timeout: files.timeout) { self.discardBlocking() }
   }
+
+  func discardBlocking() { state.withLock { $0.file.take() }?.discard() }
 
   private func writeChunk() async -> Result<Void, ObjectStoreError> {
     do throws(ObjectStoreError) {

@@ -9,6 +9,8 @@ package struct S3Capabilities: Sendable, Hashable {
   /// `DeleteObject` honors `If-Match`, and a write with `If-Match` fails after a delete. On MinIO,
   /// neither holds (https://github.com/minio/minio/issues/21677).
   var conditionalDeletes = true
+  /// The server keeps an ``S3Checksum`` for a multipart upload.
+  var fullChecksums = true
   /// `a` and `a/b` can both be stored and listed.
   var nestedKeys = true
   /// Listings are in byte order. SeaweedFS lists directory by directory.
@@ -30,18 +32,29 @@ package struct S3Capabilities: Sendable, Hashable {
 
   /// The assumptions for a server that cannot be probed, for example with read-only credentials.
   static let unverified = S3Capabilities(
-    conditionalDeletes: false, nestedKeys: false, sortedListings: false,
+    conditionalDeletes: false, fullChecksums: false, nestedKeys: false, sortedListings: false,
     keyRestrictions: S3KeyRestriction.allCases, isVerified: false, mayKeepRecords: false)
+
+  /// Whether the server treats names, listings and preconditions as Amazon S3 does.
+  var isStandard: Bool {
+    var others = self
+    others.fullChecksums = true
+    return others == .standard
+  }
+
+  /// Whether a change may have to wait until all reads of its object have ended, as on MinIO.
+  var readsBlockChanges: Bool { keyRestrictions.contains(.minioDirectorySuffix) }
 
   /// Whether replicas must exclude each other with ``S3BucketLocks`` when they change a key.
   var needsLocks: Bool {
     !(conditionalWrites && conditionalUploads && conditionalDeletes && nestedKeys)
   }
 
-  /// Describes what is refused on this server, for the log.
+  /// Describes what this server lacks, for the log.
   var unsupportedFeatures: [String] {
     let features = [
       (mayKeepRecords || conditionalDeletes, "If-Match"), (nestedKeys, "keys below other keys"),
+      (fullChecksums, "checksums of values that are uploaded in parts"),
     ]
     return features.filter { !$0.0 }.map { $0.1 } + keyRestrictions.map(\.description)
   }

@@ -7,11 +7,18 @@ import XML
 /// Each probe uses a random directory, so replicas can probe at the same time. Its objects are
 /// written as already expired: clients never see them, and a listing that meets any that are left
 /// has them deleted.
+///
+/// Each question has an object of its own, because some servers allow only one change of a name per
+/// second.
 struct S3Probe {
   private static let body = "probe"
+  /// The objects that exist when the questions about preconditions are asked.
+  private static let existing = [
+    "deleted", "put-absent", "put-match", "upload-absent", "upload-match", "delete-match",
+  ]
   /// The order of the last two differs between byte order and directory order.
   private static let names =
-    ["value", "parent", "parent/child"] + S3KeyRestriction.allCases.compactMap(\.sample) + [
+    ["parent", "parent/child"] + S3KeyRestriction.allCases.compactMap(\.sample) + [
       "order/1", "order-1",
     ]
   private static let otherVersion = S3Precondition.version(ETag(high: 0, low: 0))
@@ -32,7 +39,7 @@ struct S3Probe {
     // SeaweedFS would create a missing bucket for the first write.
     _ = try await bucket.mayList(attempts: 3)
     var capabilities = S3Capabilities.unverified
-    let first = try put("value")
+    let first = try put(Self.existing[0])
     let response = try await bucket.client.perform(first)
     if response.status == 403, bucket.storeError(for: first, response).kind == .denied {
       capabilities.hasDirectories = response.header("server")?.hasPrefix("SeaweedFS") ?? false
@@ -40,8 +47,14 @@ struct S3Probe {
     }
     guard response.isSuccess else { throw bucket.storeError(for: first, response) }
     do throws(ObjectStoreError) {
-      try await probeConditions(&capabilities)
+      for name in Self.existing.dropFirst() {
+        let call = try put(name)
+        let response = try await bucket.client.perform(call)
+        guard response.isSuccess else { throw bucket.storeError(for: call, response) }
+      }
+      capabilities.fullChecksums = try await keepsChecksum()
       try await probeNames(&capabilities)
+      try await probeConditions(&capabilities)
     } catch {
       await removeObjects(hasDirectories: false)
       throw error
@@ -55,15 +68,20 @@ struct S3Probe {
   {
     capabilities.conditionalWrites = true
     capabilities.conditionalUploads = true
-    for precondition in [S3Precondition.absent, Self.otherVersion] {
-      if try await !isRejected(put("value"), by: precondition) {
+    for (name, precondition) in [("absent", S3Precondition.absent), ("match", Self.otherVersion)] {
+      if try await !isRejected(put("put-\(name)"), by: precondition) {
         capabilities.conditionalWrites = false
       }
-      if try await !rejectsUpload(by: precondition) { capabilities.conditionalUploads = false }
+      if try await upload("upload-\(name)", if: precondition) != 412 {
+        capabilities.conditionalUploads = false
+      }
     }
-    let isDeleteRejected = try await isRejected(call(.DELETE, "value"), by: Self.otherVersion)
-    capabilities.mayKeepRecords = try await bucket.client.perform(call(.DELETE, "value")).isSuccess
-    var update = try put("value")
+    let isDeleteRejected = try await isRejected(
+      call(.DELETE, "delete-match"), by: Self.otherVersion)
+    if try await !bucket.client.perform(call(.DELETE, "deleted")).isSuccess {
+      capabilities.mayKeepRecords = false
+    }
+    var update = try put("missing")
     update.headers += Self.otherVersion.headers
     let isUpdated = try await bucket.client.perform(update).isSuccess
     capabilities.conditionalDeletes = isDeleteRejected && !isUpdated
@@ -78,35 +96,64 @@ struct S3Probe {
     return try await bucket.client.perform(call).status == 412
   }
 
-  private func rejectsUpload(by precondition: S3Precondition) async throws(ObjectStoreError) -> Bool
-  {
-    var begin = try put("value")
+  /// Sends a multipart upload, and returns the status of its completion, or nil if it cannot begin.
+  private func upload(
+    _ name: String, if precondition: S3Precondition, isChecksummed: Bool = false
+  ) async throws(ObjectStoreError) -> Int? {
+    var begin = try put(name)
     begin.method = .POST
     begin.body = nil
     begin.query = [("uploads", "")]
+    if isChecksummed { begin.headers += S3Checksum.uploadHeaders }
     let begun = try await bucket.client.perform(begin)
-    guard let upload = (try? XMLFields(begun.body))?["UploadId"] else { return false }
-    var part = try call(.PUT, "value")
+    guard let upload = (try? XMLFields(begun.body))?["UploadId"] else { return nil }
+    let body = S3Body(Self.body)
+    var part = try call(.PUT, name)
     part.query = [("partNumber", "1"), ("uploadId", upload)]
-    part.body = S3Body(Self.body)
+    part.body = body
+    if isChecksummed { part.headers = [S3Checksum.partHeader(body.crc32)] }
     let etag = try await bucket.client.perform(part).header("etag") ?? ""
     var complete = S3MultipartUpload.completion(
-      of: try key("value"), upload, [S3MultipartUpload.Part(number: 1, etag: etag)])
+      of: try key(name), upload, [S3MultipartUpload.Part(1, body, etag: etag)],
+      isChecksummed: isChecksummed)
     complete.attempts = part.attempts
-    let isHonored = try await isRejected(complete, by: precondition)
-    var abort = try call(.DELETE, "value")
-    abort.query = [("uploadId", upload)]
-    _ = try? await bucket.client.perform(abort)
-    return isHonored
+    complete.headers += precondition.headers
+    let response = try await bucket.client.perform(complete)
+    if !response.isSuccess {
+      var abort = try call(.DELETE, name)
+      abort.query = [("uploadId", upload)]
+      _ = try? await bucket.client.perform(abort)
+    }
+    return response.status
+  }
+
+  /// Whether the server returns the right ``S3Checksum`` for a multipart upload.
+  private func keepsChecksum() async throws(ObjectStoreError) -> Bool {
+    do throws(ObjectStoreError) {
+      guard try await upload("checksum", if: .none, isChecksummed: true) == 200 else {
+        return false
+      }
+    } catch {
+      guard Self.isServerError(error) else { throw error }
+      return false
+    }
+    var read = try call(.GET, "checksum")
+    read.headers = [S3Checksum.readHeader]
+    let response = try await bucket.client.perform(read)
+    return S3Checksum.ofWholeObject(in: response) == S3Body(Self.body).crc32
+  }
+
+  /// Some servers respond with status 500 to a request that they do not support.
+  private static func isServerError(_ error: ObjectStoreError) -> Bool {
+    error.kind == .unavailable && error.cause == nil
   }
 
   private func probeNames(_ capabilities: inout S3Capabilities) async throws(ObjectStoreError) {
-    for name in Self.names.dropFirst() {
+    for name in Self.names {
       do throws(ObjectStoreError) {
         _ = try await bucket.client.perform(put(name))
       } catch {
-        // Some servers respond with status 500 to a name that they cannot store.
-        guard error.kind == .unavailable, error.cause == nil else { throw error }
+        guard Self.isServerError(error) else { throw error }
       }
     }
     capabilities.hasDirectories = try await bucket.client.perform(call(.HEAD, "order/")).isSuccess
@@ -118,9 +165,9 @@ struct S3Probe {
     } catch {
       // Without a listing, the assumptions about names remain.
       guard error.kind == .denied || error.kind == .corrupt else { throw error }
-      capabilities.mayKeepRecords = false
       return
     }
+    capabilities.mayKeepRecords = true
     // Every server can store these, so a missing one means a temporary failure.
     guard stored.contains("order/1"), stored.contains("order-1") else {
       throw ObjectStoreError(.unavailable, "the S3 server did not store the probe's objects")
@@ -149,7 +196,7 @@ struct S3Probe {
 
   /// Removes what the probe wrote. Errors are ignored, because the objects have expired.
   private func removeObjects(hasDirectories: Bool) async {
-    for name in Self.names.reversed() {
+    for name in Self.names.reversed() + Self.existing + ["checksum", "missing"] {
       guard (try? await bucket.client.perform(call(.DELETE, name))) != nil else { return }
     }
     guard hasDirectories else { return }

@@ -12,6 +12,8 @@ struct S3AttemptError: Error {
   /// Whether the server itself has answered, so that the request cannot arrive later.
   var isAnswered = false
   var needsNewCredentials = false
+  /// Whether the server has refused the request because of its rate.
+  var isThrottled = false
   var cause: (any Error)?
 
   init(_ kind: ObjectStoreError.Kind, _ message: String, cause: (any Error)? = nil) {
@@ -52,15 +54,16 @@ struct S3AttemptError: Error {
     case (503, _), (429, _), (_, "SlowDown"), (_, "ServiceUnavailable"), (_, "Throttling"):
       self.init(.busy, "the server is throttling requests (\(text))")
       isTemporary = true
-      // A load balancer may send this after a server has failed in the middle of the request.
-      mayHaveRun = !Self.notStartedCodes.contains(code)
+      isThrottled = response.status == 429 || Self.notStartedCodes.contains(code)
+      // A load balancer may send a 503 after a server has failed in the middle of the request.
+      mayHaveRun = !isThrottled
     case (501, _), (507, _): return nil
     // MinIO sends 499 for the requests that its shutdown interrupts, even if they were executed.
     case (499..., _), (408, _), (_, "RequestTimeout"), (_, "InternalError"):
       self.init(.unavailable, "the server failed (\(text))")
       isTemporary = true
       mayHaveRun = response.status != 408
-    case (400, "BadDigest"), (400, "InvalidDigest"):
+    case (400, "BadDigest"), (400, "InvalidDigest"), (400, "XAmzContentChecksumMismatch"):
       self.init(.unavailable, "the upload was corrupted on its way to the server (\(text))")
       isTemporary = true
     case (409, "ConditionalRequestConflict"), (409, "OperationAborted"):
@@ -86,6 +89,7 @@ struct S3AttemptError: Error {
       self.init(.unavailable, "the bucket does not exist (\(text))")
     default: return nil
     }
-    isAnswered = !code.isEmpty
+    // A gateway that has given up does not know what the server behind it will do.
+    isAnswered = !code.isEmpty && response.status != 502 && response.status != 504
   }
 }

@@ -18,8 +18,6 @@ struct S3Call: Sendable {
   var attempts: Int?
   /// For how long the response is still awaited after the task has been cancelled.
   var cancellationDelay: Duration?
-  /// Tells whether this change has been applied, if its response is lost.
-  var hasTakenEffect: UnansweredChange.Check?
 
   init(_ method: HTTPMethod, _ key: ObjectKey? = nil) {
     self.method = method
@@ -43,6 +41,13 @@ struct S3Call: Sendable {
     default: method.rawValue
     }
   }
+}
+
+/// An attempt at a change that has failed, although the server may have executed it.
+struct S3UnclearAttempt: Error {
+  let error: ObjectStoreError
+  /// Whether the server itself has answered, so that the attempt cannot arrive later.
+  let isAnswered: Bool
 }
 
 /// A final response from S3: a success, or an error that a retry would not fix.

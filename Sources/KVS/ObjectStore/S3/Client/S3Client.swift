@@ -68,17 +68,25 @@ final class S3Client: Sendable {
     await outage.run { _ = try? await self.attemptOnce(S3Call(.HEAD, key)) }
   }
 
-  /// Sends a request, with retries.
+  /// Sends a request that may be executed several times, with retries.
   ///
   /// - Returns: The final response, which can be an error such as 403, 404 or 412.
   /// - Throws: `unavailable`, `busy`, `denied` (missing or rejected credentials) or `cancelled`.
   func perform(_ call: S3Call) async throws(ObjectStoreError) -> S3Response {
+    try await perform(call, stopsIfUnclear: false).mapError(\.error).get()
+  }
+
+  /// Like ``perform(_:)``, but retries only the attempts that certainly had no effect.
+  func performUntilUnclear(
+    _ call: S3Call
+  ) async throws(ObjectStoreError) -> Result<S3Response, S3UnclearAttempt> {
+    try await perform(call, stopsIfUnclear: true)
+  }
+
+  private func perform(
+    _ call: S3Call, stopsIfUnclear: Bool
+  ) async throws(ObjectStoreError) -> Result<S3Response, S3UnclearAttempt> {
     let policy = configuration.retries
-    let attempts = call.attempts ?? policy.attempts
-    let change = unansweredChange(for: call)
-    var call = call
-    // Without its response, the lock would have to stay.
-    if change != nil { call.cancellationDelay = configuration.silenceTimeout }
     let source = call.body.flatMap(S3BodySource.init)
     var mayHaveRun = false
     var hasNewCredentials = false
@@ -94,43 +102,31 @@ final class S3Client: Sendable {
       do throws(S3AttemptError) {
         var response = try await attemptOnce(call, from: source)
         response.mayHaveRunBefore = mayHaveRun
-        change?.record(call, isAnswered: true, isFirst: !mayHaveRun)
         ProgressTracker.current?.record()
-        return response
+        return .success(response)
       } catch {
         failure = error
       }
-      if failure.mayHaveRun, !call.isRead {
-        change?.record(call, isAnswered: failure.isAnswered, isFirst: !mayHaveRun)
-      }
       mayHaveRun = mayHaveRun || failure.mayHaveRun
-      if failure.kind == .cancelled { throw cancelled(call, mayHaveRun) }
-      var isLastAttempt = !failure.isTemporary || attempt + 1 >= attempts
-      if failure.needsNewCredentials {
-        isLastAttempt = hasNewCredentials
-        hasNewCredentials = true
-      }
       // This message is for the client, so it does not name the server.
       if failure.kind == .invalidKey { throw ObjectStoreError(.invalidKey, failure.message) }
       let error = ObjectStoreError(
         failure.kind, "\(call.name) at \(endpoint.origin): \(failure.message)",
         mayHaveRun: mayHaveRun && !call.isRead, cause: failure.cause)
-      if isLastAttempt { throw error }
-      // After a second attempt, the bucket could no longer show whether the first one has arrived.
-      while true {
-        // The next attempt reports a cancellation.
-        try? await Task.sleep(for: policy.backoff.delay(forRetry: attempt))
-        attempt += 1
-        guard await change?.verify() == false, !Task.isCancelled else { break }
-        if attempt + 1 >= attempts { throw error }
+      if stopsIfUnclear, mayHaveRun {
+        return .failure(S3UnclearAttempt(error: error, isAnswered: failure.isAnswered))
       }
+      var isLastAttempt =
+        !failure.isTemporary || attempt + 1 >= policy.attempts(at: call, after: failure)
+      if failure.needsNewCredentials {
+        isLastAttempt = hasNewCredentials
+        hasNewCredentials = true
+      }
+      if isLastAttempt { throw error }
+      // The next attempt reports a cancellation.
+      try? await Task.sleep(for: policy.backoff.delay(forRetry: attempt))
+      attempt += 1
     }
-  }
-
-  /// Returns where to note the attempts at a call, if it changes a value under a lock.
-  private func unansweredChange(for call: S3Call) -> UnansweredChange? {
-    let records = configuration.keyPrefix + S3Bucket.recordsDirectory
-    return call.isRead || call.key?.text.utf8.starts(with: records.utf8) == true ? nil : .current
   }
 
   private func cancelled(_ call: S3Call, _ mayHaveRun: Bool) -> ObjectStoreError {

@@ -74,4 +74,15 @@ package struct S3RetryPolicy: Sendable {
   /// The maximum number of attempts, including the first.
   package var attempts = 6
   package var backoff = Backoff(.milliseconds(50) ... .seconds(3), jitter: 0.5...1)
+
+  /// With the default backoff, this many attempts take at least three seconds. Google Cloud Storage
+  /// and Cloudflare R2 allow one change of a name per second.
+  private static let throttledAttempts = 8
+
+  /// Returns the maximum number of attempts at a call whose latest attempt has failed.
+  func attempts(at call: S3Call, after failure: S3AttemptError) -> Int {
+    let limit = call.attempts ?? attempts
+    let outwaitsThrottling = failure.isThrottled && !call.isRead && limit > 1
+    return outwaitsThrottling ? max(limit, Self.throttledAttempts) : limit
+  }
 }

@@ -5,8 +5,8 @@ import Synchronization
 /// ``S3BucketLocks`` do that.
 ///
 /// Conditional writes of a key run one at a time, because all but the first of a race would only
-/// fail. Callers also use that mode before they take a lock in the bucket. Other writes run
-/// concurrently. The sweep (the background removal of an expired value) excludes all writes of its
+/// fail. That includes all writes that name the version they replace, or take a lock in the bucket.
+/// Other writes run concurrently. The sweep (the background removal of an expired value) excludes all writes of its
 /// key.
 final class KeyedLock: Sendable {
   enum Mode: Sendable {

@@ -24,6 +24,7 @@ final class S3Bucket: Sendable {
   let client: S3Client
   let clock: any TimeSource
   let logger: Logger
+  let recordFormat = S3RecordFormat()
   private let capabilityCache: S3CapabilityCache
   private let listPermission = Mutex<(isAllowed: Bool, expires: Int64)?>(nil)
 
@@ -35,8 +36,7 @@ final class S3Bucket: Sendable {
     self.clock = clock
     self.logger = logger
     client = try S3Client(configuration, eventLoopGroup: eventLoopGroup)
-    let isAmazon = client.endpoint.origin.host.hasSuffix(".amazonaws.com")
-    let isStandard = configuration.endpoint == nil || isAmazon
+    let isStandard = configuration.endpoint == nil || client.endpoint.isAmazon
     capabilityCache = S3CapabilityCache(
       preset: configuration.capabilities ?? (isStandard ? .standard : nil))
   }
@@ -53,7 +53,8 @@ final class S3Bucket: Sendable {
 
   /// Returns the server's capabilities, or throws the error that prevents the probe.
   func writeCapabilities() async throws(ObjectStoreError) -> S3Capabilities {
-    try await capabilityCache.forWriting(self)
+    try recordFormat.check()
+    return try await capabilityCache.forWriting(self)
   }
 
   /// Like ``writeCapabilities()``, but returns assumptions for a server that is too full to probe.

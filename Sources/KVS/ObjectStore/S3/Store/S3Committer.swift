@@ -7,9 +7,12 @@ import NIOHTTP1
 /// ``S3Precondition``, which the server checks atomically. On a server that does not, the key's
 /// ``S3BucketLocks`` make the check atomic. The translation may need a `HeadObject` lookup,
 /// which returns the object's metadata (`record`), or `hidden` after a 403.
+///
+/// A write without a condition also names the version that it replaces, so that an attempt that
+/// arrives late cannot replace another. Only data that can be rebuilt is written blindly.
 struct S3Committer: Sendable {
   /// The maximum number of attempts when other writers change the key concurrently.
-  private static let maximumAttempts = 16
+  private static let maximumAttempts = 64
 
   let bucket: S3Bucket
   let metadata: S3MetadataReader
@@ -31,7 +34,7 @@ struct S3Committer: Sendable {
         !capabilities.checksPreconditions(of: call) || !capabilities.conditionalDeletes
       }
     // Requests of this process queue here, which is cheaper than contending in the bucket.
-    let isExclusive = condition != .none || capabilities.needsLocks
+    let isExclusive = !isBlind(write) || capabilities.needsLocks
     let result = try await locks.withLock(write.key, isExclusive ? .conditionalWrite : .write) {
       () async throws(ObjectStoreError) in
       try await bucketLocks.withLock(
@@ -46,77 +49,115 @@ struct S3Committer: Sendable {
     return result
   }
 
+  private func isBlind(_ write: S3Write) -> Bool {
+    write.request.condition == .none && bucket.configuration.rebuildableKeys.contains(write.key)
+  }
+
   private func commitLocked(
     _ write: S3Write, by call: S3Call, _ capabilities: S3Capabilities
   ) async throws(ObjectStoreError) -> S3CommitResult {
+    if isBlind(write) { return try await sendBlindly(write, by: call) }
     let condition = write.request.condition
-    let isRebuildable = bucket.configuration.rebuildableKeys.contains(write.key)
-    if capabilities.nestedKeys || isRebuildable, condition == .none {
-      return try await send(write, by: call, precondition: .none)
+    let isChecked = capabilities.checksPreconditions(of: call)
+    if condition == .none, !isChecked, capabilities.nestedKeys {
+      return try await send(write, by: call, .none, replacing: nil, capabilities)
     }
     if !capabilities.needsLocks, condition == .isMissing, call.method == .PUT {
-      return try await send(write, by: call, precondition: .absent)
+      return try await send(write, by: call, .absent, replacing: nil, capabilities)
     }
     let lookup = try await metadata.lookUp(write.key)
     // Throws if the 403 means a missing permission, and not a missing key.
-    if case .hidden = lookup, condition != .none,
-      condition != .isMissing || !capabilities.checksPreconditions(of: call)
-    {
+    if case .hidden = lookup, condition != .none, condition != .isMissing || !isChecked {
       _ = try await metadata.find(write.key)
     }
     guard var found = S3Precondition(condition, for: lookup.record, at: bucket.clock.objectTime)
     else { throw .conditionFailed(condition) }
-    if !capabilities.checksPreconditions(of: call) { found = .none }
-    guard let first = try await preconditionAvoidingSameETag(found, call, write) else {
-      return .sameETag
+    let isLocked = capabilities.needsLocks && capabilities.mayKeepRecords
+    let reliesOnLock = isLocked && condition == .none && !lookup.showsVersion
+    if !isChecked || reliesOnLock { found = .none }
+    guard
+      let first = try await preconditionAvoidingSameETag(
+        found, call, write, replacing: lookup.record, capabilities)
+    else { return .sameETag }
+    if !lookup.isFound, !capabilities.nestedKeys {
+      try await paths.prepareToCreate(write.key, after: lookup)
     }
-    if case .found = lookup { return try await send(write, by: call, precondition: first) }
-    if !capabilities.nestedKeys { try await paths.prepareToCreate(write.key, after: lookup) }
-    return try await send(write, by: call, precondition: first)
+    return try await send(write, by: call, first, replacing: lookup.record, capabilities)
+  }
+
+  private func sendBlindly(
+    _ write: S3Write, by call: S3Call
+  ) async throws(ObjectStoreError) -> S3CommitResult {
+    let response = try await bucket.client.perform(call)
+    if response.isSuccess { return .response(response) }
+    // An attempt whose response was lost may have completed the upload.
+    if response.status == 404, let found = try await metadata.lookUp(write.key).record,
+      found.info.writeID == write.id
+    {
+      return .found(found)
+    }
+    throw bucket.storeError(for: call, response)
   }
 
   /// Sends the call, and repeats it with a new precondition while the write's condition holds.
   private func send(
-    _ write: S3Write, by call: S3Call, precondition first: S3Precondition
+    _ write: S3Write, by call: S3Call, _ first: S3Precondition, replacing original: S3ObjectRecord?,
+    _ capabilities: S3Capabilities
   ) async throws(ObjectStoreError) -> S3CommitResult {
     let condition = write.request.condition
     var precondition = first
+    var replaced = original
     // How often the server has rejected an `If-Match` with the ETag that it reports itself.
     var mismatches = 0
     for _ in 0..<Self.maximumAttempts {
       var conditionalCall = call
       conditionalCall.headers += precondition.headers
-      conditionalCall.hasTakenEffect = {
-        try await metadata.lookUp(write.key, attempts: 1).record?.info.writeID == write.id
+      let change = S3Change(
+        conditionalCall, of: write.key, .write(id: write.id), replacing: replaced, metadata,
+        capabilities)
+      let response: S3Response
+      switch try await change.send() {
+      case .applied(let record?): return .found(record)
+      case .applied(nil): throw .unknownOutcome
+      case .response(let answer): response = answer
       }
-      let response = try await bucket.client.perform(conditionalCall)
       if response.isSuccess { return .response(response) }
+      // Without a probe, it is only an assumption that the server knows preconditions.
+      if response.status == 501, !capabilities.isVerified, condition == .none, precondition != .none
+      {
+        precondition = .none
+        continue
+      }
       guard response.status == 412 || response.status == 404 else {
         throw bucket.storeError(for: call, response)
       }
-      // The key has changed, possibly through an attempt of this write whose response was lost.
+      if response.mayHaveRunBefore {
+        // An attempt whose response was lost may have completed the upload.
+        let found = try? await metadata.find(write.key)
+        guard let found, found.info.writeID == write.id else { throw .unknownOutcome }
+        UnansweredChange.current?.end()
+        return .found(found)
+      }
+      if precondition == .none { throw bucket.storeError(for: call, response) }
       let lookup = try await metadata.lookUp(write.key)
       let found = lookup.record
       if let found, found.info.writeID == write.id { return .found(found) }
-      if response.mayHaveRunBefore, condition != .none {
-        throw ObjectStoreError(
-          .unavailable,
-          "the response to a write was lost, and the key has changed since", mayHaveRun: true
-        )
+      // Without read permission, neither the version nor the expiry of the value is known.
+      if case .hidden = lookup, precondition == .absent, response.status == 412 {
+        throw condition == .none ? Self.unreadable : .conditionFailed(condition)
       }
-      if precondition == .none { throw bucket.storeError(for: call, response) }
-      // Without read permission, there is no way to tell whether the value has expired.
-      if case .hidden = lookup, response.status == 412 { throw .conditionFailed(condition) }
       guard let next = S3Precondition(condition, for: found, at: bucket.clock.objectTime) else {
         throw .conditionFailed(condition)
       }
       if response.error.code == "NoSuchUpload" {
         throw ObjectStoreError(.busy, "the upload was lost in a race with another write")
       }
-      if next == precondition, response.status == 404 {
+      let isUnchanged = found != nil && found?.info == replaced?.info
+      if isUnchanged, response.status == 404 {
         throw ObjectStoreError(.busy, "S3 returns 404 for a write to an existing object")
       }
-      if response.status == 412, let etag = next.etag, etag == precondition.etag {
+      replaced = found
+      if isUnchanged, let etag = next.etag {
         mismatches += 1
         guard mismatches <= 2 else {
           throw ObjectStoreError(.busy, "S3 rejects If-Match with the object's current ETag")
@@ -125,30 +166,39 @@ struct S3Committer: Sendable {
         precondition = mismatches == 2 ? .unquotedVersion(etag) : next
         continue
       }
-      guard let safe = try await preconditionAvoidingSameETag(next, call, write) else {
-        return .sameETag
-      }
+      guard
+        let safe = try await preconditionAvoidingSameETag(
+          next, call, write, replacing: found, capabilities)
+      else { return .sameETag }
       precondition = safe
     }
     throw ObjectStoreError(.busy, "the value changes faster than it can be written")
   }
 
+  private static var unreadable: ObjectStoreError {
+    ObjectStoreError(.denied, "to replace a value, the credentials must also allow reading it")
+  }
+
   // MARK: Replacing an expired value with identical content
 
-  /// Returns a safe precondition for creating a value over an expired one.
+  /// Returns a safe precondition for writing a value over an expired one.
   ///
   /// If the new value had the expired one's ETag, `If-Match` would let all concurrent creators
-  /// succeed.
+  /// succeed. Without a lock, it would also let another replica's sweep remove the new value.
   ///
   /// - Returns: Nil if the value must be sent as a multipart upload to get a different ETag.
   private func preconditionAvoidingSameETag(
-    _ precondition: S3Precondition, _ call: S3Call, _ write: S3Write
+    _ precondition: S3Precondition, _ call: S3Call, _ write: S3Write,
+    replacing replaced: S3ObjectRecord?, _ capabilities: S3Capabilities
   ) async throws(ObjectStoreError) -> S3Precondition? {
-    guard write.request.condition == .isMissing else { return precondition }
-    guard case .version(let etag) = precondition, mayProduceSameETag(call, etag) else {
-      return precondition
+    guard let replaced, replaced.info.isExpired(at: bucket.clock.objectTime),
+      case .version(let etag) = precondition, mayProduceSameETag(call, etag)
+    else { return precondition }
+    guard write.request.condition == .isMissing else {
+      return call.method == .PUT && !capabilities.needsLocks ? nil : precondition
     }
-    return call.method == .PUT ? nil : try await replaceExpired(write.key, etag) ?? .absent
+    if call.method == .PUT { return nil }
+    return try await replaceExpired(write.key, replaced, capabilities) ?? .absent
   }
 
   /// Whether the write may produce the given ETag, which S3 derives from the content.
@@ -165,22 +215,29 @@ struct S3Committer: Sendable {
   ///
   /// - Returns: The precondition for the write, or nil if another writer came first.
   private func replaceExpired(
-    _ key: ObjectKey, _ etag: ETag
+    _ key: ObjectKey, _ expired: S3ObjectRecord, _ capabilities: S3Capabilities
   ) async throws(ObjectStoreError) -> S3Precondition? {
     let marker = S3Write(key, WriteRequest(length: nil, expires: 0))
     var call = S3Call(.PUT, key)
     call.body = S3Body(marker.id)
-    call.headers = marker.headers + S3Precondition.version(etag).headers
-    let response = try await bucket.client.perform(call)
-    if response.isSuccess {
-      return response.etag.map { .version($0) }
-    }
-    guard response.status == 412 || response.status == 404 else {
+    call.headers = marker.headers + S3Precondition.version(expired.info.etag).headers
+    let change = S3Change(
+      call, of: key, .write(id: marker.id), replacing: expired, metadata, capabilities)
+    switch try await change.send() {
+    case .applied(let record): return record.map { .version($0.info.etag) }
+    case .response(let response):
+      if response.isSuccess { return response.etag.map { .version($0) } }
+      if response.status == 412 || response.status == 404 { return nil }
       throw bucket.storeError(for: call, response)
     }
-    // An earlier attempt, whose response was lost, may have written the marker.
-    let found = try await metadata.find(key)
-    return found?.info.writeID == marker.id ? found.map { .version($0.info.etag) } : nil
+  }
+}
+
+extension ObjectStoreError {
+  fileprivate static var unknownOutcome: ObjectStoreError {
+    ObjectStoreError(
+      .unavailable, "the response to a write was lost, and the key has changed since",
+      mayHaveRun: true)
   }
 }
 

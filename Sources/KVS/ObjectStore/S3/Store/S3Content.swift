@@ -6,11 +6,17 @@ import NIOCore
 ///
 /// If the whole object is read and has a checksum, its last bytes are returned only if that
 /// matches.
+///
+/// If a ``SlowReaderWatch`` has closed the response, the rest is read in short ranges. Each is
+/// buffered, so that no response stays open at the reader's pace.
 final class S3Content: ObjectContent {
   private let key: ObjectKey
   private let etag: ETag
   private let reader: S3Reader
-  private var stream: HTTPUpstreamResponse
+  /// Nil between two ranges.
+  private var stream: HTTPUpstreamResponse?
+  private var watch: SlowReaderWatch?
+  private var readsRanges = false
   /// The byte offsets that have not been returned yet.
   private var remaining: Range<Int>
   private let expectedCRC32: UInt32?
@@ -20,6 +26,8 @@ final class S3Content: ObjectContent {
   private var received = 0
   /// Receiving this many bytes resets the count of consecutive resumes.
   private static let minimumProgressBytes = 16 << 10
+  /// The size of each range for a slow reader, in bytes.
+  private static let rangeBytes = 1 << 20
 
   init(
     _ stream: HTTPUpstreamResponse, of key: ObjectKey, _ record: S3ObjectRecord, bytes: Range<Int>,
@@ -33,23 +41,50 @@ final class S3Content: ObjectContent {
     self.reader = reader
   }
 
+  func watchForSlowReader() { watch = stream.map(SlowReaderWatch.init) }
+
   func next() async throws(ObjectStoreError) -> ByteBuffer? {
-    while !remaining.isEmpty {
+    if watch?.beginRead() == false {
+      watch = nil
+      stream = nil
+      readsRanges = true
+    }
+    if readsRanges { return try await nextRange() }
+    defer { watch?.endRead(of: stream) }
+    return try await nextChunk(before: remaining.upperBound)
+  }
+
+  private func nextRange() async throws(ObjectStoreError) -> ByteBuffer? {
+    if remaining.isEmpty { return nil }
+    let range = remaining.prefix(Self.rangeBytes)
+    var bytes = ByteBufferAllocator().buffer(capacity: range.count)
+    while var chunk = try await nextChunk(before: range.upperBound) { bytes.writeBuffer(&chunk) }
+    stream.take()?.close()
+    return bytes
+  }
+
+  /// Returns nil at the offset `end`.
+  private func nextChunk(before end: Int) async throws(ObjectStoreError) -> ByteBuffer? {
+    while remaining.lowerBound < end {
+      guard let stream else {
+        try await open(remaining.lowerBound..<end)
+        continue
+      }
       let chunk: ByteBuffer?
       do throws(HTTPUpstreamError) {
         chunk = try await stream.next()
       } catch {
         if error.kind == .cancelled { throw .cancelled }
-        try await resume(after: error)
+        try closeBroken(after: error)
         continue
       }
       guard let chunk else {
         // The response ended normally, but before the end of the range.
-        try await resume(after: nil)
+        try closeBroken(after: nil)
         continue
       }
       if chunk.readableBytes == 0 { continue }
-      guard chunk.readableBytes <= remaining.count else {
+      guard chunk.readableBytes <= end - remaining.lowerBound else {
         throw corrupt("S3 sent more bytes than the value has")
       }
       remaining = (remaining.lowerBound + chunk.readableBytes)..<remaining.upperBound
@@ -66,10 +101,15 @@ final class S3Content: ObjectContent {
     return nil
   }
 
-  func close() { stream.close() }
+  func close() {
+    watch?.stop()
+    stream?.close()
+  }
 
-  private func resume(after error: HTTPUpstreamError?) async throws(ObjectStoreError) {
-    stream.close()
+  deinit { watch?.stop() }
+
+  private func closeBroken(after error: HTTPUpstreamError?) throws(ObjectStoreError) {
+    stream.take()?.close()
     // A connection that the pool reclaimed from a slow reader does not count as a failure.
     if error?.kind != .evicted {
       resumes = received >= Self.minimumProgressBytes ? 1 : resumes + 1
@@ -81,14 +121,17 @@ final class S3Content: ObjectContent {
         "the connection to S3 broke \(resumes) times in a row in the middle of a value",
         cause: error)
     }
-    guard let next = try await reader.resume(key, remaining, of: etag).stream else {
+  }
+
+  private func open(_ bytes: Range<Int>) async throws(ObjectStoreError) {
+    guard let next = try await reader.resume(key, bytes, of: etag).stream else {
       throw corrupt("S3 sent no body for the rest of a value")
     }
     stream = next
   }
 
   private func corrupt(_ message: String) -> ObjectStoreError {
-    stream.close()
+    stream?.close()
     return ObjectStoreError(.corrupt, message)
   }
 }

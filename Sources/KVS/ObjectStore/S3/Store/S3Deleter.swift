@@ -3,8 +3,11 @@ import NIOHTTP1
 
 /// Deletes values and expired objects from S3. A `record` is an object's metadata, and a `hidden`
 /// lookup is one that S3 denied with 403.
+///
+/// A delete names the version that it removes, so that an attempt that arrives late cannot remove
+/// another. Only data that can be rebuilt is deleted blindly.
 struct S3Deleter: Sendable {
-  private static let maximumAttempts = 8
+  private static let maximumAttempts = 64
 
   let bucket: S3Bucket
   let metadata: S3MetadataReader
@@ -17,65 +20,82 @@ struct S3Deleter: Sendable {
       throw restriction.error
     }
     let capabilities = try await bucket.deleteCapabilities()
-    if condition == .none, !capabilities.needsLocks { return _ = try await remove(key, nil) }
+    if condition == .none, bucket.configuration.rebuildableKeys.contains(key) {
+      return try await deleteBlindly(key, capabilities)
+    }
     try await locks.withLock(key, .conditionalWrite) { () async throws(ObjectStoreError) in
       try await bucketLocks.withLock(
         key, capabilities, isDelete: true,
         isRequired: condition != .none && !capabilities.conditionalDeletes,
         onEveryServer: condition.comparesWriteID
       ) { () async throws(ObjectStoreError) in
-        try await deleteLocked(key, if: condition)
+        for _ in 0..<Self.maximumAttempts {
+          if try await tryDelete(key, if: condition, capabilities) { return }
+        }
+        throw ObjectStoreError(.busy, "the value changes faster than it can be removed")
       }
     }
   }
 
-  private func deleteLocked(
-    _ key: ObjectKey, if condition: WriteCondition
+  private func deleteBlindly(
+    _ key: ObjectKey, _ capabilities: S3Capabilities
   ) async throws(ObjectStoreError) {
-    if condition == .none {
-      switch try await metadata.lookUp(key) {
-      // A directory is not this key's value.
-      case .missing, .directory(nil): return
-      case .found, .directory, .hidden: return _ = try await remove(key, nil)
-      }
+    if !capabilities.nestedKeys, try await metadata.lookUp(key).isCertainlyMissing { return }
+    let call = try await prepareDelete(of: key, capabilities)
+    let response = try await bucket.client.perform(call)
+    guard response.isSuccess || response.status == 404 else {
+      throw bucket.storeError(for: call, response)
     }
-    for _ in 0..<Self.maximumAttempts {
-      let record = try await metadata.findLive(key)
-      guard condition.holds(for: record?.info) else { throw .conditionFailed(condition) }
-      guard let record else { return }
-      if try await remove(key, record.info.etag) { return }
-    }
-    throw ObjectStoreError(.busy, "the value changes faster than it can be removed")
   }
 
-  /// Deletes an object. Returns false if `etag` is given, and the object is missing or has another.
+  /// Returns false if the key has changed since its lookup.
+  private func tryDelete(
+    _ key: ObjectKey, if condition: WriteCondition, _ capabilities: S3Capabilities
+  ) async throws(ObjectStoreError) -> Bool {
+    let record: S3ObjectRecord?
+    if condition != .none {
+      record = try await metadata.findLive(key)
+      guard condition.holds(for: record?.info) else { throw .conditionFailed(condition) }
+    } else if capabilities.needsLocks {
+      let lookup = try await metadata.lookUp(key)
+      if lookup.isCertainlyMissing { return true }
+      return try await remove(key, lookup.showsVersion ? lookup.record : nil)
+    } else {
+      record = try await metadata.find(key)
+    }
+    guard let record else { return true }
+    return try await remove(key, record)
+  }
+
+  /// Deletes an object. Returns false if `record` is given, and the object is missing or has another
+  /// ETag.
   ///
   /// A server without conditional deletes does not compare the ETag. The caller must then hold the
   /// key's ``S3BucketLocks``, and have looked the key up under it.
   func remove(
-    _ key: ObjectKey, _ etag: ETag?, attempts: Int? = nil
+    _ key: ObjectKey, _ record: S3ObjectRecord?, attempts: Int? = nil
   ) async throws(ObjectStoreError) -> Bool {
     let capabilities = await bucket.readCapabilities
+    var call = try await prepareDelete(of: key, capabilities)
+    call.attempts = attempts
+    let etag = capabilities.conditionalDeletes ? record?.info.etag : nil
+    if let etag { call.headers = S3Precondition.version(etag).headers }
+    let change = S3Change(call, of: key, .delete, replacing: record, metadata, capabilities)
+    guard case .response(let response) = try await change.send(), !response.isSuccess else {
+      return true
+    }
+    guard response.status == 404 || (response.status == 412 && etag != nil) else {
+      throw bucket.storeError(for: call, response)
+    }
+    return etag == nil
+  }
+
+  private func prepareDelete(
+    of key: ObjectKey, _ capabilities: S3Capabilities
+  ) async throws(ObjectStoreError) -> S3Call {
     if capabilities.hasDirectories, capabilities.mayKeepRecords {
       try await cleanups.recordDelete(of: key)
     }
-    var call = S3Call(.DELETE, key)
-    call.attempts = attempts
-    // A caller that holds a lock has found the object under it, with the same lookup.
-    call.hasTakenEffect = {
-      guard case .missing = try await metadata.lookUp(key, attempts: 1) else { return false }
-      return true
-    }
-    let precondition = capabilities.conditionalDeletes ? etag : nil
-    if let precondition { call.headers = S3Precondition.version(precondition).headers }
-    let response = try await bucket.client.perform(call)
-    if response.isSuccess { return true }
-    guard response.status == 404 || (response.status == 412 && precondition != nil) else {
-      throw bucket.storeError(for: call, response)
-    }
-    guard let precondition else { return true }
-    // An earlier attempt, whose response was lost, may have deleted it.
-    if response.mayHaveRunBefore { return try await metadata.find(key)?.info.etag != precondition }
-    return false
+    return S3Call(.DELETE, key)
   }
 }

@@ -123,7 +123,7 @@ struct S3ListCursor {
     else { return }
     var level = Level(request: ListRequest(prefix: String(decoding: start, as: UTF8.self)))
     // With a delimiter other than a slash, MinIO can return the same page forever.
-    let isGroupedByServer = capabilities == .standard || delimiter == "/"
+    let isGroupedByServer = capabilities.isStandard || delimiter == "/"
     level.request.delimiter = isGroupedByServer ? delimiter : nil
     if !capabilities.sortedListings { level.request.delimiter = "/" }
     defer { levels.append(level) }
@@ -225,7 +225,7 @@ struct S3ListCursor {
   private func repeatWithoutScanLimit(
     _ request: ListRequest
   ) async throws(ObjectStoreError) -> S3Bucket.Page? {
-    guard capabilities != .standard, !capabilities.hasDirectories, let after = request.after,
+    guard !capabilities.isStandard, !capabilities.hasDirectories, let after = request.after,
       !after.isEmpty
     else { return nil }
     var request = request

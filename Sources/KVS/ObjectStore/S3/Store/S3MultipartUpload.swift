@@ -16,15 +16,27 @@ struct S3MultipartUpload {
   struct Part: Sendable {
     let number: Int
     let etag: String
+    let count: Int
+    let crc32: UInt32
+
+    init(_ number: Int, _ body: S3Body, etag: String) {
+      self.number = number
+      self.etag = etag
+      count = body.count
+      crc32 = body.crc32
+    }
   }
 
   private let write: S3Write
   private let uploader: S3Uploader
+  /// Whether the server is to keep an ``S3Checksum``.
+  private let isChecksummed: Bool
   let partBytes: Int
 
   private var bucket: S3Bucket { uploader.bucket }
 
-  init(_ write: S3Write, uploader: S3Uploader) {
+  init(_ write: S3Write, uploader: S3Uploader, _ capabilities: S3Capabilities) {
+    isChecksummed = capabilities.fullChecksums && write.crc32 == nil
     self.write = write
     self.uploader = uploader
     let needed = ((write.request.length ?? 0) + Self.maximumParts - 1) / Self.maximumParts
@@ -64,7 +76,7 @@ struct S3MultipartUpload {
   private func begin() async throws(ObjectStoreError) -> String {
     var call = S3Call(.POST, write.key)
     call.query = [("uploads", "")]
-    call.headers = write.headers
+    call.headers = write.headers + (isChecksummed ? S3Checksum.uploadHeaders : [])
     // Without its ID, the upload could not be aborted.
     call.cancellationDelay = Timeouts.cleanup
     let response = try await bucket.client.perform(call)
@@ -81,25 +93,31 @@ struct S3MultipartUpload {
     var call = S3Call(.PUT, write.key)
     call.query = [("partNumber", String(number)), ("uploadId", uploadID)]
     call.body = body
+    if isChecksummed { call.headers = [S3Checksum.partHeader(body.crc32)] }
     let response = try await bucket.client.perform(call)
     guard response.isSuccess else { throw bucket.storeError(for: call, response) }
     guard let etag = response.header("etag") else {
       throw ObjectStoreError(.corrupt, "S3 accepted a part without returning its ETag")
     }
-    return Part(number: number, etag: etag)
+    return Part(number, body, etag: etag)
   }
 
   /// Returns the `CompleteMultipartUpload` request for an upload.
-  static func completion(of key: ObjectKey, _ uploadID: String, _ parts: [Part]) -> S3Call {
+  static func completion(
+    of key: ObjectKey, _ uploadID: String, _ parts: [Part], isChecksummed: Bool
+  ) -> S3Call {
     var xml = "<CompleteMultipartUpload xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\">"
     for part in parts {
       let etag = part.etag.filter { $0 != "\"" && $0 != "<" && $0 != "&" }
-      xml += "<Part><PartNumber>\(part.number)</PartNumber><ETag>&quot;\(etag)&quot;</ETag></Part>"
+      xml += "<Part><PartNumber>\(part.number)</PartNumber><ETag>&quot;\(etag)&quot;</ETag>"
+      if isChecksummed { xml += "<ChecksumCRC32>\(S3Checksum.text(part.crc32))</ChecksumCRC32>" }
+      xml += "</Part>"
     }
     xml += "</CompleteMultipartUpload>"
     var call = S3Call(.POST, key)
     call.query = [("uploadId", uploadID)]
     call.headers = [("content-type", "application/xml")]
+    if isChecksummed { call.headers += S3Checksum.completionHeaders(parts) }
     call.body = S3Body(xml)
     call.mayFailInBody = true
     return call
@@ -108,7 +126,7 @@ struct S3MultipartUpload {
   private func complete(
     _ uploadID: String, _ parts: [Part], _ size: Int
   ) async throws(ObjectStoreError) -> ObjectInfo {
-    let call = Self.completion(of: write.key, uploadID, parts)
+    let call = Self.completion(of: write.key, uploadID, parts, isChecksummed: isChecksummed)
     let stored = try await uploader.committer.commit(write, by: call)
     var etag: ETag?
     if case .response(let response) = stored {

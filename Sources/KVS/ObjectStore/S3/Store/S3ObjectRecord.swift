@@ -8,17 +8,24 @@ import NIOHTTP1
 /// - `x-amz-meta-kvs-write-id`: identifies the write, in case its response is lost.
 /// - `x-amz-meta-kvs-file-time`: the modification time of the client's file.
 /// - `x-amz-meta-kvs-crc32`: the checksum of a value that was uploaded in one request, in
-///   hexadecimal.
+///   hexadecimal. For a multipart upload it is `full-object` if the server keeps the checksum.
+/// - `x-amz-meta-kvs-artifact-tag`: Turborepo's signature of the value.
+/// - `x-amz-meta-kvs-format`: the version of the object's format. Format 1 omits it.
 struct S3ObjectRecord: Sendable {
   static let expiresHeader = "x-amz-meta-kvs-expires"
   static let writeIDHeader = "x-amz-meta-kvs-write-id"
   static let fileTimeHeader = "x-amz-meta-kvs-file-time"
   static let checksumHeader = "x-amz-meta-kvs-crc32"
+  static let artifactTagHeader = "x-amz-meta-kvs-artifact-tag"
+  private static let formatHeader = "x-amz-meta-kvs-format"
   /// The content type that S3 reports for an object that was stored without one.
   static let defaultContentType = "binary/octet-stream"
 
   var info: ObjectInfo
-  var crc32: UInt32?
+  /// The checksum of the whole value, if the response has it.
+  private(set) var crc32: UInt32?
+  /// The object's format, if this release does not know it.
+  private var unknownFormat: String?
 
   /// False for the empty objects with which servers and other tools represent directories.
   var isCertainlyValue: Bool { info.size > 0 || info.writeID != nil }
@@ -47,7 +54,21 @@ struct S3ObjectRecord: Sendable {
       expires: response.header(Self.expiresHeader).flatMap { Int64($0) })
     info.fileTime = response.header(Self.fileTimeHeader).flatMap { UInt32($0) }.map(Int64.init)
     info.writeID = response.header(Self.writeIDHeader)
-    crc32 = response.header(Self.checksumHeader).flatMap { UInt32($0, radix: 16) }
+    info.artifactTag = response.header(Self.artifactTagHeader)
+    crc32 =
+      response.header(Self.checksumHeader).flatMap { UInt32($0, radix: 16) }
+      ?? S3Checksum.ofWholeObject(in: response)
+    if let format = response.header(Self.formatHeader), format != "1" {
+      unknownFormat = format
+      // A value that cannot be understood must be neither hidden nor swept.
+      info.expires = nil
+    }
+  }
+
+  /// Returns the metadata for a read. Throws `format` if a newer release has written the object.
+  func readableInfo(of key: ObjectKey) throws(ObjectStoreError) -> ObjectInfo {
+    if let unknownFormat { throw .newerFormat(unknownFormat, of: key) }
+    return info
   }
 }
 
@@ -65,6 +86,24 @@ enum S3Lookup: Sendable {
     case .found(let record): record
     case .directory(let record): record
     case .missing, .hidden: nil
+    }
+  }
+
+  var isFound: Bool { if case .found = self { true } else { false } }
+
+  /// Whether the key has no value. A directory is not a key's value.
+  var isCertainlyMissing: Bool {
+    switch self {
+    case .missing, .directory(nil): true
+    case .found, .directory, .hidden: false
+    }
+  }
+
+  /// Whether a precondition can name what the lookup has found.
+  var showsVersion: Bool {
+    switch self {
+    case .found, .missing: true
+    case .directory, .hidden: false
     }
   }
 

@@ -14,11 +14,10 @@ import ServiceLifecycle
 /// value over an expired one. The store then forces a different ETag: it uses a multipart upload
 /// with one part, or, for a large value, first replaces the expired object with a marker.
 ///
-/// One race remains on servers that need no locks. If another process rewrites an expired value
-/// with the same content between this process's lookup and its delete or replace request, that
-/// write is lost. To make this unlikely, expired values are removed only after
-/// ``S3Configuration/sweepDelay``, and never while this process writes the key. A bucket lifecycle
-/// rule instead of that background removal avoids the race.
+/// No attempt of a change that has succeeded can take effect later; see `S3Change`. The removal of
+/// an expired value names that value's ETag. On servers that need no locks, it can therefore hit a
+/// value that has been given that ETag again since the lookup. To make this unlikely, expired values
+/// are removed only after ``S3Configuration/sweepDelay``, and never while this process writes the key.
 package final class S3ObjectStore: ObjectStore {
   /// Keys that begin with this are for the store's own objects. Callers must not use them.
   package static let reservedPrefix = ".http-kvs"
@@ -100,6 +99,8 @@ package final class S3ObjectStore: ObjectStore {
   /// shows that the server recognizes the credentials.
   package func check() async throws(ObjectStoreError) {
     _ = try await bucket.mayList(attempts: 2)
+    await bucket.recordFormat.refresh(from: bucket)
+    try bucket.recordFormat.check()
     _ = await bucket.readCapabilities
   }
 
@@ -108,6 +109,7 @@ package final class S3ObjectStore: ObjectStore {
   package func run() async throws {
     await cancelWhenGracefulShutdown {
       await withDiscardingTaskGroup { group in
+        group.addTask { await self.bucket.recordFormat.refresh(from: self.bucket) }
         group.addTask { await self.bucket.verifyCapabilities() }
         group.addTask { await self.sweeper.run() }
         group.addTask { await self.bucket.client.detectOutages() }

@@ -72,7 +72,7 @@ struct S3PathGuard: Sendable {
       guard record.info.isExpired(at: deleter.bucket.clock.objectTime),
         capabilities.conditionalDeletes || capabilities.mayKeepRecords
       else { break }
-      if try await deleter.remove(key, record.info.etag) { return }
+      if try await deleter.remove(key, record) { return }
     }
     throw .nestedKey
   }

@@ -30,10 +30,6 @@ enum S3Precondition: Sendable, Hashable {
   init?(_ condition: WriteCondition, for record: S3ObjectRecord?, at now: Int64) {
     let isExpired = record?.info.isExpired(at: now) ?? false
     guard condition.holds(for: isExpired ? nil : record?.info) else { return nil }
-    switch (condition, record) {
-    case (.none, _): self = .none
-    case (_, nil): self = .absent
-    case (_, let record?): self = .version(record.info.etag)
-    }
+    self = record.map { .version($0.info.etag) } ?? .absent
   }
 }

@@ -12,7 +12,7 @@ struct S3Reader: Sendable {
 
   func head(_ key: ObjectKey, _ request: ReadRequest) async throws(ObjectStoreError) -> HeadResult {
     guard try await mayExist(key) else { return request.evaluate(against: nil) }
-    return request.evaluate(against: try await metadata.findLive(key)?.info)
+    return request.evaluate(against: try await metadata.findLive(key)?.readableInfo(of: key))
   }
 
   func read<Result: Sendable>(
@@ -82,7 +82,7 @@ struct S3Reader: Sendable {
   private func tryReadAfterHead(
     _ key: ObjectKey, _ request: ReadRequest
   ) async throws(ObjectStoreError) -> ReadResult? {
-    let result = request.evaluate(against: try await metadata.findLive(key)?.info)
+    let result = request.evaluate(against: try await metadata.findLive(key)?.readableInfo(of: key))
     guard case .content(let info, let part) = result else {
       return ReadResult(withoutContent: result)
     }
@@ -99,10 +99,10 @@ struct S3Reader: Sendable {
 
   private func get(
     _ key: ObjectKey, _ range: String?, precondition: ETag?
-  ) async throws(ObjectStoreError) -> (S3Call, S3Response) {
+  ) async throws(ObjectStoreError) -> (call: S3Call, response: S3Response) {
     var call = S3Call(.GET, key)
     call.streamsResponse = true
-    if let range { call.headers.append(("range", range)) }
+    call.headers.append(range.map { ("range", $0) } ?? S3Checksum.readHeader)
     if let precondition { call.headers.append(("if-match", precondition.description)) }
     var response = try await bucket.client.perform(call)
     // Some servers ignore `If-Match`.
@@ -113,6 +113,18 @@ struct S3Reader: Sendable {
     // SeaweedFS serves a value that has keys below it only as a whole.
     if response.status == 404, range != nil, await bucket.readCapabilities.hasDirectories {
       return try await get(key, nil, precondition: precondition)
+    }
+    // A range that covers the whole value is served and cached as that value, so it needs the checksum.
+    if range != nil, response.isSuccess, S3Checksum.isKept(in: response),
+      let header = response.header("content-range"), let sent = ContentRange(header),
+      sent.range.count == sent.size
+    {
+      response.stream?.close()
+      var whole = try await get(key, nil, precondition: precondition)
+      if whole.response.etag == response.etag {
+        whole.response.headers.add(name: "content-range", value: header)
+      }
+      return whole
     }
     return (call, response)
   }
@@ -129,12 +141,18 @@ struct S3Reader: Sendable {
       throw ObjectStoreError(.corrupt, "S3 sent a partial response without a valid Content-Range")
     }
     let record = try S3ObjectRecord(response, size: range?.size)
+    do throws(ObjectStoreError) {
+      _ = try record.readableInfo(of: key)
+    } catch {
+      stream.close()
+      throw error
+    }
     guard metadata.isLive(record, key) else {
       stream.close()
       return nil
     }
     // SeaweedFS responds to a GET of a directory as if it were an empty object, but not to a HEAD.
-    if !record.isCertainlyValue, await bucket.readCapabilities != .standard {
+    if !record.isCertainlyValue, await !bucket.readCapabilities.isStandard {
       guard try await metadata.find(key) != nil else {
         stream.close()
         return nil
@@ -142,10 +160,13 @@ struct S3Reader: Sendable {
     }
     let bytes = range?.range ?? 0..<record.info.size
     let content = S3Content(stream, of: key, record, bytes: bytes, from: self)
+    if bytes.count > SlowReaderWatch.smallBytes, await bucket.readCapabilities.readsBlockChanges {
+      content.watchForSlowReader()
+    }
     return .content(record.info, range.map { .range($0.range) } ?? .whole, content)
   }
 
-  /// Requests the remaining bytes of a version after its connection broke.
+  /// Requests further bytes of a version, after its first response has ended early.
   func resume(
     _ key: ObjectKey, _ bytes: Range<Int>, of etag: ETag
   ) async throws(ObjectStoreError) -> S3Response {

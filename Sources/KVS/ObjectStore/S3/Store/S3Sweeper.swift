@@ -17,6 +17,7 @@ struct S3Sweeper: Sendable {
       guard let interval = bucket.configuration.sweepInterval else { return }
       // Jitter keeps replicas from sweeping at the same time.
       while (try? await Task.sleep(for: interval * Double.random(in: 0.5...1.5))) != nil {
+        await bucket.recordFormat.refresh(from: bucket)
         await sweepOnce()
       }
     }
@@ -49,7 +50,7 @@ struct S3Sweeper: Sendable {
           guard let record = try await metadata.find(key, attempts: 1),
             metadata.isDueForRemoval(record)
           else { return true }
-          return try await deleter.remove(key, record.info.etag, attempts: 1)
+          return try await deleter.remove(key, record, attempts: 1)
         }
       } catch {
         if error.kind != .cancelled {

@@ -20,8 +20,9 @@ struct S3Uploader: Sendable {
   ) async throws(ObjectStoreError) -> ObjectInfo {
     var source = LengthCheckedSource(source, request)
     let write = S3Write(key, request)
-    try await bucket.writeCapabilities().checkWrite(of: key)
-    let upload = S3MultipartUpload(write, uploader: self)
+    let capabilities = try await bucket.writeCapabilities()
+    try capabilities.checkWrite(of: key)
+    let upload = S3MultipartUpload(write, uploader: self, capabilities)
     let part = makeBuffer()
     defer { part.close() }
     var hasMore = try await part.fill(
@@ -30,12 +31,12 @@ struct S3Uploader: Sendable {
       // Read the end of the source, which throws if it is longer than declared.
       hasMore = try await source.next() != nil
     }
-    if !hasMore { return try await put(write, part.content) }
+    if !hasMore { return try await put(write, part.content, capabilities) }
     return try await upload.run(part, &source)
   }
 
   private func put(
-    _ write: S3Write, _ value: S3Body.Content
+    _ write: S3Write, _ value: S3Body.Content, _ capabilities: S3Capabilities
   ) async throws(ObjectStoreError) -> ObjectInfo {
     let body = try await S3Body(value)
     var write = write
@@ -46,7 +47,7 @@ struct S3Uploader: Sendable {
     let stored = try await committer.commit(write, by: call)
     if case .sameETag = stored {
       // A multipart upload gives the same content a different ETag.
-      return try await S3MultipartUpload(write, uploader: self).run(body)
+      return try await S3MultipartUpload(write, uploader: self, capabilities).run(body)
     }
     return try write.info(
       of: stored, size: body.count, etag: nil, at: bucket.clock.objectTime)
@@ -80,6 +81,7 @@ struct S3Write: Sendable {
     }
     if let encoding = request.contentEncoding { headers.append(("content-encoding", encoding)) }
     if let time = request.fileTime { headers.append((S3ObjectRecord.fileTimeHeader, String(time))) }
+    if let tag = request.artifactTag { headers.append((S3ObjectRecord.artifactTagHeader, tag)) }
     if let crc32 { headers.append((S3ObjectRecord.checksumHeader, crc32.hexString)) }
     return headers
   }

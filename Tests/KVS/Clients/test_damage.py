@@ -1,0 +1,80 @@
+"""Values in a directory that cannot be read: none is hidden, and none of a build cache stays."""
+
+import os
+import pathlib
+import tempfile
+
+from servers import Server, ServerTest
+from test_directories import find
+from testbed import PROGRAMS, eventually
+
+
+def flip(path, offset):
+    with open(path, "r+b") as file:
+        byte = os.pread(file.fileno(), 1, offset)[0]
+        os.pwrite(file.fileno(), bytes([byte ^ 1]), offset)
+
+
+DAMAGES = {
+    "truncated": (lambda path: os.truncate(path, 70), "corrupt"),
+    "empty": (lambda path: os.truncate(path, 0), "corrupt"),
+    "header": (lambda path: flip(path, 20), "corrupt"),
+    "content": (lambda path: flip(path, 500), "corrupt"),
+    "newer": (lambda path: flip(path, 4), "has format 3, which only a newer release"),
+}
+
+
+class Damage(ServerTest):
+    @classmethod
+    def setUpClass(cls):
+        cls.store = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        cls.server = cls.enterClassContext(Server("--store", cls.store, "--build-cache-prefix", "gradle/"))
+
+    def put_damaged(self, key, damage, length=1000):
+        self.assertEqual(self.server.status("PUT", f"/{key}", bytes(length)), 200)
+        damage(self.store / f"values/{key}=")
+
+    def test_a_value_that_cannot_be_read_is_listed_and_can_be_deleted(self):
+        server = self.server
+        for name, (damage, cause) in DAMAGES.items():
+            with self.subTest(name):
+                key, directory = f"{name}/b", f"/{name}/"
+                self.put_damaged(key, damage)
+                self.assertEqual(server.keys(f"{name}/"), [key])
+                self.assertEqual([list(find(server, path, "1")) for path in (directory, f"/{key}")],
+                                 [[directory, f"/{key}"], [f"/{key}"]])
+                for method, path in ("GET", f"/{key}"), ("COPY", f"/{key}"), ("MOVE", f"/{key}"), ("MOVE", directory):
+                    response = server.request(method, path, headers={"Destination": "/copy"})
+                    self.assertEqual((response.status, cause in response.text), (500, True), (method, response.text))
+                self.assertEqual((server.keys("copy"), server.keys(f"{name}/")), ([], [key]))
+                for path, headers in (directory, {}), (f"/{key}", {}), (f"/{key}", {"If-Match": "*"}):
+                    self.put_damaged(key, damage)
+                    self.assertEqual(server.status("DELETE", path, headers=headers), 200)
+                    self.assertFalse((self.store / f"values/{name}").exists())
+
+    def test_below_a_build_cache_prefix_it_is_a_miss_from_the_second_read_on(self):
+        for name, (damage, _) in DAMAGES.items():
+            with self.subTest(name):
+                self.put_damaged(f"gradle/{name}", damage)
+                first = 500 if name == "content" else 404
+                self.assertEqual([self.server.status("GET", f"/gradle/{name}") for _ in range(2)], [first, 404])
+                self.assertEqual(self.server.keys("gradle/"), [])
+
+    def test_a_damaged_lock_keeps_its_key_locked_until_it_is_forced_open(self):
+        self.assertEqual(self.server.status("LOCK", "/states/a", b'{"ID": "1"}'), 200)
+        for name in "bcd":
+            self.assertEqual(self.server.status("PUT", f"/states/{name}", b"value"), 200)
+        self.assertEqual(self.server.status("PUT", "/states/a?ID=1", b"value"), 200)
+        (record,) = self.store.glob("values/.kvslocks/key-*")
+        os.truncate(record, 70)
+        self.assertEqual([self.server.status("DELETE", path) for path in ("/states/a", "/states/")], [500, 500])
+        self.assertEqual([self.server.status("UNLOCK", "/states/a"), self.server.status("DELETE", "/states/")], [200, 200])
+
+    def test_a_directory_has_a_version_and_a_newer_one_stops_the_start(self):
+        eventually(lambda: (self.store / "format").exists(), "the directory has its version")
+        self.assertEqual((self.store / "format").read_text(), "2\n")
+        newer = self.folder()
+        (newer / "format").write_text("3\n")
+        output = self.run_client(PROGRAMS / "http-kvs", "--store", newer, status=1)
+        self.assertIn("has format 3, which only a newer release", output)
+        self.assertEqual(os.listdir(newer), ["format"])
