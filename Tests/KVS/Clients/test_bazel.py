@@ -55,7 +55,7 @@ class InADirectory(BazelTest):
         for number in range(60):
             if number % 10 == 0:
                 self.replay(server, "repeat")
-            self.assertEqual(server.status("PUT", f"/other/{number}", bytes(100_000)), 200)
+            self.assertEqual(server.status("PUT", f"/bazel/other/{number}", bytes(100_000)), 200)
         self.assertGreater(server.metric("kvs_evictions_total"), 20)
         self.assertEqual({server.status("GET", output) for action in ACTIONS for output in outputs(action)}, {200})
 

@@ -34,6 +34,13 @@ class WithoutLocks(ServerTest):
         self.assertEqual(proxy.deliver(), 412)
         self.assertEqual(first.request("GET", "/state").json(), {"serial": 2})
 
+    def test_a_delete_that_answers_404_removes_no_value_that_was_written_meanwhile(self):
+        proxy = self.enterContext(FaultyBucket(self.store.port))
+        first, second = self.replica(proxy=proxy), self.replica()
+        # The first request looks the key up, and the second asks for locks.
+        proxy.plan(1, "fail", lambda: second.status("PUT", "/key", b"value"))
+        self.assertEqual([first.status(method, "/key") for method in ("DELETE", "GET")], [404, 200])
+
     def test_a_write_looks_its_key_up_once_and_below_a_build_cache_prefix_not_at_all(self):
         proxy = self.enterContext(FaultyBucket(self.store.port))
         server = self.replica("--build-cache-prefix", "gradle/", proxy=proxy)

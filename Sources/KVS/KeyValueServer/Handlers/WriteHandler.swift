@@ -12,6 +12,8 @@ struct WriteHandler {
   let maximumValueBytes: Int
   let lockHandler: LockHandler
   let listing: KeyListing
+  /// The keys of build caches.
+  let rebuildableKeys: KeyPrefixes
 
   func put(_ key: ObjectKey, _ context: inout RequestContext) async throws {
     let headers = context.headers
@@ -60,8 +62,11 @@ struct WriteHandler {
     let current = try? await store.head(key, .uncached)
     try await lockHandler.locks.checkChange(
       of: key, id: RequestTarget.lockID(in: context.exchange.request.uri))
-    try await store.delete(key, if: condition)
-    if current == .missing, condition == .none { throw ErrorResponse.notFound }
+    let isNotFound = current == .missing && condition == .none
+    // A 404 must not remove a value that was written meanwhile. In a build cache, the delete also makes
+    // this replica forget what it knows of the key.
+    if !isNotFound || rebuildableKeys.contains(key) { try await store.delete(key, if: condition) }
+    if isNotFound { throw ErrorResponse.notFound }
     try await context.send(text: "OK")
   }
 

@@ -40,7 +40,8 @@ final class KeyValueService: Sendable {
       directoryIndex: options.servesDirectoryIndex ? directories : nil)
     writes = WriteHandler(
       store: store, access: access, clock: clock,
-      maximumValueBytes: options.maximumValueBytes, lockHandler: locks, listing: listing)
+      maximumValueBytes: options.maximumValueBytes, lockHandler: locks, listing: listing,
+      rebuildableKeys: options.store.rebuildableKeys)
     transfers = TransferHandler(store: store, access: access, listing: listing, locks: locks.locks)
     cors = options.access.cors
     accessLog = AccessLog(
