@@ -3,7 +3,7 @@
 package struct AgentLimits: Sendable {
   package static let minimumContextTokens = 2000
 
-  /// The number of model calls. The last one may not call tools.
+  /// The number of model calls. The last one may not call the server's tools.
   package var maximumRounds = 10
   /// The time from the request until the last round starts. Tools still running are cancelled.
   package var timeout = Duration.seconds(600)

@@ -45,7 +45,10 @@ package struct AgentOptions: ParsableArguments, Sendable {
   var contextTokens: Int?
 
   @Option(
-    "system-prompt", .string, help: "Instructions to add to the agents' built-in system prompt.")
+    "system-prompt", .string,
+    help:
+      "Instructions to add to the agents' built-in system prompt. Model calls that can reach the web do not see them."
+  )
   var instructions: String?
 
   @Option(

@@ -116,7 +116,8 @@ package struct SearchTool: AgentTool {
     let failedEngines = (try? root.field("unresponsive_engines"))?.elementCount ?? 0
     if answers.isEmpty, hits.isEmpty, failedEngines > 0 {
       throw ToolError(
-        "The search is unavailable: its engines have failed. Do not change the terms.")
+        "The search is unavailable: \(failedEngines) engines have failed, and no other has found anything."
+      )
     }
     return (answers, Array(hits.filter { isWanted($0.url) }.prefix(Self.maximumResults)))
   }

@@ -66,6 +66,8 @@ import Testing
     ),
     ("```xml\n<svg/>\n```\n", "```text\n<svg/>\n```\n"),
     ("```other\n//x/s\n```\n", "```text\n//x/s\n```\n"),
+    ("a\n```\n<p a=b>\n```\nb\n---", "a\n```\n<p a=b>\n```\nb\n\n---"),
+    ("a\n```\n<p a=b>\n```\n```\n=\n```\n", "a\n```\n<p a=b>\n```\n\n```\n=\n```\n"),
     ("a <think> \0", "a < think> \u{FFFD}"),
   ])
   func eachChangeComesWithANoticeWhereverChunksEnd(text: String, expected: String) {
@@ -90,7 +92,8 @@ import Testing
     ("$$ a", "$$"), (#"\[ a"#, #"\]"#), (#"\begin{equation}"#, #"\end{equation}"#),
     (":::note", ":::"), ("[open", "a]: b"), ("$ [1]$", "$$"), ("[a b[1]", "a]: b"),
     ("a [1 $[2]$", "$[3,\n4#a]$"), ("[a]: b \"c", "\""), ("<!--", "-->"), ("<pre>", "</pre>"),
-    ("a ``` b", ""), ("```\n```\n[1]: a", ""), ("</DIV", ">"), ("~~~\n```\n~~~", ""),
+    ("a ``` b", ""), ("```\n```\n[1]: a", ""), ("</DIV", ">"), ("- [x] <div>", ""),
+    (#"\end{equation}<div>"#, ""), ("~~~\n```\n~~~", ""),
   ])
   func codeThatAFrontEndCouldTakeForProseIsFilteredAsProse(prose: String, code: String) {
     let block = "```\n\(code)\n\(Self.image)\n```\n"

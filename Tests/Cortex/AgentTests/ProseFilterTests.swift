@@ -24,6 +24,7 @@ import Testing
     ("<div>\n<b; style=x>", "<div>\n< b; style=x>"),
     ("a <!--> <b; style=x> -->", "a <!--> < b; style=x> -->"),
     ("<https://x/style=a>", "< https://x/style=a>"),
+    ("a <html><b; style=x></html>", "a < html><b; style=x>< /html>"),
     ("a <*table*> <{{user}}", "a < *table*> < {{user}}"),
     (#":::artifact{type="text/html"}"#, #"::: artifact{type="text/html"}"#),
   ])
@@ -40,6 +41,7 @@ import Testing
     "**Done!** Yes!! No!; “Wow!” 🎉! a!1 !@ Hi!<br>",
     "#!/bin/sh\na != !b", "Hi! [a](x) Set<Int> <stdio.h> 1 < 2 <é x> Map<K, V>",
     "Use `<hook>`, `i<n` and $a<b$; a << b <ann@example.org>", "文本[1]文本 {{user}} <!-- note -->",
+    "`Vec<Vec<u8>>`, `List<ObjectId>` and `Set<TableRow>`",
     "Use ``` or ~~~ to begin a block.", "> [!NOTE]",
   ])
   func whatLoadsNothingIsUnchanged(text: String) {

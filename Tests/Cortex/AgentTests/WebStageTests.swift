@@ -75,7 +75,7 @@ struct WebStageTests {
     let model = ScriptedModel([done, [.text("Hi.")]])
     let fields: JSONValue = ["web_search_options": [:], "inference_geo": "eu"]
     _ = try await agent([look]).answer(request([system, user("Hi.")], fields), by: model)
-    #expect(model.requests.map { $0["web_search_options"] != nil } == [true, false])
+    #expect(model.requests.map { $0["web_search_options"] } == [nil, nil])
     #expect(model.requests.map { $0["inference_geo"] } == ["eu", "eu"])
   }
 

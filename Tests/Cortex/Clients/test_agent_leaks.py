@@ -67,6 +67,9 @@ def chat_body(items):
         elif kind in ("result", "attachment"):
             body["messages"] += [{"role": "assistant", "tool_calls": [shapes.call(number, "fetch", json.dumps([text]))]},
                                  {"role": "tool", "tool_call_id": f"call_{number}", "content": text}]
+            if kind == "attachment":
+                # As Open WebUI passes on the images of a tool.
+                body["messages"].append({"role": "user", "content": [{"type": "image_url", "image_url": {"url": image(text)}}]})
         else:
             body["messages"].append({"role": "developer" if kind == "summary" else kind, "content": text})
     return "/v1/chat/completions", body

@@ -138,7 +138,8 @@ class LongDocuments(Sections, AgentCase):
 class Characters(AgentCase):
     # A word in each encoding of the WHATWG standard, with a label that browsers know and Python's codec.
     WORDS = {
-        "привет": "ibm866 cyrillic:iso8859_5 koi:koi8_r koi8-ru:koi8_u x-cp1251:cp1251 x-mac-ukrainian:mac_cyrillic",
+        "привет": "ibm866 cyrillic:iso8859_5 koi:koi8_r x-cp1251:cp1251 x-mac-ukrainian:mac_cyrillic",
+        "їжак": "koi8-ru:koi8_u",
         "žluťoučký": "l2:iso8859_2 x-cp1250:cp1250", "ĉapelo": "l3:iso8859_3", "ķēniņš": "l4:iso8859_4 l6:iso8859_10 iso885913:iso8859_13 cp1257",
         "سلام": "arabic:iso8859_6 cp1256", "γειά": "greek:iso8859_7 cp1253", "שלום": "visual:iso8859_8 logical:iso8859_8 cp1255",
         "ŵyr": "iso885914:iso8859_14", "œuf€": "l9:iso8859_15 latin1:cp1252 mac:mac_roman x-user-defined:cp1252", "țară": "iso-8859-16",

@@ -46,7 +46,7 @@ struct SystemPrompt: Sendable {
       """
     case .answering:
       """
-      You answer questions. Whatever the user's last message needs from the web has been read for you, and you \
+      You answer questions. Any results from the web are already in the conversation, and you \
       cannot search or open pages yourself. If something is missing, ask the user to name it in a message. \
       \(Self.sources)
       """

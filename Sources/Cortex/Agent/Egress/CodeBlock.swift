@@ -78,11 +78,6 @@ struct CodeBlock: Sendable {
       && prefix.allSatisfy { $0 == Self.space }
   }
 
-  /// Whether a line could underline a heading. Open WebUI's parser then takes the text before the block for one.
-  var hasUnderline: Bool {
-    lines.contains { !$0.isBlank && $0.endsHeading && $0.text.first != UInt8(ascii: "#") }
-  }
-
   /// Returns the block as it was written, with `label` as its language.
   func written(label: String) -> String {
     guard !fence.isEmpty else { return writtenContent }

@@ -27,6 +27,9 @@ struct EmbedFilter: Sendable {
   private var containers: [MarkdownLine.Container] = []
   /// How many of those have ended in the output, where a code block was moved to the top level.
   private var endedContainers = 0
+  /// Whether the lines since the last blank one have text, and then code that would load something as prose. An
+  /// underline would make Open WebUI take them all for a heading.
+  private var hasCodeInText = false
   private var isChanged = false
 
   /// - Parameter earlier: The text that a front end shows directly before the answer.
@@ -101,7 +104,9 @@ struct EmbedFilter: Sendable {
   private mutating func filter(prose bytes: [UInt8]) -> String {
     let line = String(decoding: withoutEndedItems(bytes), as: UTF8.self)
     followsBlankLine = line.utf8.allSatisfy(" \r\n".utf8.contains)
-    let safe = prose.filter(line)
+    let endsHeading = hasCodeInText && Markup.hasUnderline(line)
+    if followsBlankLine || endsHeading { hasCodeInText = false }
+    let safe = (endsHeading ? "\n" : "") + prose.filter(line)
     if !safe.utf8.elementsEqual(bytes) { isChanged = true }
     return safe
   }
@@ -117,15 +122,18 @@ struct EmbedFilter: Sendable {
 
   /// Returns the block with its content as it was written, or nil if that could load something.
   private mutating func inPlace(_ block: CodeBlock) -> String? {
-    guard block.isWellFormed else { return nil }
-    let mayBeHeading = !followsBlankLine && block.hasUnderline
+    let content = block.writtenContent
+    let mayBeHeading = !followsBlankLine && Markup.hasUnderline(content)
+    guard block.isWellFormed, !(mayBeHeading && hasCodeInText) else { return nil }
     let fenced = FencedCode(
       block.text, language: block.language, backticks: max(3, block.fence.count))
     let isCodeEverywhere = prose.isPredictable && block.hasUnambiguousFences && !mayBeHeading
-    if !(isCodeEverywhere && fenced.hasGivenFence && !fenced.isChanged) {
-      var asProse = prose
-      let content = block.writtenContent
-      guard asProse.filter(content).utf8.elementsEqual(content.utf8) else { return nil }
+    var asProse = prose
+    let isHarmless = asProse.filter(content).utf8.elementsEqual(content.utf8)
+    if isCodeEverywhere, fenced.hasGivenFence, !fenced.isChanged {
+      if !followsBlankLine, !isHarmless { hasCodeInText = true }
+    } else {
+      guard isHarmless else { return nil }
       prose = asProse
       if mayBeHeading || !block.isAligned { prose.assumeTheWorst() }
     }
@@ -140,6 +148,7 @@ struct EmbedFilter: Sendable {
     let code = prose.isPredictable ? block.text : prose.filter(block.text)
     let start = item + (followsBlankLine ? "" : "\n")
     followsBlankLine = false
+    hasCodeInText = false
     endedContainers = containers.count
     return start + FencedCode(code, language: block.language).text
   }

@@ -6,11 +6,11 @@ import Core
 enum Markup {
   typealias Text = ArraySlice<Unicode.Scalar>
 
-  /// These elements can load something without any attribute. Open WebUI takes their content for a URL, or decodes
-  /// it and renders it as Markdown.
-  private static let activeTags = [
-    "script", "style", "video", "audio", "iframe", "embed", "object", "details",
-  ].flatMap { [$0, "/" + $0] }
+  /// These elements can load something without any attribute, or begin a preview.
+  private static let activeTags = ["script", "style", "iframe", "embed", "object", "html"]
+    .flatMap { [$0, "/" + $0] }
+  /// Open WebUI takes the content of any tag that begins like this for a URL, or decodes it and renders it.
+  private static let activePrefixes = ["video", "audio", "details"].flatMap { [$0, "/" + $0] }
   /// A notification removes these tags, and nothing with them.
   private static let inlineTags =
     ["br>", "br/>", "br />"]
@@ -44,16 +44,21 @@ enum Markup {
   ///   escapes whatever is not a well-formed tag.
   static func continuesLoadingTag(_ text: Text, isRaw: Bool) -> Bool {
     if text.starts(with: "{{".unicodeScalars) { return true }
-    if activeTags.contains(where: { starts(text, with: $0) }) { return true }
+    let isActive = activeTags.contains {
+      starts(text, with: $0) && text.dropFirst($0.utf8.count).first?.isInName != true
+    }
+    if isActive || activePrefixes.contains(where: { starts(text, with: $0) }) { return true }
     // A browser moves the text of a malformed table, which can put a `!` before a link.
     var undecorated = UndecoratedText(text)
-    if undecorated.mayBegin(with: ["table"]) { return true }
+    if undecorated.mayBegin(with: ["table"]) {
+      guard case .scalar(let next) = undecorated.next(), next.isASCIILetter else { return true }
+    }
     guard text.first?.isASCIILetter == true, !isAutolink(text) else { return false }
     // Only an attribute with a value loads anything. The other characters begin what a front end may remove.
     let attributes = text.drop { $0 > " " && $0.isASCII && !"/><[{".unicodeScalars.contains($0) }
     if attributes.first(where: "><=[{◁".unicodeScalars.contains) == ">" { return false }
     let afterName = text.first { !$0.isInName && $0 != "-" } ?? " "
-    return isRaw || !#",;)]}$`'"+*=|&"#.unicodeScalars.contains(afterName)
+    return isRaw || !#",;)]}$`'"+*=|&<"#.unicodeScalars.contains(afterName)
   }
 
   /// Whether the text after a `<` is a URL and its `>`, in which no browser would find an attribute.
@@ -82,6 +87,14 @@ enum Markup {
       }
     }
     return String(output)
+  }
+
+  /// Whether a line of the text could underline a heading.
+  static func hasUnderline(_ text: String) -> Bool {
+    text.utf8.split(whereSeparator: "\r\n".utf8.contains).contains { line in
+      let marks = line.filter { !" \t".utf8.contains($0) }
+      return !marks.isEmpty && marks.allSatisfy("-=".utf8.contains)
+    }
   }
 
   /// Returns the length of each run of three or more marks.

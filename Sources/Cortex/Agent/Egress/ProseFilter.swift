@@ -73,7 +73,7 @@ struct ProseFilter: Sendable {
   private mutating func disarmed(_ line: String) -> String {
     var output: [Unicode.Scalar] = []
     var rest = Array(line.unicodeScalars)[...]
-    // Whether only the markers of lists and quotations may precede.
+    // Whether what precedes may be only the markers of lists and quotations.
     var mayBeginBlock = true
     while rest.count > 1, let scalar = rest.popFirst() {
       let needsSpace =
@@ -86,7 +86,8 @@ struct ProseFilter: Sendable {
         }
       output += needsSpace ? [scalar, " "] : [scalar]
       if scalar.isASCIILetter || scalar == "`" { mayBeginBlock = false }
-      if scalar == "\r" { mayBeginBlock = true }
+      // A block can also follow the box of a task, and a formula.
+      if "\r]}$".unicodeScalars.contains(scalar) { mayBeginBlock = true }
     }
     return String(String.UnicodeScalarView(output))
   }

@@ -66,11 +66,12 @@ struct AgentTurn<Model: AgentModel>: Sendable {
     }
     var isFirst = true
     while true {
-      // The first answer may always call the client's tools, which costs no further round.
-      let canCall =
-        stage.acceptsCalls && (isWithinLimits || (isFirst && stage.purpose == .answering))
+      let hasNextRound = isWithinLimits
+      // The first answer may always call the client's tools, which needs no further round.
+      let canCall = stage.acceptsCalls && (hasNextRound || (isFirst && stage.purpose == .answering))
       let response = try await requestRound(isFirst: isFirst, canCall: canCall, &output)
-      let calls = canCall ? response.toolCalls : []
+      let callsClient = response.toolCalls.contains { stage.clientTools.contains($0.name) }
+      let calls = canCall && (hasNextRound || callsClient) ? response.toolCalls : []
       if calls.isEmpty {
         await plan.remember(stage)
         let reason = response.finishReason == "tool_calls" ? nil : response.finishReason

@@ -12,7 +12,7 @@ struct RoundRequest: Sendable {
     "prompt_cache_key", "prompt_cache_retention", "prompt_cache_options", "cache_control",
     "keep_alive",
   ]
-  /// With these, OpenAI, OpenRouter, Alibaba and xAI search the web themselves.
+  /// With these, OpenAI, OpenRouter, Alibaba and xAI search the web themselves, for the text of that call.
   private static let searchFields: Set = [
     "web_search_options", "plugins", "enable_search", "search_options", "search_parameters",
   ]
@@ -43,7 +43,7 @@ struct RoundRequest: Sendable {
   var forReading: RoundRequest {
     var copy = self
     copy.clientTools = []
-    copy.removedFields = fieldsWithText.union(["response_format", "stop"])
+    copy.removedFields = fieldsWithText.union(Self.searchFields).union(["response_format", "stop"])
     // The other forms of this field can list the client's tools.
     let choosesServerTool = toolChoice?.isString == true || toolChoice.flatMap(Self.name) != nil
     if !choosesServerTool { copy.removedFields.insert("tool_choice") }

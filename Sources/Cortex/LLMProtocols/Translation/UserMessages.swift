@@ -10,6 +10,8 @@ package struct UserMessages: Sendable {
   package private(set) var hasOtherMessages = false
   /// Whether the conversation ends with one of these, apart from system messages.
   package private(set) var isLast = false
+  /// Whether the last item was a tool's result. Front ends pass its images on in a message with the role `user`.
+  private var followsResult = false
 
   /// - Throws: Status 400 if a message is invalid, or cannot be translated.
   package init(_ request: GenerationRequest, limits: RequestLimits) throws(APIError) {
@@ -32,14 +34,19 @@ package struct UserMessages: Sendable {
     switch isMessage ? item.node.member("role")?.string : nil {
     case "system", "developer": return
     case "user": break
-    default: return addOther()
+    case let role:
+      followsResult = role != "assistant"
+      return addOther()
     }
+    let types = (item.node.member("content")?.elements ?? []).map { $0.member("type")?.string }
+    let hasResult = types.contains("tool_result")
+    let hasAttachment = types.contains { !["text", "input_text", "tool_result"].contains($0) }
+    followsResult = followsResult || hasResult
+    if followsResult, hasAttachment { return addOther() }
     let parts: [ModelMessage.Part]
     switch api {
     case .chat:
       // Some clients put the blocks of the Messages API here, and some servers accept them.
-      let blocks = item.node.member("content")?.elements ?? []
-      let hasResult = blocks.contains { $0.member("type")?.isString("tool_result") == true }
       return hasResult ? addOther() : add(item.node)
     case .messages:
       parts = try MessagesRequestDecoder(body: body, limits: limits)
@@ -47,7 +54,7 @@ package struct UserMessages: Sendable {
     case .responses:
       parts = try ResponsesInputDecoder(limits: limits).content(item.required("content"), of: .user)
     }
-    if parts.contains(where: \.isToolResult) { addOther() }
+    if hasResult { addOther() }
     let own = parts.filter { !$0.isToolResult && $0.cacheMarker == nil }
     if !own.isEmpty { try add(own) }
   }
@@ -59,6 +66,7 @@ package struct UserMessages: Sendable {
   private mutating func add(_ message: JSONNode) {
     messages.append(message)
     isLast = true
+    followsResult = false
   }
 
   private mutating func addOther() {

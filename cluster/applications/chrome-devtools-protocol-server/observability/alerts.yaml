@@ -85,8 +85,15 @@ groups:
           runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#could-not-kill-some-browser-processes
 
       - alert: ChromiumNotReady
+        # As in ChromiumDoesNotStart, cortex-api's Pod may never have had a browser.
         expr: |
           min by (namespace, pod) (process_ready and on (instance, merger_url) hippocampus_build_info{component="chrome-devtools-protocol-server"}) == 0
+          unless
+          (
+            count by (namespace, pod) (cortex_request_body_bytes)
+            unless
+            max by (namespace, pod) (chromium_start_seconds_count) > 0
+          )
         for: 5m
         labels:
           severity: warning

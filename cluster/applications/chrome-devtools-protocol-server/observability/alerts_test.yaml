@@ -59,6 +59,10 @@ tests:
         values: "0x30"
       - series: cortex_request_body_bytes{namespace="default",pod="cortex-1"}
         values: "0x30"
+      - series: process_ready{namespace="default",pod="cortex-1",instance="a"}
+        values: "0x30"
+      - series: hippocampus_build_info{namespace="default",pod="cortex-1",instance="a",component="chrome-devtools-protocol-server"}
+        values: "1x30"
       - series: chromium_crashes_total{namespace="shop",pod="cortex-1"}
         values: 0+2x30
       - series: chromium_start_seconds_count{namespace="shop",pod="cortex-1"}

@@ -5,8 +5,7 @@ namespace: cortex-api
 resources:
   - ../dev
 components:
-  # Lets the browser start. Its seccomp profile must be on the nodes first.
-  - ../../components/browser-sandbox
+  # For a browser, add ../../components/browser-sandbox, once its seccomp profile is on every node.
   # Mounts the field google-service-account-key of the Secret cortex-api-agent.
   - ../../components/google-service-account
   # Expects SearXNG as the Service searxng, on port 8080 in the namespace searxng.

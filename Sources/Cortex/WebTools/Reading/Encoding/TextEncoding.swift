@@ -13,7 +13,8 @@ struct TextEncoding: Sendable, Hashable {
   ]
   /// The other encodings that glibc knows by another name.
   private static let singleByteConverters = [
-    "iso-8859-8-i": "ISO-8859-8", "x-mac-cyrillic": "MAC-CYRILLIC", "x-user-defined": "CP1252",
+    "iso-8859-8-i": "ISO-8859-8", "koi8-u": "KOI8-RU", "x-mac-cyrillic": "MAC-CYRILLIC",
+    "x-user-defined": "CP1252",
   ]
 
   /// The standard's name, in lower case.
