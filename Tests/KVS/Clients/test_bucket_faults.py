@@ -1,4 +1,7 @@
-"""Each operation meets each fault at each of its requests, to a bucket with locks and to one without."""
+"""Each operation meets each fault at each of its requests to MinIO.
+
+test_standard_bucket_faults.py runs the same on a bucket without locks.
+"""
 
 import concurrent.futures
 import contextlib
@@ -11,7 +14,6 @@ from faulty_bucket import FAULTS, FaultyBucket
 from register import Register
 from s3_server import MinIO
 from servers import ServerTest
-from standard_bucket import StandardBucket
 from test_locks import info
 
 REPLICAS = 24
@@ -191,7 +193,3 @@ class OnEveryBucket:
 
 class WithLocks(OnEveryBucket, ServerTest):
     store_type, has_locks = MinIO, True
-
-
-class WithoutLocks(OnEveryBucket, ServerTest):
-    store_type, has_locks = StandardBucket, False

@@ -1,4 +1,4 @@
-"""http-kvs on a bucket that needs no locks, as Amazon's. The faults are in test_bucket_faults.py."""
+"""http-kvs on a bucket that needs no locks, as Amazon's. The faults are in test_standard_bucket_faults.py."""
 
 import json
 from concurrent.futures import ThreadPoolExecutor
