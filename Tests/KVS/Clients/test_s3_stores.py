@@ -205,6 +205,31 @@ class OnEveryServer(LocksOnEveryStore):
         self.assertEqual(server.request("GET", "/small").body, small)
 
     def test_a_large_value_with_a_changed_byte_is_neither_served_whole_nor_cached(self):
+        def flip(direction, data):
+            return data.replace(b"\xfe", b"?") if direction == "download" else data
+
+        proxy = self.enterContext(FaultProxy(self.store.port))
+        server = self.replica("--cache-dir", self.folder(), "--build-cache-prefix", "bazel/", environment=(
+            self.store.environment | {"S3_ENDPOINT_URL": f"http://{proxy.address}"}))
+        value = bytes(9 << 20) + b"\xfe"
+        blob = f"bazel/cas/{hashlib.sha256(value).hexdigest()}"
+        cases = [(blob, {})] + [("whole", {}), ("range", {"Range": "bytes=0-"})] * self.has_checksums
+        for key, headers in cases:
+            if key == blob:
+                self.put_object(blob, value)
+            else:
+                self.assertEqual(server.status("PUT", f"/{key}", value), 200)
+            proxy.edit = flip
+            self.assertRaises(http.client.IncompleteRead, server.request, "GET", f"/{key}", headers=headers)
+            proxy.edit = None
+            if key == blob:
+                self.assertEqual(server.status("GET", f"/{key}"), 404)
+                self.put_object(blob, value)
+            for _ in range(2):
+                response = server.request("GET", f"/{key}", headers=headers)
+                self.assertEqual((response.status, response.body == value), (206 if headers else 200, True), key)
+
+    def test_a_value_of_a_build_cache_stays_if_only_one_response_was_damaged(self):
         def flip_once(direction, data):
             if direction == "download" and b"\xfe" in data:
                 proxy.edit = None
@@ -212,21 +237,11 @@ class OnEveryServer(LocksOnEveryStore):
             return data
 
         proxy = self.enterContext(FaultProxy(self.store.port))
-        server = self.replica("--cache-dir", self.folder(), "--build-cache-prefix", "bazel/", environment=(
+        server = self.replica("--build-cache-prefix", "cas/", environment=(
             self.store.environment | {"S3_ENDPOINT_URL": f"http://{proxy.address}"}))
-        # The byte lies beyond what the buffers take of a response that is closed at once.
-        value = bytes(9 << 20) + b"\xfe"
-        blob = f"bazel/cas/{hashlib.sha256(value).hexdigest()}"
-        self.put_object(blob, value)
-        cases = [(blob, {})] + [("whole", {}), ("range", {"Range": "bytes=0-"})] * self.has_checksums
-        for key, headers in cases:
-            if key != blob:
-                self.assertEqual(server.status("PUT", f"/{key}", value), 200)
-            proxy.edit = flip_once
-            self.assertRaises(http.client.IncompleteRead, server.request, "GET", f"/{key}", headers=headers)
-            for _ in range(2):
-                response = server.request("GET", f"/{key}", headers=headers)
-                self.assertEqual((response.status, response.body == value), (206 if headers else 200, True), key)
+        self.assertEqual(server.status("PUT", "/cas/a", b"value\xfe"), 200)
+        proxy.edit = flip_once
+        self.assertEqual([server.status("GET", "/cas/a") for _ in range(2)], [500, 200])
 
     def test_a_blob_that_another_tool_stored_under_a_wrong_digest_is_removed(self):
         server = self.replica("--cache-dir", self.folder(), "--build-cache-prefix", "bazel/")
