@@ -16,7 +16,8 @@ import Testing
   private static let prose = [
     "", "Use `a`, **b!** and [c](d):\n", "$x$ R&D\n\n", "$$\nx\n$$\n", "an odd `\n",
     "| a |\n| - |\n",
-    "1. Run\n", "- a\n  - b\n",
+    "`-> list[int]:`\n\n", "a\n[1] Smith\n\n", "[a]: https://a.b \"A\"\n\n", "1. Run\n",
+    "- a\n  - b\n",
   ]
 
   private func filter(_ text: String, after earlier: String = "") -> String {
@@ -68,6 +69,7 @@ import Testing
     ("```other\n//x/s\n```\n", "```text\n//x/s\n```\n"),
     ("a\n```\n<p a=b>\n```\nb\n---", "a\n```\n<p a=b>\n```\nb\n\n---"),
     ("a\n```\n<p a=b>\n```\n```\n=\n```\n", "a\n```\n<p a=b>\n```\n\n```\n=\n```\n"),
+    ("a\n```\n<p a=b>\n```\nb\n\n[1] c\n--[2]", "a\n```\n<p a=b>\n```\nb\n\n[1] c\n\n--[2]"),
     ("a <think> \0", "a < think> \u{FFFD}"),
   ])
   func eachChangeComesWithANoticeWhereverChunksEnd(text: String, expected: String) {
@@ -92,7 +94,8 @@ import Testing
     ("$$ a", "$$"), (#"\[ a"#, #"\]"#), (#"\begin{equation}"#, #"\end{equation}"#),
     (":::note", ":::"), ("[open", "a]: b"), ("$ [1]$", "$$"), ("[a b[1]", "a]: b"),
     ("a [1 $[2]$", "$[3,\n4#a]$"), ("[a]: b \"c", "\""), ("<!--", "-->"), ("<pre>", "</pre>"),
-    ("a ``` b", ""), ("```\n```\n[1]: a", ""), ("</DIV", ">"), ("- [x] <div>", ""),
+    ("a ``` b", ""), ("```\n```\n[1]: a", ""), ("</DIV", ">"), ("[a]:", ""), ("[a]: b\n(c\n", ")"),
+    ("[a]: b\n\n[1] \"c\n", "\""), ("- [x] <div>", ""),
     (#"\end{equation}<div>"#, ""), ("~~~\n```\n~~~", ""),
   ])
   func codeThatAFrontEndCouldTakeForProseIsFilteredAsProse(prose: String, code: String) {

@@ -16,7 +16,10 @@ import Testing
     ("<video>//x/s</video>", "< video>//x/s< /video>"),
     (#"[!\[a\]](x) <details>"#, #"[! \[a\]](x) < details>"#),
     ("!*[* !<b>[ [!](a)[ !```a```[", "! *[* ! <b>[ [! ](a)[ ! ```a```["),
-    ("&#33;[ &#X0021 &ex*c*l; &[excl](a);", "& #33;[ & #X0021 & ex*c*l; & [excl](a);"),
+    (
+      "!&#91; &#33;[ &#X0021 &ex*c*l; &[excl](a);",
+      "! &#91; & #33;[ & #X0021 & ex*c*l; & [excl](a);"
+    ),
     ("! [1][a](x) < [1]img", "! [ 1][a](x) < [ 1]img"),
     ("!\n[1, 2] [3][a](x)", "!\n[ 1, 2] [3][a](x)"),
     ("[1] mermaid", "[ 1] mermaid"),
@@ -42,6 +45,8 @@ import Testing
     "#!/bin/sh\na != !b", "Hi! [a](x) Set<Int> <stdio.h> 1 < 2 <é x> Map<K, V>",
     "Use `<hook>`, `i<n` and $a<b$; a << b <ann@example.org>", "文本[1]文本 {{user}} <!-- note -->",
     "`Vec<Vec<u8>>`, `List<ObjectId>` and `Set<TableRow>`",
+    "`List<Object>`, `Vec<AudioFile>`, \\(a<b\\)",
+    "[z](https://a.b/?a=1&exclude=b!&c)",
     "Use ``` or ~~~ to begin a block.", "> [!NOTE]",
   ])
   func whatLoadsNothingIsUnchanged(text: String) {
@@ -80,6 +85,6 @@ import Testing
     let pieces = removed + ["<b>", "!", "!", "[", "&", "&", "#", "33", "excl", ";", " ", "="]
     let text = (0..<100).compactMap { _ in pieces.randomElement(using: &random) }.joined()
     let shown = removed.reduce(disarmed(text)) { $0.replacing($1, with: "") }
-    #expect(shown.firstMatch(of: /!(<b>)*[\[&]|&#33|&excl/)?.0 == nil, "\(text)")
+    #expect(shown.firstMatch(of: /!(<b>)*\[|&#33|&excl;/)?.0 == nil, "\(text)")
   }
 }

@@ -8,19 +8,21 @@ enum CodeLanguage {
 
   private static let displayed = names(
     """
-    bash bat c c# c++ clojure cmake console cpp cs csharp csv dart diff dockerfile elixir erlang go golang gradle \
-    graphql groovy haskell hcl http ini java json json5 jsonc jsx julia kotlin latex lua makefile markdown matlab md \
-    nginx nix objc ocaml perl php plaintext powershell proto protobuf py python r rb rs ruby rust scala sh shell sql \
-    swift terraform text toml ts tsx txt typescript yaml yml zig zsh
+    apache bash bat c c# c++ cfg clojure cmake cmd conf console cpp cs csharp csv curl dart diff docker \
+    dockerfile dotenv elixir env erlang fish gitconfig go golang gradle graphql groovy haskell hcl http ini java \
+    json json5 jsonc jsx julia kotlin latex log lua makefile markdown matlab md nginx nix objc ocaml output perl \
+    php plaintext powershell properties proto protobuf ps1 pwsh py pycon python r rb rs ruby rust scala sh shell \
+    shell-session sql swift terraform text toml ts tsx txt typescript yaml yml zig zsh
     """)
   private static let previewed = names(
     """
     abc chart css dot echarts geojson graphviz htm html infographic javascript js markmap mermaid mjs plantuml \
     plotly puml react svg topojson vega vegalite vue xhtml xml
     """)
-  /// Whatever gives a Mermaid flowchart settings, styles, images or HTML has one of these.
+  /// Whatever gives a Mermaid flowchart or sequence diagram settings, styles, images or HTML has one of these.
   private static let mermaidEmbeds = [
-    "@", "%", "\\", "#", "$", "`", "!", "//", "url", "style", "classdef", "ﬂ",
+    "@", "%", "\\", "#", "$", "`", "!", "//", "url", "style", "classdef", "properties", "details",
+    "ﬂ",
   ]
 
   /// Whether a front end loads nothing for `code` with this label.
@@ -28,7 +30,7 @@ enum CodeLanguage {
     let name = label.lowercased()
     if name.isEmpty || displayed.contains(name) { return true }
     let code = PageEdits.withoutCitations(code).lowercased()
-    if name == "mermaid" { return isPlainFlowchart(code) }
+    if name == "mermaid" { return isPlainDiagram(code) }
     if name == "xml" { return !code.containsBytes(of: "svg") }
     // Another front end may know this language, so the code must have no URL and no HTML.
     return name.utf8.allSatisfy { $0.isAlphanumeric(or: "+#._-") }
@@ -42,11 +44,11 @@ enum CodeLanguage {
     return previewed.contains(String(String.UnicodeScalarView(word)).lowercased())
   }
 
-  private static func isPlainFlowchart(_ code: String) -> Bool {
+  private static func isPlainDiagram(_ code: String) -> Bool {
     let text = ["<br>", "<br/>", "<--", "<-.", "<==", " & "].reduce(code) {
       $0.replacing($1, with: " ")
     }
-    return ["flowchart ", "graph "].contains(where: text.hasPrefix)
+    return ["flowchart ", "graph ", "sequencediagram"].contains(where: text.hasPrefix)
       && !(mermaidEmbeds + ["<", "&"]).contains(where: text.containsBytes)
   }
 

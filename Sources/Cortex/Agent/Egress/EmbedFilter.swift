@@ -103,9 +103,11 @@ struct EmbedFilter: Sendable {
 
   private mutating func filter(prose bytes: [UInt8]) -> String {
     let line = String(decoding: withoutEndedItems(bytes), as: UTF8.self)
-    followsBlankLine = line.utf8.allSatisfy(" \r\n".utf8.contains)
+    let isBlank = line.utf8.allSatisfy(" \r\n".utf8.contains)
+    if followsBlankLine, !isBlank, !PageEdits.beginsWithCitation(line) { hasCodeInText = false }
+    followsBlankLine = isBlank
     let endsHeading = hasCodeInText && Markup.hasUnderline(line)
-    if followsBlankLine || endsHeading { hasCodeInText = false }
+    if endsHeading { hasCodeInText = false }
     let safe = (endsHeading ? "\n" : "") + prose.filter(line)
     if !safe.utf8.elementsEqual(bytes) { isChanged = true }
     return safe
@@ -115,7 +117,9 @@ struct EmbedFilter: Sendable {
     guard let block = block.take() else { return "" }
     let written = block.written(label: block.language)
     prose.note(block: written)
+    if followsBlankLine { hasCodeInText = false }
     let output = (endedContainers == 0 ? inPlace(block) : nil) ?? moved(block)
+    prose.noteEndOfBlock()
     if !output.utf8.elementsEqual(written.utf8) { isChanged = true }
     return output
   }

@@ -7,10 +7,10 @@ enum Markup {
   typealias Text = ArraySlice<Unicode.Scalar>
 
   /// These elements can load something without any attribute, or begin a preview.
-  private static let activeTags = ["script", "style", "iframe", "embed", "object", "html"]
+  private static let activeTags = ["script", "style", "html"]
     .flatMap { [$0, "/" + $0] }
-  /// Open WebUI takes the content of any tag that begins like this for a URL, or decodes it and renders it.
-  private static let activePrefixes = ["video", "audio", "details"].flatMap { [$0, "/" + $0] }
+  /// Open WebUI takes the content of any tag that begins like this for a URL.
+  private static let activePrefixes = ["video", "audio"].flatMap { [$0, "/" + $0] }
   /// A notification removes these tags, and nothing with them.
   private static let inlineTags =
     ["br>", "br/>", "br />"]
@@ -25,7 +25,8 @@ enum Markup {
       switch text.next() {
       case .scalar("<"): guard inlineTags.contains(where: { text.skip($0) }) else { return true }
       case .scalar("{"): return text.rest.first == "{"
-      case .scalar(let scalar): return "[&◁".unicodeScalars.contains(scalar)
+      case .scalar("&"): return text.mayBegin(with: ["lsqb;", "lbrack;", "#91", "#x5b"])
+      case .scalar(let scalar): return scalar == "[" || scalar == "◁"
       case .unknown: return true
       case .end: return false
       }
@@ -35,7 +36,7 @@ enum Markup {
   /// Whether the text after a `&` can make it stand for a `!`. Notifications decode it before they render Markdown.
   static func continuesExclamationMark(_ text: Text) -> Bool {
     var text = UndecoratedText(text)
-    return text.mayBegin(with: ["excl", "#33", "#x21"])
+    return text.mayBegin(with: ["excl;", "#33", "#x21"])
   }
 
   /// Whether the text after a `<` can make it a tag that loads something.
@@ -47,7 +48,9 @@ enum Markup {
     let isActive = activeTags.contains {
       starts(text, with: $0) && text.dropFirst($0.utf8.count).first?.isInName != true
     }
-    if isActive || activePrefixes.contains(where: { starts(text, with: $0) }) { return true }
+    if isActive || activePrefixes.contains(where: { text.starts(with: $0.unicodeScalars) }) {
+      return true
+    }
     // A browser moves the text of a malformed table, which can put a `!` before a link.
     var undecorated = UndecoratedText(text)
     if undecorated.mayBegin(with: ["table"]) {
@@ -58,7 +61,7 @@ enum Markup {
     let attributes = text.drop { $0 > " " && $0.isASCII && !"/><[{".unicodeScalars.contains($0) }
     if attributes.first(where: "><=[{◁".unicodeScalars.contains) == ">" { return false }
     let afterName = text.first { !$0.isInName && $0 != "-" } ?? " "
-    return isRaw || !#",;)]}$`'"+*=|&<"#.unicodeScalars.contains(afterName)
+    return isRaw || !#",;)]}$`'"+*=|&<\"#.unicodeScalars.contains(afterName)
   }
 
   /// Whether the text after a `<` is a URL and its `>`, in which no browser would find an attribute.
@@ -91,7 +94,8 @@ enum Markup {
 
   /// Whether a line of the text could underline a heading.
   static func hasUnderline(_ text: String) -> Bool {
-    text.utf8.split(whereSeparator: "\r\n".utf8.contains).contains { line in
+    let variants = text + "\n" + PageEdits.withoutCitations(text)
+    return variants.utf8.split(whereSeparator: "\r\n".utf8.contains).contains { line in
       let marks = line.filter { !" \t".utf8.contains($0) }
       return !marks.isEmpty && marks.allSatisfy("-=".utf8.contains)
     }

@@ -57,6 +57,12 @@ enum PageEdits {
     return String(String.UnicodeScalarView(output))
   }
 
+  /// Whether removing a citation could join the line to an earlier one, across any blank lines.
+  static func beginsWithCitation(_ line: String) -> Bool {
+    let text = line.unicodeScalars.drop(while: isSpace)
+    return text.first == "[" && ("0"..."9").contains(text.dropFirst().first ?? " ")
+  }
+
   /// Skips the citation that a `[` before `line` begins, and those that follow it directly.
   static func afterCitations(_ line: Markup.Text) -> Continuation {
     var result = Continuation.noCitation

@@ -21,6 +21,10 @@ struct ProseFilter: Sendable {
   private var ends: Set<String> = []
   /// Whether a `[` is open, which `]:` would make the label of a link.
   private var hasOpenLabel = false
+  /// Whether a link definition may go on with its URL or its title.
+  private var followsLabel = false
+  /// Whether only blank lines have followed the last code block.
+  private var followsBlock = false
 
   /// Returns whole lines of a text that is only read, such as reasoning, without code blocks.
   static func withoutBlocks(_ text: String) -> String {
@@ -35,6 +39,7 @@ struct ProseFilter: Sendable {
 
   /// Notes a code block, which may end something that prose has begun.
   mutating func note(block: String) {
+    if followsLabel { isPredictable = false }
     let hazards = ends.union(hasOpenLabel ? ["]:"] : [])
     guard !hazards.isEmpty else { return }
     for text in PageEdits.variants(of: block) where hazards.contains(where: text.containsBytes) {
@@ -42,12 +47,16 @@ struct ProseFilter: Sendable {
     }
   }
 
+  /// Notes that a closing fence is the last line so far.
+  mutating func noteEndOfBlock() { followsBlock = true }
+
   /// Returns whole lines in a form that loads nothing.
   mutating func filter(_ text: String) -> String {
-    text.utf8.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
-      .enumerated().map { index, line in
-        (index == 0 ? "" : "\n") + filter(line: String(Substring(line)))
-      }.joined()
+    let lines = text.utf8.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
+    return lines.enumerated().map { index, line in
+      // What follows the last line feed is no blank line.
+      index == lines.count - 1 && line.isEmpty ? "" : filter(line: String(Substring(line)))
+    }.joined(separator: "\n")
   }
 
   private mutating func filter(line original: String) -> String {
@@ -60,10 +69,13 @@ struct ProseFilter: Sendable {
         line = line.unicodeScalars.map { $0 == mark ? "\\\($0)" : "\($0)" }.joined()
       }
     }
+    let isBlank = line.utf8.allSatisfy(" \t\r".utf8.contains)
+    followsLabel = (followsLabel && !isBlank) || PageEdits.beginsWithCitation(line)
+    defer { followsBlock = followsBlock && isBlank }
     for variant in variants {
       ends.formUnion(Self.constructs.filter { variant.containsBytes(of: $0.start) }.map(\.end))
-      // The title of a link definition can have any number of lines.
-      if variant.containsBytes(of: "]:") { isPredictable = false }
+      if variant.containsBytes(of: "]:") { followsLabel = true }
+      if followsLabel, Self.mayBeginTitle(variant) { isPredictable = false }
     }
     hasOpenLabel = variants.contains(where: leavesLabelOpen)
     return disarmed(Markup.separating(Self.directives + PageEdits.tags, in: line + "\n"))
@@ -121,8 +133,18 @@ struct ProseFilter: Sendable {
       guard previous == nil else { return false }
       // The rest of the line could join a fence.
       if CodeLanguage.beginsWithPreviewed(rest) { return true }
-      isPredictable = false
+      if followsBlock { isPredictable = false }
       return false
+    }
+  }
+
+  /// Whether the line may begin the title of a link definition without ending it. A title can have many lines.
+  private static func mayBeginTitle(_ line: String) -> Bool {
+    let bytes = Array(" \(line)".utf8)
+    return ["\"\"", "''", "()"].contains { marks in
+      guard let last = bytes.lastIndex(where: marks.utf8.contains) else { return false }
+      let isOpening = bytes[last] == marks.utf8.first && bytes[last - 1] <= UInt8(ascii: " ")
+      return isOpening || bytes.contains(UInt8(ascii: "\\"))
     }
   }
 
