@@ -1,5 +1,5 @@
-import JSON
-import PodContract
+package import JSON
+package import PodContract
 
 /// What the queue needs of a Job's spec and status.
 package struct QueuedJob: Sendable, Equatable {
@@ -32,7 +32,8 @@ package struct QueuedJob: Sendable, Equatable {
   var size: Int { min(parallelism, isIndexed ? max(completions ?? 1, 1) : 1) }
 
   /// - Parameter isQueued: Whether a hook keeps it suspended.
-  init(_ job: JSONNode, isQueued: Bool, of identity: HookIdentity) throws(JSONError) {
+  /// - Throws: `JSONError` if a field that it reads appears twice.
+  package init(_ job: JSONNode, isQueued: Bool, of identity: HookIdentity) throws(JSONError) {
     func count(_ section: String, _ name: String) throws(JSONError) -> Int? {
       try job.field(section, name)?.integer.map { min(max($0, 0), Int(Int32.max)) }
     }
@@ -60,6 +61,14 @@ package struct QueuedJob: Sendable, Equatable {
     let pod = try job.field("spec", "template")
     let standby = try pod?.field("metadata", "annotations", identity.standbyAnnotation)?.string
     hasGatedPods = try pod?.field("spec", "nodeName")?.string ?? "" == "" && standby != "ready"
+  }
+
+  /// How many more Pods must succeed. Without ``completions``, the first success ends the creation of Pods.
+  ///
+  /// - Parameter succeededCount: How many of its Pods show a success. The status counts a Pod a second later.
+  package func remainingCount(succeededCount: Int = 0) -> Int {
+    let finished = max(finishedCount, succeededCount)
+    return completions.map { $0 - finished } ?? (finished > 0 ? 0 : parallelism)
   }
 
   /// Counts the members of a list such as `1,3-5`.

@@ -1,3 +1,4 @@
+import HookStatus
 import JSON
 import Kubernetes
 import PodContract
@@ -63,7 +64,7 @@ struct GuardedWorkload: Sendable, Equatable {
       replicas = try count("desiredNumberScheduled")
       podCount = try count("currentNumberScheduled")
     case .job:
-      replicas = try Self.demand(ofJob: object)
+      replicas = try Self.demand(ofJob: object, identity)
       podCount = try count("active")
     default:
       replicas = try object.field("spec", "replicas")?.integer ?? 1
@@ -119,18 +120,14 @@ struct GuardedWorkload: Sendable, Equatable {
   }
 
   /// How many Pods a Job would run at once now.
-  private static func demand(ofJob job: JSONNode) throws(JSONError) -> Int {
+  private static func demand(ofJob job: JSONNode, _ identity: HookIdentity) throws(JSONError) -> Int
+  {
     // Each condition of a Job means that it is suspended, ending or over.
     for condition in try job.field("status", "conditions")?.elements ?? []
     where try condition.field("status")?.string == "True" {
       return 0
     }
-    let succeeded = try job.field("status", "succeeded")?.integer ?? 0
-    let parallelism = try job.field("spec", "parallelism")?.integer ?? 1
-    guard let completions = try job.field("spec", "completions")?.integer else {
-      // Without `completions`, the first success ends the creation of Pods.
-      return succeeded > 0 ? 0 : parallelism
-    }
-    return min(parallelism, completions - succeeded)
+    let queued = try QueuedJob(job, isQueued: false, of: identity)
+    return min(queued.parallelism, queued.remainingCount())
   }
 }

@@ -60,8 +60,6 @@ struct ManagedPod: Sendable, Hashable {
   let isUnschedulable: Bool
   /// Whether it ends when its application succeeds, as a Job's Pod does.
   let canComplete: Bool
-  /// Whether it is not failing, and will run until it is deleted.
-  let isPermanent: Bool
   /// How long its kubelet may take to stop it after its deletion.
   let gracePeriod: Duration
   let controller: WorkloadReference?
@@ -81,9 +79,8 @@ struct ManagedPod: Sendable, Hashable {
   /// Whether nothing but its key keeps its application from starting.
   let isPrepared: Bool
   let isReady: Bool
-  /// Whether its status shows that the application cannot run.
-  let isFailing: Bool
-  let application: KubernetesPod.Application
+  let activity: GuardedApplication.Activity
+  let application: GuardedApplication.Progress
   /// Whether its guarded containers have ended for good, while others run on.
   let hasFinished: Bool
   /// A guarded container whose log shows a crash.
@@ -94,9 +91,7 @@ struct ManagedPod: Sendable, Hashable {
   let isOutdated: Bool
   /// Whether a supervisor has started nothing, because the sidecar could not see it.
   let isHiddenFromSidecar: Bool
-  /// Whether its application runs, provided that it holds its key.
-  let mayRunApplication: Bool
-  let runs: KubernetesPod.Runs
+  let runs: GuardedApplication.Runs
   /// Whether no container runs ahead of its sidecar, which obeys the condition `withdrawn`.
   let isWithdrawable: Bool
   /// The value of its condition label.
@@ -170,16 +165,13 @@ struct ManagedPod: Sendable, Hashable {
     lacksPrerequisite = hasPrerequisite && lacksOtherKey
     capacity = if case .permit(let terms) = settings?.terms { terms.length } else { 1 }
     isGuest = settings?.key.namespace ?? reference.namespace != reference.namespace
-    isFailing = try pod.cannotRun(under: identity.supervisorPath)
-    isPrepared = try pod.isPrepared(
-      under: identity.supervisorPath, isSidecar: HookIdentity.isSidecarName)
+    let guarded = try GuardedApplication(pod, supervisor: identity.supervisorPath)
+    activity = guarded.activity
+    isPrepared = guarded.isPrepared
     isReady = pod.isReady
-    application = try pod.application(under: identity.supervisorPath)
-    hasFinished = try pod.hasFinished(
-      under: identity.supervisorPath, isInjected: InjectedContainers.contains)
-    crashedContainer = try pod.crashedContainer(
-      under: identity.supervisorPath,
-      ownCodes: [SupervisorDirectory.fencedExitCode, SupervisorDirectory.restartExitCode])
+    application = guarded.progress
+    hasFinished = guarded.hasFinished
+    crashedContainer = guarded.crashedContainer
     waitingReason = pod.containers.first { $0.hasFailed }?.waitingReason?.truncated(toBytes: 63)
     isOutdated = sidecar?.latestTermination?.exitCode == Int(RunRecord.outdatedExitCode)
     isHiddenFromSidecar = pod.containers.compactMap(\.latestTermination).contains {
@@ -187,13 +179,9 @@ struct ManagedPod: Sendable, Hashable {
         && $0.message == SupervisorDirectory.hiddenMessage
     }
     isWithdrawable = isSidecarRunning || !pod.containers.contains { $0.state == .running }
-    canComplete = !pod.restartsAlways
-    isPermanent = pod.restartsAlways && !pod.isBeingDeleted && !pod.hasStopped && !isFailing
+    canComplete = !guarded.neverEnds
     condition = try pod.label(identity.conditionLabel).flatMap(PodCondition.init)
-    runs = try pod.runs(under: identity.supervisorPath)
-    // A barred sidecar can hold for a moment without starting anything.
-    let isBarred = condition == .withdrawn && !isHolding
-    mayRunApplication = runs.isRunning && !lacksOtherKey && !isBarred
+    runs = guarded.runs
     isPlaceholder = try pod.annotation(identity.placeholderAnnotation) == "true"
     isGated = try pod.label(identity.queueLabel) == nil ? pod.hasGate(identity.queueLabel) : false
     lacksApplication = try pod.hasAnnotation(where: HookIdentity.isPlaceholderAnnotation)
@@ -205,6 +193,20 @@ struct ManagedPod: Sendable, Hashable {
 
   var hasEnded: Bool { stage == .stopped || stage == .rejected }
 
+  /// Whether its status shows that the application cannot run.
+  var isFailing: Bool { activity == .failed }
+  /// Whether a guarded container runs, apart from native sidecars. Its supervisor may still hold it back.
+  var hasRunningContainer: Bool { activity == .running || activity == .mainFailed }
+  /// Whether a guarded process runs, provided that the Pod holds its key.
+  var mayRunApplication: Bool {
+    // A barred sidecar can hold for a moment without starting anything.
+    let isBarred = condition == .withdrawn && stage != .started
+    return hasRunningContainer && !lacksOtherKey && !isBarred
+  }
+  /// Whether it is not failing, and will run until it is deleted.
+  var isPermanent: Bool { !canComplete && !isBeingDeleted && stage != .stopped && !isFailing }
+  /// Whether it fills a place of its key for good, as a Deployment's Pod that has started does.
+  var isPermanentHolder: Bool { isPermanent && stage == .started }
   var hasCrashed: Bool { crashedContainer != nil }
   /// Whether it is neither over nor terminating.
   var isStaying: Bool { !hasEnded && !isBeingDeleted }

@@ -89,12 +89,10 @@ struct AdmittedEntry: Sendable {
     var wanted = live.count
     var left = live.count
     if let job = entry.job {
-      // The Job's status counts a Pod about a second later.
       let succeeded = kept.count {
         $0.application == .succeeded || ($0.hasFinished && $0.application != .failed)
       }
-      let finished = max(job.finishedCount, succeeded)
-      left = job.completions.map { $0 - finished } ?? (finished > 0 ? 0 : job.parallelism)
+      left = job.remainingCount(succeededCount: succeeded)
       // The Job controller counts no failure while an unguarded container runs on.
       if kept.count(where: { $0.hasFinished && $0.application == .failed }) > job.retriesLeft {
         left = 0

@@ -1,3 +1,4 @@
+import GrantFile
 package import JSON
 package import PodContract
 import ServiceKit
@@ -146,9 +147,12 @@ package struct PodManifest {
     try spec?.field("restartPolicy")?.string ?? "Always"
   }
 
-  func restartPolicy(of container: Container) throws(JSONError) -> String {
-    if let own = try container.node.field("restartPolicy")?.string { return own }
-    return try restartPolicy()
+  /// Whether a container starts again when its supervisor exits after a wait or a loss of the key.
+  func restartsForSupervisor(_ container: Container) throws(JSONError) -> Bool {
+    let policy = try RestartPolicy(of: container.node, podPolicy: restartPolicy())
+    return [SupervisorDirectory.restartExitCode, SupervisorDirectory.fencedExitCode].allSatisfy {
+      policy.restarts(after: Int($0))
+    }
   }
 
   /// Whether the security contexts rule out root. The image's `USER` is not visible here.

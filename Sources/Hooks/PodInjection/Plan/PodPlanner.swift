@@ -201,7 +201,7 @@ package struct PodPlanner {
         early.append(container.name)
       } else {
         plan.containers[index].probes = try ContainerProbes(container)
-        plan.containers[index].restarts = try pod.restartPolicy(of: container) != "Never"
+        plan.containers[index].restarts = try pod.restartsForSupervisor(container)
       }
     }
     guard plan.containers.contains(where: \.isSupervised) else {
@@ -279,7 +279,7 @@ package struct PodPlanner {
             + "it reads nothing that the holder changes, name it in "
             + identity.unguardedContainersAnnotation)
       }
-      if try pod.restartPolicy(of: container) == "Never" {
+      if try !pod.restartsForSupervisor(container) {
         throw refusal("needs restartPolicy Always or OnFailure, but container \(name) has Never")
       }
     }

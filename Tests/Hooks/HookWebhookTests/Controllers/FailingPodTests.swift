@@ -39,12 +39,13 @@ struct FailingPodTests {
       (.unstarted, .unstarted, .absent), (.running, .unstarted, .created),
       (.terminated(0), .running, .hasRun), (.terminated(1), .terminated(0), .hasRun),
       (.terminated(0), .terminated(0), .succeeded),
-    ] as [(WatchedPods.Report, WatchedPods.Report, KubernetesPod.Application)])
+    ] as [(WatchedPods.Report, WatchedPods.Report, GuardedApplication.Progress)])
   func onlyGuardedContainersShowTheApplicationsProgress(
-    first: WatchedPods.Report, second: WatchedPods.Report, expected: KubernetesPod.Application
+    first: WatchedPods.Report, second: WatchedPods.Report, expected: GuardedApplication.Progress
   ) throws {
     let others = [second.status("second"), Report.terminated(0).status("unguarded")]
-    let pod = try WatchedPods.initialized(application: first, others: others)
+    let pod = try WatchedPods.initialized(
+      application: first, others: others, restartPolicy: "OnFailure")
     #expect(try WatchedPods.managed(pod).application == expected)
   }
 

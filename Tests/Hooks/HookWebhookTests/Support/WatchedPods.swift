@@ -90,10 +90,12 @@ enum WatchedPods {
 
   /// A Pod whose init containers have ended, and whose containers `app` and `second` are guarded.
   static func initialized(
-    application: Report, others: [JSONValue] = [], isReady: Bool = true
+    application: Report, others: [JSONValue] = [], isReady: Bool = true,
+    restartPolicy: String = "Always"
   ) throws -> KubernetesPod {
     try pod(application: application, others: others, isReady: isReady) { pod in
       let command: JSONValue = [.string(identity.supervisorPath), "run"]
+      pod["spec"]?["restartPolicy"] = .string(restartPolicy)
       pod["spec"]?["containers"] = [
         ["name": "app", "command": command], ["name": "second", "command": command],
         ["name": "unguarded"],

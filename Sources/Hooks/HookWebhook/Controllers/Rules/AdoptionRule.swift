@@ -30,7 +30,7 @@ struct AdoptionRule: KeyRule {
     capacity: Int
   ) -> Int {
     let used = pods.count { pod in
-      let takesRoom = pod.deployment == deployment || pod.isPermanent && pod.stage == .started
+      let takesRoom = pod.deployment == deployment || pod.isPermanentHolder
       return takesRoom && pod.isStaying && !pod.isPlaceholder
     }
     return capacity - unguarded.wantedCount - used
@@ -132,7 +132,7 @@ struct AdoptionRule: KeyRule {
     }
     var room = capacity - (deployment.hasStandbys ? 1 : min(deployment.replicas, capacity))
     let holders = view.pods.filter {
-      $0.isPermanent && $0.stage == .started && $0.replacingWorkload == nil
+      $0.isPermanentHolder && $0.replacingWorkload == nil
     }
     room -= holders.count
     guard room >= 0 else {

@@ -99,11 +99,10 @@ struct DeferralRule: KeyRule {
       let isRelated =
         pod.controller?.workload == workload
         || pod.controller?.kind == "Job" && workload?.kind == "Job"
-      let isPermanentHolder = pod.isPermanent && pod.stage == .started
       // The queue leaves room for the Pods without the key before it lets an entry go.
       let isRival = !others.isEmpty && view.queue?.entries[uid]?.isWaiting != true
       return isRequesting && !pod.hasEnded && !pod.isPlaceholder
-        && (isRelated || isPermanentHolder || isRival)
+        && (isRelated || pod.isPermanentHolder || isRival)
     }
     let unguardedCount = unguarded.count + others.count
     // Two leaders would choose the same Pods, and a patch that has failed is repeated.

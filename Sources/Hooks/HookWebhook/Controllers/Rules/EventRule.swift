@@ -142,7 +142,7 @@ struct EventRule: KeyRule {
     history.since = view.now
     guard let record = try view.record(allowsCached: true) else { return [] }
     let role = record.role(of: pod)
-    let hasLost = history.loss == .possible && role != .holder && pod.runs.isRunning
+    let hasLost = history.loss == .possible && role != .holder && pod.hasRunningContainer
     if hasLost { history.loss = .reportedEarly }
     return (hasLost ? [.lost] : [])
       + waitEvents(of: pod, as: role, &history, record, now: view.now)

@@ -119,7 +119,7 @@ struct FallbackRule: KeyRule {
       return decision.decideAgain(at: view.now + Self.interval)
     }
     let others = view.pods.count {
-      $0.deployment != rollout.workload && $0.isPermanent && $0.stage == .started
+      $0.deployment != rollout.workload && $0.isPermanentHolder
     }
     let wanted = rollout.revisions.prefix(count).map(\.replicas).reduce(0, +)
     let room = max((pods.first?.capacity ?? 1) - others - wanted, 0)
