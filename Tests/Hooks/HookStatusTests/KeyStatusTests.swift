@@ -64,6 +64,7 @@ import Testing
       key: .init(namespace: "demo", key: "k"), record: KeyRecord(grants: [], waiters: []))
     report.statuses = [KeyStatus(key: "k")]
     #expect(report.summary == .down)
+    #expect(report.problems.map(\.object) == ["Key"])
   }
 
   @Test func aKeyThatIsDownIsListedFirstAlthoughTheStoreLacksIt() {

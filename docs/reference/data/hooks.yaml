@@ -44,7 +44,7 @@ metrics:
   store_api_requests_total{operation,outcome}: "Requests from sidecars to the webhook, with Leases. The outcome is `ok`, `invalid`, `unauthenticated`, `forbidden`, `throttled` or `unavailable` (the API server failed)."
   sidecar_tokens_available: "With Leases, 0 if sidecars get no tokens from the webhook, or none that the API server accepts."
   controller_wakes_total: "Times that the leader woke a workload to create its missing Pods."
-  key_running_pods{namespace,key}: "Running applications of each key that a Pod, a queued Job or a workload wants. Only the leader reports it."
+  key_running_pods{namespace,key}: "Running applications of each key that a Pod, a queued Job or a workload wants. After a crash, an application counts only once it is Ready. Only the leader reports it."
   key_workloads_missing_pods{namespace,key,outcome}: "Workloads that have been missing guarded Pods for 20 seconds, on the leader. The outcome is `taken` or `exhausted` if the hook refuses them because nothing is free, and otherwise `other`."
   key_unguarded_pods{namespace,key}: "Pods that have the hook's annotations but no sidecar. Only the leader reports it."
   key_guard_off{namespace,key}: "1 while `guard off` has given the key to an unguarded Pod. Only the leader reports it."

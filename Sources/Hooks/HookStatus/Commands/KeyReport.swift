@@ -31,12 +31,19 @@ package struct KeyReport: Sendable {
 
   /// Whether the application runs in any namespace. Nil without a report.
   var summary: KeyStatus.State? {
-    let state = [.running, .down, .unguarded, .waiting].first(where: statuses.map(\.state).contains)
-    // A report stands still without a leader.
-    return state == .running && record.grantCount == 0 ? .down : state
+    if isOutdated { return .down }
+    return [.running, .down, .unguarded, .waiting].first(where: statuses.map(\.state).contains)
+  }
+  /// Whether the store contradicts the report, which stands still without a leader.
+  private var isOutdated: Bool {
+    record.grantCount == 0 && statuses.contains { $0.state == .running }
   }
   var isDown: Bool { summary == .down }
-  var problems: [KeyStatus.Problem] { statuses.flatMap(\.problems) }
+  var problems: [KeyStatus.Problem] {
+    let outdated = KeyStatus.Problem(
+      object: "Key", message: "No Pod holds it, although the webhook's last report says Running.")
+    return (isOutdated ? [outdated] : []) + statuses.flatMap(\.problems)
+  }
   var waitingCount: Int { waiters.count + max(record.waitingCount - record.waiters.count, 0) }
   /// A number that increases with each acquisition of a lock; `nil` if none has been issued.
   var fencingToken: UInt64? { record.fencingToken == 0 ? nil : record.fencingToken }

@@ -106,10 +106,20 @@ struct ActionPerformer: Sendable {
       ]
       try await client.merge(patch, into: .job, job.reference)
     case .report(let pod, let kind): events.report(kind, pod, key: key)
-    case .publish(let event): if !queueEvents.report(event) { throw TooManyEvents() }
+    case .publish(let event): try publish(event)
+    case .reportStart(let entry, let failure):
+      let wording = Wording(key: key, namespace: entry.reference.namespace)
+      try publish(wording.event(about: entry, failure))
+    case .reportRollout(let deployment, let problem):
+      let wording = Wording(key: key, namespace: deployment.reference.namespace)
+      try publish(wording.event(about: deployment, problem))
     case .export(let name, let values): metrics.keys.replace(name, of: key, with: values)
     case .setStatus(let reports): statuses.set(reports, of: key)
     }
+  }
+
+  private func publish(_ event: PodEvent) throws {
+    if !queueEvents.report(event) { throw TooManyEvents() }
   }
 
   private func release(

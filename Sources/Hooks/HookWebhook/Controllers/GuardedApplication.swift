@@ -41,7 +41,7 @@ struct GuardedApplication {
     let isInitializing: Bool
     /// Whether a regular container waits, although the init containers are done.
     let lacksContainer: Bool
-    /// Whether the last run of the main container ended in a crash.
+    /// Whether the last run of the main container, or of an init container, ended in a crash.
     let hasMainCrashed: Bool
   }
 
@@ -138,6 +138,13 @@ struct GuardedApplication {
   /// The name of a guarded container whose last run ended in a crash.
   var crashedContainer: String? { guarded.last(where: hasCrashed)?.status.name }
 
+  /// The name of a container, guarded or not, that has crashed and has not become ready since.
+  var unrecoveredContainer: String? {
+    containers.first {
+      !$0.status.isReady && !HookIdentity.isSidecarName($0.status.name) && hasCrashed($0)
+    }?.status.name
+  }
+
   var runs: Runs {
     let own = guarded.filter { !$0.spec.isNativeSidecar }
     let statuses = own.map(\.status)
@@ -148,7 +155,9 @@ struct GuardedApplication {
       isInitializing: statuses.allSatisfy {
         $0.isInit ? $0.latestTermination?.exitCode ?? 0 == 0 : $0.state == .waiting(hasRun: false)
       }, lacksContainer: pod.isInitialized && isWaiting,
-      hasMainCrashed: own.contains { $0.status.name == mainName && hasCrashed($0) })
+      hasMainCrashed: own.contains {
+        ($0.status.name == mainName || $0.status.isInit) && hasCrashed($0)
+      })
   }
 
   /// Whether the kubelet has come as far as it can without a lock or permit: it has created all containers,

@@ -42,8 +42,12 @@ enum KeyAction: Sendable, Equatable {
   case clearStartTime(QueueEntry)
   /// Publishes a Kubernetes Event.
   case report(ObjectReference, PodEventReporter.Kind)
-  /// Publishes an Event of the queue or a rollout. This fails while too many are pending.
+  /// Publishes an Event of the queue. This and the next two fail while too many are pending.
   case publish(PodEvent)
+  /// Publishes an Event about an entry that has its turn, and cannot start.
+  case reportStart(QueueEntry, StartFailure)
+  /// Publishes an Event about a Deployment.
+  case reportRollout(GuardedWorkload, RolloutProblem)
   /// Replaces the key's series of a gauge.
   case export(KeyGauges.Name, [KeyGauges.Series: Int])
   /// Replaces the key's `Lock` or `Semaphore` objects, by namespace.
@@ -103,7 +107,9 @@ enum KeyAction: Sendable, Equatable {
     case .setHolderLabel, .setCondition, .evict, .delete, .fail, .orphan, .removeGate, .setState,
       .clearStartTime, .dequeue:
       .apiServer
-    case .collectClaims, .wake, .lookUp, .report, .publish, .export, .setStatus: nil
+    case .collectClaims, .wake, .lookUp, .report, .publish, .reportStart, .reportRollout, .export,
+      .setStatus:
+      nil
     }
   }
 }

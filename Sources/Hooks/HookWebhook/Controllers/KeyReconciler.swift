@@ -144,10 +144,10 @@ final class KeyReconciler: Sendable {
     await apply(&rules.queueReport, &pass)
     await apply(&rules.cannotStart, &pass)
     pass.view.isServedUnguarded = rules.deferral.isServedUnguarded
-    pass.view.explanations = [
-      pass.view.holds.reasons, rules.fallback.failures, rules.cannotStart.notes,
-    ]
-    .reduce([:]) { $0.merging($1) { $1 } }
+    pass.view.explanations = pass.view.holds.reasons.merging(rules.fallback.failures) { $1 }
+      .mapValues(Problem.rollout).merging(rules.cannotStart.failures.mapValues(Problem.start)) {
+        $1
+      }
     await apply(&rules.status, &pass)
     await apply(&rules.noSidecar, &pass)
   }

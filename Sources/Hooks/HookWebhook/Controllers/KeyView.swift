@@ -88,7 +88,7 @@ struct KeyView: Sendable {
   var jobsOverQuota: Set<String> = []
 
   /// What the rules have found against Deployments and entries of the queue, for ``StatusRule``.
-  var explanations: [WorkloadReference: String] = [:]
+  var explanations: [WorkloadReference: Problem] = [:]
 
   var reads = StoreReads()
   /// Whether a write has timed out at the API server. No further one is sent for this view, so that an

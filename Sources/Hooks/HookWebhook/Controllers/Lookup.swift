@@ -9,6 +9,8 @@ enum Lookup: Sendable, Hashable {
   case isGone(ObjectReference)
   /// Whether a Pod's sidecar trusts none of the webhook's present CAs.
   case hasObsoleteCA(ObjectReference)
+  /// Whether a Pod without the sidecar runs its application.
+  case isServing(ObjectReference)
   case unguardedPods(WorkloadReference)
   /// The name of the node that has a Pod's `ReadWriteOnce` volume, or ``Answer/no``.
   case volumeNode(ObjectReference)
@@ -47,7 +49,7 @@ enum Lookup: Sendable, Hashable {
   /// Whether only an Event or a gauge waits for the answer.
   var onlyExplains: Bool {
     switch self {
-    case .warning, .hasObsoleteCA: true
+    case .warning, .hasObsoleteCA, .isServing: true
     case .isGone, .unguardedPods, .volumeNode, .unsafeVolume: false
     }
   }

@@ -37,6 +37,8 @@ struct LookupResolver: Sendable {
       let bundle = try await client.pod(pod)?
         .variable(StoreRoute.trustBundleVariable, ofContainer: identity.containerName)
       return bundle.map(isTrusted) == false ? .yes : .no
+    case .isServing(let pod):
+      return try await isServing(pod) ? .yes : .no
     case .unguardedPods(let workload):
       return .pods(try await unguardedPods(of: workload))
     case .volumeNode(let pod):
@@ -54,9 +56,13 @@ struct LookupResolver: Sendable {
     let found = try await search.unguardedPods(of: workload)
     var pods = found.pods
     for reference in found.first where !pods.isServing {
-      guard let pod = try? await client.pod(reference), !pod.isBeingDeleted else { continue }
-      pods.isServing = pod.containers.contains { !$0.isInit && $0.state == .running }
+      pods.isServing = (try? await isServing(reference)) == true
     }
     return pods
+  }
+
+  private func isServing(_ reference: ObjectReference) async throws -> Bool {
+    guard let pod = try await client.pod(reference), !pod.isBeingDeleted else { return false }
+    return pod.containers.contains { !$0.isInit && $0.state == .running }
   }
 }

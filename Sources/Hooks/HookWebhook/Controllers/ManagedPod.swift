@@ -85,6 +85,8 @@ struct ManagedPod: Sendable, Hashable {
   let hasFinished: Bool
   /// A guarded container whose log shows a crash.
   let crashedContainer: String?
+  /// See ``GuardedApplication/unrecoveredContainer``.
+  let unrecoveredContainer: String?
   /// Why a container cannot be created, such as `ImagePullBackOff`.
   let waitingReason: String?
   /// Whether its sidecar has found that another Pod has had the lock since this one ran.
@@ -172,6 +174,7 @@ struct ManagedPod: Sendable, Hashable {
     application = guarded.progress
     hasFinished = guarded.hasFinished
     crashedContainer = guarded.crashedContainer
+    unrecoveredContainer = guarded.unrecoveredContainer
     waitingReason = pod.containers.first { $0.hasFailed }?.waitingReason?.truncated(toBytes: 63)
     isOutdated = sidecar?.latestTermination?.exitCode == Int(RunRecord.outdatedExitCode)
     isHiddenFromSidecar = pod.containers.compactMap(\.latestTermination).contains {

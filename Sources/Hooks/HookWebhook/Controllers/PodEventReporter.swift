@@ -53,17 +53,6 @@ struct PodEventReporter: Sendable {
     resource == .lock ? "Lock" : "Permit"
   }
 
-  /// A sentence that names a few holders in the reader's namespace, with a space before it. Empty if
-  /// there are no holders.
-  static func describe(
-    _ holders: [Holder], of key: NamespacedKey, to reader: ObjectReference
-  ) -> String {
-    if holders.isEmpty { return "" }
-    let own = holders.filter { $0.namespace ?? key.namespace == reader.namespace }
-    if own.isEmpty { return " The key is held in other namespaces." }
-    return " The key is held by \(list(own.map(\.displayName), of: holders.count))."
-  }
-
   private static func describe(_ remedy: Remedy) -> String {
     switch remedy {
     case .delete:
@@ -72,14 +61,6 @@ struct PodEventReporter: Sendable {
     case .fail: "The Pod fails, so that its Job can start a new one."
     case .none: "Delete the Pod, and create it again."
     }
-  }
-
-  private static func list(_ pods: [String], of total: Int) -> String {
-    let shown = pods.prefix(3).map {
-      $0.contains("job/") ? "Job \($0.replacing("job/", with: ""))" : "Pod \($0)"
-    }
-    let more = total > shown.count ? " and \(total - shown.count) more" : ""
-    return shown.joined(separator: ", ") + more
   }
 
   func report(_ kind: Kind, _ pod: ObjectReference, key: NamespacedKey) {
@@ -97,13 +78,13 @@ struct PodEventReporter: Sendable {
         (
           "WaitingFor\(name)", "Wait",
           "Waiting for a \(subject) before starting the application."
-            + Self.describe(holders, of: key, to: pod)
+            + Wording(key: key, namespace: pod.namespace).describe(holders: holders)
         )
       case .deferred(let unguarded):
         (
           "WaitingForUnguardedPods", "Wait",
           "Requesting a \(subject) once the workload's Pods without the key leave room: "
-            + "\(Self.list(unguarded.names, of: unguarded.count))."
+            + "\(Wording.list(unguarded.names, of: unguarded.count))."
         )
       case .delayed(let holders):
         (

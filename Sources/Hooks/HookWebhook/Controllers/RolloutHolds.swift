@@ -8,8 +8,8 @@ struct RolloutHolds: Sendable {
   var revisions: Set<WorkloadReference> = []
   /// The Deployments whose older revisions want Pods without the key, even if those do not exist.
   var adoptions: Set<WorkloadReference> = []
-  /// Why a Deployment's rollout cannot go on, for an Event.
-  var reasons: [WorkloadReference: String] = [:]
+  /// Why a Deployment's rollout cannot go on.
+  var reasons: [WorkloadReference: RolloutProblem] = [:]
   /// The nodes of successors that have not taken their key, and may be dead.
   var silentNodes: Set<String> = []
 

@@ -2,7 +2,7 @@ import Kubernetes
 
 /// The live Pods that should have a key and lack it: they or their workloads name the key, but they have no
 /// sidecar, or one for another key. Each counts as a holder for Jobs and new workloads.
-struct UnguardedHolders: Sendable, Equatable {
+struct UnguardedHolders: Sendable, Hashable {
   /// How many Pods each workload has. A bare Pod stands for itself.
   var counts: [WorkloadReference: Int] = [:]
 

@@ -2,21 +2,21 @@ import Core
 import HookStatus
 import Kubernetes
 
-/// Repeats on a Job what Kubernetes has against starting its Pods, and says when it will give way.
+/// Finds out what keeps a Job or a Pod from using its turn, and when it will give way.
 struct CannotStartRule: KeyRule {
   private struct Progress {
     var turn: AdmittedEntry
     var dueAt: Duration
-    var reported: (note: String, at: Duration)?
+    var reported: (failure: StartFailure, at: Duration)?
     /// When the entry gave way without a warning.
     var gaveWayAt: Duration?
   }
 
-  /// Why an entry may not run.
-  private struct Cause {
+  /// What may keep an entry from running.
+  private struct Suspicion {
     var lookup: Lookup?
-    /// Makes sentences of the lookup's message, or returns nil if nothing is known.
-    var describe: (String?) -> String? = { _ in nil }
+    /// Returns the cause for the lookup's message, or nil if nothing is known.
+    var cause: (String?) -> StartFailure.Cause? = { _ in nil }
   }
 
   /// The time until the first look at an entry's Events, between two looks, and after a warning.
@@ -29,15 +29,15 @@ struct CannotStartRule: KeyRule {
   /// The entries that lack a running Pod, by UID.
   private var stalled: [String: Progress] = [:]
 
-  /// The UIDs of the Jobs whose Pods a ResourceQuota has refused. Only an Event's text says so.
+  /// The UIDs of the Jobs whose Pods a ResourceQuota has refused.
   var jobsOverQuota: Set<String> {
-    Set(stalled.filter { $1.reported?.note.contains("exceeded quota") == true }.keys)
+    Set(stalled.filter { $1.reported?.failure.isOverQuota == true }.keys)
   }
 
   /// Why each of those entries does not run, if that is known.
-  var notes: [WorkloadReference: String] {
+  var failures: [WorkloadReference: StartFailure] {
     stalled.values.reduce(into: [:]) {
-      $0[WorkloadReference($1.turn.entry.kind, $1.turn.entry.reference)] = $1.reported?.note
+      $0[WorkloadReference($1.turn.entry.kind, $1.turn.entry.reference)] = $1.reported?.failure
     }
   }
 
@@ -69,64 +69,49 @@ struct CannotStartRule: KeyRule {
   /// The entry stays due until its lookup has been answered.
   private static func check(_ progress: inout Progress, _ view: KeyView) -> [KeyAction] {
     let turn = progress.turn
-    let cause = cause(of: turn, view)
-    if let lookup = cause.lookup, view.answers[lookup] == nil { return [.lookUp(lookup)] }
-    guard let text = cause.describe(cause.lookup.flatMap { view.answers[$0]?.message }) else {
+    let suspicion = suspicion(about: turn, view)
+    if let lookup = suspicion.lookup, view.answers[lookup] == nil { return [.lookUp(lookup)] }
+    guard let cause = suspicion.cause(suspicion.lookup.flatMap { view.answers[$0]?.message }) else {
       progress.reported = nil
       progress.dueAt = view.now + interval
       return []
     }
     progress.dueAt = view.now + reportedInterval
-    let outlook =
-      progress.gaveWayAt != nil ? "So it gives way to the others." : outlook(of: turn, view)
-    let note = "\(text) \(outlook)"
-    if let last = progress.reported, last.note == note,
+    let failure = StartFailure(
+      cause: cause, outlook: progress.gaveWayAt != nil ? .gaveWay : outlook(of: turn, view))
+    if let last = progress.reported, last.failure == failure,
       view.now - last.at < PodEventReporter.repeatInterval
     {
       return []
     }
-    progress.reported = (note, view.now)
-    let event = PodEvent(
-      turn.entry.reference, kind: turn.entry.kind, reason: "CannotStart", action: "Start",
-      severity: .warning, note: note)
-    return [.publish(event)]
+    progress.reported = (failure, view.now)
+    return [.reportStart(turn.entry, failure)]
   }
 
-  private static func cause(of turn: AdmittedEntry, _ view: KeyView) -> Cause {
+  private static func suspicion(about turn: AdmittedEntry, _ view: KeyView) -> Suspicion {
     let pods = turn.holders + turn.waitingPods.filter { !$0.entry.isWaiting }.map(\.state)
     if let pod = pods.first(where: { !$0.mayRunApplication || $0.runs.lacksContainer }) {
-      let name = "Pod \(pod.reference.name)"
-      if view.isStranded(pod) { return Cause { _ in "The node of \(name) is not ready." } }
-      return Cause(lookup: .warning(about: pod)) { warning in
-        (warning ?? (pod.isFailing ? "a container has failed" : nil))
-          .map { "\(name) does not run: \(sentence($0))" }
+      let name = pod.reference.name
+      if view.isStranded(pod) { return Suspicion { _ in .nodeNotReady(pod: name) } }
+      return Suspicion(lookup: .warning(about: pod)) { warning in
+        warning != nil || pod.isFailing ? .podDoesNotRun(pod: name, warning: warning) : nil
       }
     }
-    guard turn.pods.count < turn.demand else { return Cause() }
+    guard turn.pods.count < turn.demand else { return Suspicion() }
     if let name = turn.lingeringPod?.reference.name {
-      return Cause { _ in
-        "The application of Pod \(name) has ended, but the Job creates no other Pod until the "
-          + "unguarded containers end too."
-      }
+      return Suspicion { _ in .lingeringPod(name) }
     }
-    let failure =
-      turn.entry.job?.hasFailedPods == true ? "A Pod has failed, and has no successor yet." : nil
+    let hasFailed = turn.entry.job?.hasFailedPods == true
     let lookup = Lookup.warning(
       turn.entry.reference, filter: "reason=FailedCreate", since: turn.ranUntil ?? 0)
-    return Cause(lookup: lookup) { warning in
-      let sentences = [failure, warning.map(sentence)].compactMap(\.self)
-      return sentences.isEmpty ? nil : sentences.joined(separator: " ")
+    return Suspicion(lookup: lookup) { warning in
+      warning != nil || hasFailed ? .podMissing(hasFailedPods: hasFailed, warning: warning) : nil
     }
   }
 
-  private static func sentence(_ text: String) -> String { text.hasSuffix(".") ? text : text + "." }
-
-  private static func outlook(of turn: AdmittedEntry, _ view: KeyView) -> String {
-    if turn.entry.startTimeout == nil {
-      return "It never gives way, because its start-timeout is 0."
-    }
-    guard let time = turn.givesWayAt else { return "It keeps its turn for now." }
-    if time <= view.unixMilliseconds { return "It gives way as soon as another waits." }
-    return "It gives way at \(RFC3339Timestamp.text(seconds: time / 1000)) if others wait."
+  private static func outlook(of turn: AdmittedEntry, _ view: KeyView) -> StartFailure.Outlook {
+    if turn.entry.startTimeout == nil { return .neverGivesWay }
+    guard let time = turn.givesWayAt else { return .keepsTurn }
+    return time <= view.unixMilliseconds ? .givesWayIfAwaited : .givesWay(at: time / 1000)
   }
 }

@@ -34,11 +34,14 @@ struct QueueReportRule: KeyRule {
     (readAt, seen) = (view.now, changes)
     let known = exchange(&reported, with: Dictionary(minimumCapacity: entries.count))
     for (uid, entry) in entries {
-      let (reason, note) = Self.reason(for: entry, permanentCount: permanentCount, view)
-      guard entry.needsTurn || note != nil else { continue }
+      guard
+        let wait = WaitReason(
+          of: entry, refusal: view.refusedEntries[uid], permanentCount: permanentCount, view)
+      else { continue }
+      let reason = Wording.eventReason(for: wait, of: view.resource)
       let age = Duration.milliseconds(max(view.unixMilliseconds - entry.queuedAt, 0))
       if entry.needsTurn, entry.size > 0 { ages.append(age) }
-      let isInherited = note == nil && age > view.now - leaderSince + Self.reportedAge
+      let isInherited = wait == .behindOthers && age > view.now - leaderSince + Self.reportedAge
       let last = known[uid] ?? (isInherited ? (reason, leaderSince) : nil)
       reported[uid] = last
       if let last, last.reason == reason, view.now - last.at < PodEventReporter.repeatInterval {
@@ -48,12 +51,14 @@ struct QueueReportRule: KeyRule {
       guard let record, age >= Self.interval, events.count < Self.eventsPerDecision else {
         continue
       }
-      let holders = Self.describeHolders(to: entry, record, view)
+      let wording = Wording(key: view.key, namespace: entry.reference.namespace)
+      let others = wording.describe(holders: holders(aheadOf: entry, record, view))
+      let note = wording.describe(wait: wait)
       events.append(
         PodEvent(
           entry.reference, kind: entry.kind, reason: reason, action: "Wait",
           severity: note == nil ? .normal : .warning,
-          note: "Queued for a \(view.resource.rawValue) for \(view.key).\(holders)"
+          note: "Queued for a \(view.resource.rawValue) for \(view.key).\(others)"
             + (note.map { " \($0)" } ?? "")))
     }
     let oldest = ages.max().map { Int($0.components.seconds) }
@@ -72,9 +77,8 @@ struct QueueReportRule: KeyRule {
     if case .publish(let event) = action { reported[event.pod.uid] = (event.reason, now) }
   }
 
-  /// Names the Pods that hold the key, and the entries whose turn it is while none of their Pods does.
-  private static func describeHolders(to entry: QueueEntry, _ record: KeyRecord, _ view: KeyView)
-    -> String
+  /// Returns the Pods that hold the key, and the entries whose turn it is while none of their Pods does.
+  private func holders(aheadOf entry: QueueEntry, _ record: KeyRecord, _ view: KeyView) -> [Holder]
   {
     let own = [entry.reference.uid, entry.ownerUID]
     let pods = record.holders.filter {
@@ -83,40 +87,6 @@ struct QueueReportRule: KeyRule {
     // The store also has the Pods that are ending.
     let named = own + view.pods.filter { record.role(of: $0) == .holder }.map(\.jobUID)
     let turns = view.turns.filter { $0.holders.isEmpty && $0.demand > 0 && !named.contains($0.uid) }
-    return PodEventReporter.describe(
-      pods + turns.map(\.entry.holder), of: view.key, to: entry.reference)
-  }
-
-  /// The note is nil for an ordinary wait, and for an entry that does not wait.
-  static func reason(
-    for entry: QueueEntry, permanentCount: Int, _ view: KeyView
-  ) -> (reason: String, note: String?) {
-    if let refusal = view.refusedEntries[entry.reference.uid] {
-      return ("CannotUpdate", "The queue may not update it: \(refusal)")
-    }
-    if entry.requestedSize > entry.length {
-      let note =
-        "Its \(entry.requestedSize) Pods can never run together: the limit is \(entry.length)."
-      return ("ExceedsLimit", note)
-    }
-    guard entry.needsTurn else { return ("", nil) }
-    if entry.size == 0 { return ("Paused", "Others go first while its parallelism is 0.") }
-    if entry.size + permanentCount > entry.length {
-      return (
-        "HolderNeverEnds", "It cannot start until a Pod that never ends by itself is deleted."
-      )
-    }
-    if let holders = view.unguardedHolders,
-      entry.size + permanentCount + holders.count > entry.length
-    {
-      return ("WaitingForUnguardedPods", holders.explanation(for: entry.reference.namespace))
-    }
-    if entry.times.isRequeued {
-      let note =
-        "No application ran for as long as its start-timeout, so others go first. To restore its place, "
-        + "remove its annotation \(HookIdentity.requeuedAtAnnotation)."
-      return ("Requeued", note)
-    }
-    return (view.resource == .lock ? "WaitingForLock" : "WaitingForPermit", nil)
+    return pods + turns.map(\.entry.holder)
   }
 }

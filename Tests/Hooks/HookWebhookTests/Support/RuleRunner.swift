@@ -17,6 +17,7 @@ struct RuleRunner<Rule: KeyRule> {
   /// Nil while the API server is unavailable, here and below.
   var isGone: Bool? = true
   var hasObsoleteCA: Bool? = false
+  var isServing = false
   var unguardedPods: Lookup.UnguardedPods? = .init()
   var warning: String?
   var volumeNode: Lookup.Answer = .no
@@ -113,6 +114,7 @@ struct RuleRunner<Rule: KeyRule> {
     case .hasObsoleteCA: hasObsoleteCA.map { $0 ? .yes : .no } ?? .unknown
     case .unguardedPods(let workload):
       (unguardedPodsOf[workload.name] ?? unguardedPods).map(Lookup.Answer.pods) ?? .unknown
+    case .isServing: isServing ? .yes : .no
     case .volumeNode: volumeNode
     case .unsafeVolume: unsafeVolume
     case .warning: warning.map(Lookup.Answer.message) ?? .no
@@ -231,6 +233,10 @@ extension KeyAction {
     case .dequeue(let job): "dequeue \(job.reference.name)"
     case .clearStartTime(let job): "clear \(job.reference.name)"
     case .publish(let event): "\(event.pod.name) \(event.reason)"
+    case .reportStart(let entry, _): "\(entry.reference.name) CannotStart"
+    case .reportRollout(let deployment, let problem):
+      deployment.reference.name + " "
+        + Wording(key: deployment.key, namespace: "demo").event(about: deployment, problem).reason
     case .setStatus(let reports):
       reports.isEmpty
         ? "no report"

@@ -125,9 +125,7 @@ struct AdoptionRule: KeyRule {
     beside others: UnguardedHolders, _ view: KeyView, _ decision: inout Decision
   ) -> Bool {
     guard deployment.hasStandbys || deployment.requiredCount <= capacity else {
-      holds.reasons[deployment.workload] =
-        "Only \(capacity) of \(deployment.replicas) replicas could run with \(view.key): lower "
-        + "replicas, or use standby: ready."
+      holds.reasons[deployment.workload] = .tooManyReplicas(deployment.replicas, capacity: capacity)
       return false
     }
     var room = capacity - (deployment.hasStandbys ? 1 : min(deployment.replicas, capacity))
@@ -137,9 +135,7 @@ struct AdoptionRule: KeyRule {
     room -= holders.count
     guard room >= 0 else {
       let own = holders.first { $0.reference.namespace == deployment.reference.namespace }
-      let name = own.map { "Pod \($0.reference.name)" } ?? "another Pod"
-      holds.reasons[deployment.workload] =
-        "The key \(view.key) is held by \(name), which leaves no room: give each workload its own key."
+      holds.reasons[deployment.workload] = .keyHeld(byPod: own?.reference.name)
       return false
     }
     // A Deployment whose template has lost the key can still have revisions with it.
@@ -162,14 +158,11 @@ struct AdoptionRule: KeyRule {
       }
       guard room < 0 else { continue }
       let isVisible = other.reference.namespace == deployment.reference.namespace
-      let name = isVisible ? "\(other.kind.rawValue) \(other.reference.name)" : "Another workload"
-      holds.reasons[deployment.workload] =
-        "\(name) has the key \(view.key), which leaves no room: give each workload its own key."
+      holds.reasons[deployment.workload] = .keyTaken(by: isVisible ? other.workload : nil)
       return false
     }
     if room >= uncounted.count { return true }
-    holds.reasons[deployment.workload] =
-      "The key \(view.key) has no room. \(uncounted.explanation(for: deployment.reference.namespace))"
+    holds.reasons[deployment.workload] = .noRoom(beside: uncounted)
     return false
   }
 

@@ -31,7 +31,7 @@ struct FallbackRule: KeyRule {
 
   private(set) var holds = RolloutHolds()
   /// What is wrong with each Deployment whose newest revision has failed.
-  private(set) var failures: [WorkloadReference: String] = [:]
+  private(set) var failures: [WorkloadReference: RolloutProblem] = [:]
   /// By ``GuardedWorkload/revisionID``.
   private var attempts: [String: Attempt] = [:]
   /// When each Pod's label may be written again, by UID.
@@ -87,9 +87,7 @@ struct FallbackRule: KeyRule {
       for: old.workload, among: view.pods, try view.record(allowsCached: true),
       now: view.unixMilliseconds)
     guard left <= .zero else {
-      holds.reasons[rollout.workload] =
-        "This update waits for the handover of the last one, so that revision \(old.revision ?? 0) can run "
-        + "again if that fails. It goes on by itself."
+      holds.reasons[rollout.workload] = .updateWaits(forRevision: old.revision ?? 0)
       return decision.decideAgain(at: view.now + left)
     }
     var wake = earlier ?? (view.now, view.now + Self.interval)
@@ -205,31 +203,19 @@ struct FallbackRule: KeyRule {
     }
     guard let deployment = rollout.deployment, rollout.revisions.last == revision else { return }
     let pods = rollout.pods(of: revision.workload)
-    var cause =
-      pods.contains(where: \.lacksApplication)
-      ? "could not get the other hook's key" : "could not start"
-    let namespace = deployment.reference.namespace
-    var logs = ""
+    var cause: RolloutProblem.Failure =
+      pods.contains(where: \.lacksApplication) ? .lacksOtherKey : .cannotStart
     if let pod = pods.first(where: \.hasCrashed), let container = pod.crashedContainer {
-      cause = "kept crashing before it was available"
-      logs =
-        "See why with: kubectl logs --previous \(pod.reference.name) -c \(container) -n \(namespace). "
+      cause = .crash(pod: pod.reference.name, container: container)
     }
-    let good = rollout.revisions.first?.revision ?? 0
-    let note =
-      "Revision \(revision.revision ?? 0) \(cause), so the Deployment falls back to revision \(good). "
-      + "\(logs)Correct the release, try it again with kubectl rollout restart, or go back with: kubectl "
-      + "rollout undo deployment/\(deployment.reference.name) --to-revision=\(good) -n \(namespace). "
-      + "With Helm, use helm rollback, which has its own numbers."
-    failures[rollout.workload] = note
+    let problem = RolloutProblem.revisionFailed(
+      revision.revision ?? 0, cause, deployment: deployment.reference.name,
+      fallback: rollout.revisions.first?.revision ?? 0)
+    failures[rollout.workload] = problem
     guard decision.hasReached(attempt.reportAt, now: view.now) else { return }
     attempt.reportAt = view.now + PodEventReporter.repeatInterval
     decision.decideAgain(at: attempt.reportAt)
-    decision.actions.append(
-      .publish(
-        PodEvent(
-          deployment.reference, kind: .deployment, reason: "RevisionFailed", action: "FallBack",
-          severity: .warning, note: note)))
+    decision.actions.append(.reportRollout(deployment, problem))
   }
 
   /// Makes `withdrawn` the only Pods with that label. A deferred Pod needs none.

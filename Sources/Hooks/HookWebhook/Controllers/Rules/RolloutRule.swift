@@ -11,12 +11,11 @@ import PodContract
 struct RolloutRule: KeyRule {
   private enum Step {
     case delete(ManagedPod)
-    /// The note says what the owner can do.
-    case blocked(String)
+    case blocked(RolloutProblem)
     /// A successor has the key, and is not Ready.
     case unready(ManagedPod)
-    /// A Pod is not prepared, and Kubernetes may know why. The texts go before and after its reason.
-    case explain(Lookup, String, advice: String)
+    /// A Pod is not prepared, and Kubernetes may know why.
+    case explain(Lookup, RolloutProblem.Starter)
     case wait
   }
 
@@ -25,10 +24,10 @@ struct RolloutRule: KeyRule {
     /// When the Deployment last changed.
     var changedAt: Duration
     var checkedAt: Duration?
-    /// The notes that were reported since the Deployment last changed, and when.
-    var reports: [String: Duration] = [:]
+    /// The problems that were reported since the Deployment last changed, and when.
+    var reports: [RolloutProblem: Duration] = [:]
     /// What the last check has asked for.
-    var question: (lookup: Lookup, subject: String, advice: String)?
+    var question: (lookup: Lookup, starter: RolloutProblem.Starter)?
   }
 
   /// A rollout that makes no progress is checked less and less often.
@@ -38,7 +37,6 @@ struct RolloutRule: KeyRule {
   private static let settlingTime = Duration.seconds(5)
   /// How long a rollout may stand still without an Event.
   private static let reportDelay = Duration.seconds(15)
-  private static let advice = "set spec.strategy to type: Recreate"
 
   /// By UID, here and below.
   private var progress: [String: Progress] = [:]
@@ -55,9 +53,8 @@ struct RolloutRule: KeyRule {
         known[deployment.reference.uid] ?? .init(deployment: deployment, changedAt: view.now)
       if exchange(&next.deployment, with: deployment) != deployment { next.changedAt = view.now }
       if let question = next.question, let warning = view.answers[question.lookup]?.message {
-        let reason = warning.hasSuffix(".") ? warning : warning + "."
-        decision.actions += Self.report(
-          "\(question.subject): \(reason) \(question.advice)", &next, view)
+        let problem = RolloutProblem.cannotStart(question.starter, warning: warning)
+        decision.actions += Self.report(problem, &next, view)
       }
       progress[deployment.reference.uid] = next
     }
@@ -75,16 +72,14 @@ struct RolloutRule: KeyRule {
         // The Deployment's status shows this only later.
         next.changedAt = view.now
         decision.actions.append(.delete(pod.reference, .handover))
-      case .blocked(let note) where isOverdue: decision.actions += Self.report(note, &next, view)
+      case .blocked(let problem) where isOverdue:
+        decision.actions += Self.report(problem, &next, view)
       case .unready(let pod) where next.deployment.isPastDeadline || isOverdue && pod.hasCrashed:
-        let crash = pod.crashedContainer.map { " Its container \($0) has crashed." } ?? ""
-        let note =
-          "The new Pod \(pod.reference.name) has the key, and is not Ready.\(crash) The hook never stops "
-          + "a Pod in which a guarded container runs, because that may be migrating data: see its "
-          + "logs, and undo the release if it will not recover."
-        if !pod.isFailing { decision.actions += Self.report(note, &next, view) }
-      case .explain(let lookup, let subject, let advice) where isOverdue:
-        next.question = (lookup, subject, advice)
+        let problem = RolloutProblem.successorNotReady(
+          pod: pod.reference.name, crashedContainer: pod.crashedContainer)
+        if !pod.isFailing { decision.actions += Self.report(problem, &next, view) }
+      case .explain(let lookup, let starter) where isOverdue:
+        next.question = (lookup, starter)
         decision.actions.append(.lookUp(lookup))
       case .blocked, .unready, .explain, .wait: break
       }
@@ -100,7 +95,7 @@ struct RolloutRule: KeyRule {
     return checkedAt + min(max(quietTime / 10, intervals.lowerBound), intervals.upperBound)
   }
 
-  private static func report(_ note: String, _ progress: inout Progress, _ view: KeyView)
+  private static func report(_ problem: RolloutProblem, _ progress: inout Progress, _ view: KeyView)
     -> [KeyAction]
   {
     progress.reports = progress.reports.filter { [changedAt = progress.changedAt] in
@@ -108,16 +103,11 @@ struct RolloutRule: KeyRule {
     }
     // Some causes have another text each time.
     let pause = reportDelay * (1 << min(progress.reports.count, 8) / 2)
-    guard progress.reports[note] == nil,
+    guard progress.reports[problem] == nil,
       progress.reports.values.allSatisfy({ view.now >= $0 + pause })
     else { return [] }
-    progress.reports[note] = view.now
-    let state =
-      progress.deployment.availableCount > 0 ? "The old Pods keep running." : "No Pod is available."
-    let event = PodEvent(
-      progress.deployment.reference, kind: .deployment, reason: "RolloutBlocked", action: "Wait",
-      severity: .warning, note: "\(state) \(note)")
-    return [.publish(event)]
+    progress.reports[problem] = view.now
+    return [.reportRollout(progress.deployment, problem)]
   }
 
   private func step(of rollout: Rollout, _ view: KeyView) throws(KeyView.Query) -> Step {
@@ -132,19 +122,14 @@ struct RolloutRule: KeyRule {
     if prepared.isEmpty { return Self.explain(first, of: current) }
     if current.hasStandbys {
       guard let pod = prepared.first(where: { $0.condition == .deferred }) else { return .wait }
-      return .blocked(
-        "The containers of the new Pod \(pod.reference.name) run, but it is not Ready. If its sidecar "
-          + "cannot reach the store, allow that egress.")
+      return .blocked(.standbyNotReady(pod: pod.reference.name))
     }
     guard let record = try view.record(allowsCached: false) else { return .wait }
     let holders = new.filter { [.holder, .claimant].contains(record.role(of: $0)) }
     if let pod = holders.first(where: { !$0.isReady }) { return .unready(pod) }
     let waiting = prepared.filter { $0.isPrepared && record.hasWaiter($0.reference.uid) }
     guard let successor = waiting.first else { return Self.explain(prepared[0], of: current) }
-    if successor.isPlaceholder {
-      let holders = PodEventReporter.describe(record.holders, of: view.key, to: successor.reference)
-      return .blocked("The new Pod waits for \(view.key).\(holders)")
-    }
+    if successor.isPlaceholder { return .blocked(.successorWaits(behind: record.holders)) }
     let isSettled = holders.allSatisfy {
       readySince[$0.reference.uid].map { view.now - $0 >= Self.settlingTime } ?? false
     }
@@ -154,23 +139,17 @@ struct RolloutRule: KeyRule {
     guard isSettled, current.availableCount >= holders.count, !isHandingOver,
       record.usedCount == record.length
     else { return .wait }
-    return handOver(to: waiting, from: rollout, current: current, record, view)
+    return handOver(to: waiting, from: rollout, record, view)
   }
 
   /// Asks why a new Pod cannot start or, without one, cannot be created.
   private static func explain(_ pod: ManagedPod?, of revision: GuardedWorkload) -> Step {
     if let pod, pod.isUnschedulable, let node = pod.volumeNode {
-      return .explain(
-        .warning(about: pod),
-        "The new Pod needs the node \(node), which has its ReadWriteOnce volume",
-        advice: "Make room there, or \(advice).")
+      return .explain(.warning(about: pod), .successorOnNode(node))
     }
     return .explain(
       pod.map(Lookup.warning) ?? .warning(revision.reference, filter: "reason=FailedCreate"),
-      "The new Pod cannot start",
-      advice:
-        "Correct or undo the release. Only if the Pod cannot wait beside the old ones, as for "
-        + "lack of quota or with policy: deny, \(advice).")
+      .successor)
   }
 
   /// Asks why an old revision does not run in place of one that has failed.
@@ -181,14 +160,12 @@ struct RolloutRule: KeyRule {
     if pod?.isPrepared == true { return .wait }
     return .explain(
       pod.map(Lookup.warning) ?? .warning(old.reference, filter: "reason=FailedCreate"),
-      "Revision \(old.revision ?? 0) cannot start again",
-      advice: "Correct the release, or restore what that revision needs.")
+      .fallback(revision: old.revision ?? 0))
   }
 
   /// Chooses the old Pod whose end brings the key to one of `successors`.
   private func handOver(
-    to successors: [ManagedPod], from rollout: Rollout, current: GuardedWorkload,
-    _ record: KeyRecord, _ view: KeyView
+    to successors: [ManagedPod], from rollout: Rollout, _ record: KeyRecord, _ view: KeyView
   ) -> Step {
     let uids = Set(successors.map(\.reference.uid))
     let ahead = record.waiters.prefix { !uids.contains($0.podUID ?? "") }
@@ -202,19 +179,14 @@ struct RolloutRule: KeyRule {
       }
       return pod.deployment != rollout.workload && pod.isStaying
     }
-    if hasRival {
-      return .blocked(
-        "Another workload waits for \(view.key) ahead of the new Pod, and would get it: stop that "
-          + "workload, or \(Self.advice).")
-    }
+    if hasRival { return .blocked(.rivalWaits) }
     let old = rollout.revisions.dropLast().flatMap { rollout.pods(of: $0.workload) }
     // An old Pod that waits ahead would get the key. Its replacement comes last.
     let waiter = old.first { pod in ahead.contains { $0.podUID == pod.reference.uid } }
     let holders = old.filter { record.role(of: $0) == .holder }
     // As the Deployment controller does, this begins with Pods that are not Ready.
     guard let pod = waiter ?? holders.first(where: { !$0.isReady }) ?? holders.first else {
-      let names = PodEventReporter.describe(record.holders, of: view.key, to: current.reference)
-      return .blocked("The new Pod waits for \(view.key).\(names)")
+      return .blocked(.successorWaits(behind: record.holders))
     }
     return .delete(pod)
   }

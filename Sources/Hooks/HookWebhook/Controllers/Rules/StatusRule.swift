@@ -3,8 +3,8 @@ import HookStatus
 import Kubernetes
 import PodContract
 
-/// Reports what runs for a key, what waits and what is wrong: as ``KeyStatus``, and in the gauge of running
-/// applications, whose 0 alerts.
+/// Publishes the ``KeyDiagnosis`` of each namespace: as `KeyStatus`, and in the gauge of running applications,
+/// whose 0 alerts. It repeats the lookups that the diagnosis asks for.
 struct StatusRule: KeyRule {
   /// What Kubernetes' Events say about a workload or a Pod that does not run.
   private struct Explanation {
@@ -49,7 +49,6 @@ struct StatusRule: KeyRule {
       if record == nil { decision.decideAgain(at: readAt) }
     }
     let namespaces = NamespaceView.all(in: view, record, waiters: waiters(view, record))
-    let runningCount = namespaces.map(\.runningCount).reduce(0, +)
     // No watch reports an expiry, or any change in Redis or etcd.
     if let record, !view.isStoreWatched || view.pods.contains(where: view.isStranded) {
       decision.decideAgain(at: view.now + Self.interval * 2)
@@ -57,15 +56,15 @@ struct StatusRule: KeyRule {
     }
     let known = exchange(&explanations, with: [:])
     var reports: [String: KeyStatus] = [:]
-    for each in namespaces {
-      reports[each.namespace] = each.status {
-        explain($0, isUrgent: $1, known[$0], view, &decision)
-      }
+    var count = 0
+    var isServed = hasJustStopped
+    for facts in namespaces {
+      let diagnosis = KeyDiagnosis(facts) { explain($0, isUrgent: $1, known[$0], view, &decision) }
+      reports[facts.namespace] = diagnosis.status
+      count += diagnosis.steadyCount
+      if diagnosis.isServedElsewhere { isServed = true }
     }
-    let isServed = {
-      hasJustStopped || namespaces.contains { $0.isServedUnguarded || $0.isHeldElsewhere }
-    }
-    let count = runningCount == 0 && isServed() ? 1 : runningCount
+    if isServed { count = max(count, 1) }
     let hasSeries = count > 0 || namespaces.contains(where: \.isWanted)
     decision.actions.append(.export(.runningPods, hasSeries ? [.init(view.key): count] : [:]))
     if view.isComplete {

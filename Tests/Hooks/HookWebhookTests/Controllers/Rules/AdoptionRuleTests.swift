@@ -135,7 +135,8 @@ import Testing
     var runner = try runner([placeholder()])
     runner.view.workloads += [try #require(try Deployments.workload(kind, "api"))]
     #expect(decide(&runner, beside: Self.old(1)) == ([], []))
-    #expect(runner.rule.holds.reasons.values.first?.hasPrefix("\(kind.rawValue) api has") == true)
+    let rival = WorkloadReference("\(kind.rawValue)/api", in: "demo")
+    #expect(runner.rule.holds.reasons.values.first == .keyTaken(by: rival))
   }
 
   @Test(arguments: [(1, false), (2, true)])
@@ -150,7 +151,9 @@ import Testing
     let result = decide(&runner, beside: Self.old(1))
     // With room, a real Pod takes the placeholder's place.
     #expect(result == (begins ? ["delete p"] : [], []))
-    #expect(runner.rule.holds.reasons.values.contains { $0.contains("Pod restored") } == !begins)
+    let problem = RolloutProblem.noRoom(
+      beside: UnguardedHolders(counts: [WorkloadReference("Pod/restored", in: "demo"): 1]))
+    #expect(runner.rule.holds.reasons.values.contains(problem) == !begins)
   }
 
   @Test func anAdoptionThatHasBegunGoesOnBesideOtherUnguardedPods() throws {

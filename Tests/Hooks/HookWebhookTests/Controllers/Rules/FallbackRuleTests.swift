@@ -39,7 +39,7 @@ import Testing
       current: 3)
     runner.view.unixMilliseconds = 59_000
     #expect(runner.decide() == [])
-    #expect(runner.rule.holds.reasons.values.first?.contains("revision 1 can run") == true)
+    #expect(runner.rule.holds.reasons.values.first == .updateWaits(forRevision: 1))
     runner.view.unixMilliseconds = 60_000
     #expect(runner.run(until: 7) == ["1: wake web-1", "2: wake web-1", "4: wake web-1"])
     #expect(runner.rule.holds.reasons.isEmpty)

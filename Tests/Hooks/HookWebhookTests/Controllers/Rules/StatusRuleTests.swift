@@ -94,6 +94,62 @@ import Testing
     runner.view.unreadyNodes = pod == .stranded ? ["node-1"] : []
     runner.record = record
     #expect(runner.decide() == [series, "demo is \(state.rawValue)"])
+    if state == .down { #expect(runner.reports["demo"]?.problems.isEmpty == false) }
+  }
+
+  /// A holder that is not Ready, with the guarded containers `app` and `exporter`. One of them has crashed.
+  private func holder(
+    crashed: String, isDown: Bool, defaultContainer: String? = nil, condition: PodCondition? = nil
+  ) throws -> ManagedPod {
+    try .ofRevision(1, "a", condition: condition) { pod in
+      let command: JSONValue = [.string(WatchedPods.identity.supervisorPath)]
+      let names = ["app", "exporter"]
+      pod["metadata"]?["annotations"]?["kubectl.kubernetes.io/default-container"] =
+        defaultContainer.map(JSONValue.string)
+      pod["spec"]?["containers"] = .array(names.map { ["name": .string($0), "command": command] })
+      pod["status"]?["containerStatuses"] = .array(
+        names.map { name in
+          let report: WatchedPods.Report = name == crashed && isDown ? .crashing : .running
+          var status = report.status(name)
+          if name == crashed { status["lastState"] = ["terminated": ["exitCode": 1]] }
+          return status
+        })
+    }
+  }
+
+  /// The container that has crashed, whether it is down now, the default container, the series and the state.
+  static let crashes: [(String, Bool, String?, String, KeyStatus.State)] = [
+    ("exporter", true, nil, "k 1", .running), ("exporter", false, nil, "k 1", .running),
+    ("app", true, nil, "k 0", .down), ("app", false, nil, "k 0", .running),
+    ("app", true, "exporter", "k 1", .running), ("exporter", true, "exporter", "k 0", .down),
+  ]
+
+  @Test(arguments: crashes)
+  func theMainContainerDecidesTheStateAndEveryCrashIsNamed(
+    crashed: String, isDown: Bool, defaultContainer: String?, series: String, state: KeyStatus.State
+  ) throws {
+    for condition in [nil, PodCondition.withdrawn] {
+      let pod = try holder(
+        crashed: crashed, isDown: isDown, defaultContainer: defaultContainer, condition: condition)
+      var runner = runner([pod])
+      runner.record = Self.held
+      #expect(runner.decide() == [series, "demo is \(state.rawValue)"])
+      let message = try #require(runner.reports["demo"]?.problems.first?.message)
+      #expect(message.contains("Its container \(crashed) has crashed."))
+      #expect(message.contains("still run") == (state == .down))
+    }
+  }
+
+  @Test(arguments: [(true, KeyStatus.State.unguarded), (false, .down)])
+  func aKeyIsNotDownWhileABarePodRunsWithoutTheSidecar(isServing: Bool, state: KeyStatus.State)
+    throws
+  {
+    var runner = runner()
+    runner.view.queue = try queue(of: ["report"])
+    runner.view.podsWithoutSidecar = [try #require(try WatchedPods.withoutSidecar())]
+    runner.isServing = isServing
+    _ = runner.run(until: 2)
+    #expect(runner.reports["demo"]?.state == state)
   }
 
   @Test(arguments: [
@@ -183,7 +239,7 @@ import Testing
         try .ofRevision(1, "a", application: .waiting("ImagePullBackOff")), .down,
         "ImagePullBackOff"
       ),
-      (try .ofRevision(1, "a", hasCrashed: true), .down, "app has crashed"),
+      (try .ofRevision(1, "a", hasCrashed: true), .running, "app has crashed"),
       (try ManagedPod(WatchedPods.unscheduled()), .down, "schedulingGates"),
     ]
     for (pod, state, text) in cases {
@@ -267,7 +323,7 @@ import Testing
     var runner = runner([try Pod.holder.value, guest])
     runner.record = KeyRecord(grants: Self.held.grants, waiters: [waiter])
     runner.view.explanations = [
-      WorkloadReference("Deployment/api", in: "lab"): "It waits for demo/k."
+      WorkloadReference("Deployment/api", in: "lab"): .rollout(.successorWaits(behind: []))
     ]
     #expect(runner.decide() == ["k 1", "demo is Running, lab is Waiting"])
     var expected = KeyStatus(key: "k")
@@ -276,7 +332,7 @@ import Testing
     expected.limit = 1
     expected.waiting = 1
     expected.queue = ["Pod/guest"]
-    expected.problems = [.init(object: "Deployment/api", message: "It waits for k.")]
+    expected.problems = [.init(object: "Deployment/api", message: "The new Pod waits for k.")]
     #expect(runner.reports["lab"] == expected)
     #expect(runner.reports["demo"]?.waiting == 0)
     #expect(runner.reports["demo"]?.problems == [])

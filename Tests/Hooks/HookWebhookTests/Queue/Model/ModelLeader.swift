@@ -106,6 +106,9 @@ struct ModelLeader {
       hook.state.finish(lookup, for: key, with: message.map(Lookup.Answer.message) ?? .no)
       hook.hasAnswers = true
     case .publish(let event): cluster.events.append(event)
+    case .reportStart(let entry, let failure):
+      let wording = Wording(key: key, namespace: entry.reference.namespace)
+      cluster.events.append(wording.event(about: entry, failure))
     case .export(let name, let values): hook.gauges[name.rawValue] = values.values.first
     default: preconditionFailure("the model cannot perform \(action)")
     }
