@@ -39,6 +39,7 @@ final class ClusterCache: Service {
   let gaps = Observed(0)
   /// The lookups that only explain something have their own workers, so that they delay no handover.
   private let lookups: (deciding: WorkQueue<LookupRequest>, explaining: WorkQueue<LookupRequest>)
+  private let warnings: WarningReader
   private let pods: Informer<ClusterState.WatchedPod>
   private let unguardedPods: Reflector<UnguardedPodIndex.Pod>
   private let jobs: Informer<QueueEntry>
@@ -107,6 +108,7 @@ final class ClusterCache: Service {
       WorkQueue(time: time, namespace: \.key.namespace),
       WorkQueue(time: time, namespace: \.key.namespace)
     )
+    warnings = WarningReader(time: time)
     self.client = client
     self.issuer = issuer
     self.identity = identity
@@ -225,6 +227,9 @@ final class ClusterCache: Service {
     if case .unguardedPods(let workload) = lookup, isFullyGuarded(workload, by: key) {
       return update { $0.finish(lookup, for: key, with: .pods(.init())) }
     }
+    if case .warning(let object, _, _) = lookup {
+      return warnings.add(lookup, in: object.namespace, for: key)
+    }
     let queue = lookup.onlyExplains ? lookups.explaining : lookups.deciding
     queue.add(LookupRequest(lookup: lookup, key: key))
   }
@@ -237,6 +242,9 @@ final class ClusterCache: Service {
       return nil
     }
     async let _ = lookups.explaining.run(resolve)
+    async let _ = warnings.run(list: resolver.warnings) { [self] lookup, key, answer in
+      update { $0.finish(lookup, for: key, with: answer) }
+    }
     try await lookups.deciding.run(resolve)
   }
 

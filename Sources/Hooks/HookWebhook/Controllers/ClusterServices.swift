@@ -45,7 +45,7 @@ struct ClusterServices: Sendable {
     // Admissions, lookups, wakes and reports have their own connections, so that they cannot hold up a rule.
     guard let client = makeClient(KeyController.connectionCount + ClusterCache.watchCount, false),
       let admissionClient = makeClient(Self.podSearches + 2, true),
-      let backgroundClient = makeClient(4 * WorkQueue<NamespacedKey>.workers + 1, false)
+      let backgroundClient = makeClient(5 * WorkQueue<NamespacedKey>.workers + 1, false)
     else { return nil }
     issuer = clientID.map { "\($0)/\(identity.serviceName)" }
     let store = claims.hook.store

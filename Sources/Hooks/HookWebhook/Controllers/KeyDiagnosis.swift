@@ -106,7 +106,7 @@ struct KeyDiagnosis {
       .map { (object: Self.name(of: $0.key), problem: $0.value) }
     found.sort { $0.object < $1.object }
     for (workload, object) in creators.prefix(Self.limits.problems) {
-      guard let answer = explain(.warning(object, filter: "reason=FailedCreate"), true) else {
+      guard let answer = explain(.warning(object, .creation), true) else {
         continue
       }
       found.append((Self.name(of: workload), .podMissing(warning: answer.message)))

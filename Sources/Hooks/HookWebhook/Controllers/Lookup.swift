@@ -18,10 +18,31 @@ enum Lookup: Sendable, Hashable {
   case unsafeVolume(ObjectReference)
   /// The message of the last Warning Event about an object, or ``Answer/no``.
   ///
-  /// - Parameters:
-  ///   - filter: A field selector for Events.
-  ///   - since: Earlier Events are left out. In Unix milliseconds.
-  case warning(ObjectReference, filter: String, since: Int = 0)
+  /// - Parameter since: Earlier Events are left out. In Unix milliseconds.
+  case warning(ObjectReference, WarningKind, since: Int = 0)
+
+  /// The step of a Pod's start that an Event is about.
+  enum WarningKind: Sendable {
+    /// A controller could not create a Pod.
+    case creation
+    case scheduling
+    /// Anything on the Pod's node.
+    case startup
+
+    /// The hook's own Events about a Pod, and the probe of its sidecar, which fails whenever that waits.
+    private static let ignoredReasons: Set<String> = [
+      "CannotStart", "HolderNeverEnds", "Requeued", "LockGivenUp", "PermitGivenUp", "LockLost",
+      "PermitLost", "Unhealthy",
+    ]
+
+    func includes(reason: String) -> Bool {
+      switch self {
+      case .creation: reason == "FailedCreate"
+      case .scheduling: reason == "FailedScheduling"
+      case .startup: reason != "FailedScheduling" && !Self.ignoredReasons.contains(reason)
+      }
+    }
+  }
 
   enum Answer: Sendable, Equatable {
     case yes
@@ -56,13 +77,6 @@ enum Lookup: Sendable, Hashable {
 
   /// What the scheduler or, once the Pod has a node, Kubernetes has last said against starting it.
   static func warning(about pod: ManagedPod) -> Lookup {
-    // The sidecar's own probe fails whenever it waits.
-    let own = [
-      "CannotStart", "HolderNeverEnds", "Requeued", "LockGivenUp", "PermitGivenUp", "LockLost",
-      "PermitLost",
-    ]
-    let onNode = (own + ["FailedScheduling", "Unhealthy"])
-      .map { "reason!=\($0)" }.joined(separator: ",")
-    return .warning(pod.reference, filter: pod.node == nil ? "reason=FailedScheduling" : onNode)
+    .warning(pod.reference, pod.node == nil ? .scheduling : .startup)
   }
 }

@@ -22,10 +22,28 @@ struct LookupResolver: Sendable {
       return try await time.withDeadline(time.now + Self.timeout) { try await send(lookup) }
     } catch {
       if Task.isCancelled { return .unknown }
-      let subject = if case .warning = lookup { "Events" } else { "Pods" }
-      logger.warning(
-        "\(subject) could not be read", metadata: ["key": "\(key)", "reason": "\(error)"])
+      logger.warning("Pods could not be read", metadata: ["key": "\(key)", "reason": "\(error)"])
       return .unknown
+    }
+  }
+
+  /// Answers the lookups of a namespace's Events with one list. Logs a failure, and returns no answer for it.
+  @Sendable func warnings(_ lookups: Set<Lookup>, in namespace: String) async
+    -> [Lookup: Lookup.Answer]
+  {
+    do {
+      return try await time.withDeadline(time.now + Self.timeout) {
+        var search = WarningSearch(lookups)
+        try await WarningEvent.list(in: namespace, about: search.onlyUID, with: client) {
+          search.add($0)
+        }
+        return search.answers
+      }
+    } catch {
+      if Task.isCancelled { return [:] }
+      logger.warning(
+        "Events could not be read", metadata: ["namespace": "\(namespace)", "reason": "\(error)"])
+      return [:]
     }
   }
 
@@ -45,9 +63,8 @@ struct LookupResolver: Sendable {
       return try await WorkloadClient(client).volumeNode(of: pod).map(Lookup.Answer.message) ?? .no
     case .unsafeVolume(let pod):
       return try await VolumeClient(client).unsafeVolume(of: pod).map(Lookup.Answer.message) ?? .no
-    case .warning(let object, let filter, let since):
-      let message = try await client.lastWarning(about: object, filter: filter, since: since)
-      return message.map(Lookup.Answer.message) ?? .no
+    case .warning(let object, _, _):
+      return await warnings([lookup], in: object.namespace)[lookup] ?? .unknown
     }
   }
 

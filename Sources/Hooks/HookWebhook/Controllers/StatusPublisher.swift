@@ -10,17 +10,30 @@ import Synchronization
 /// It writes nothing while their definition is absent. An object's ID is its namespace and name.
 final class StatusPublisher: Sendable {
   private struct State {
+    let leaderSince: Duration
     /// By ID and key, and empty for an object that must go. Two keys share an ID while Pods remain from before a
     /// semaphore was shared.
     var reports: [NamespacedKey: [NamespacedKey: KeyStatus]] = [:]
     /// The IDs of each key's objects.
     var ids: [NamespacedKey: Set<NamespacedKey>] = [:]
     var nextWriteAt: [NamespacedKey: Duration] = [:]
+    var schedules: [NamespacedKey: WriteSchedule] = [:]
 
     func wanted(_ id: NamespacedKey) -> KeyStatus? {
       reports[id]?.max {
         ($0.value.holders.count, "\($0.key)") < ($1.value.holders.count, "\($1.key)")
       }?.value
+    }
+
+    /// Returns when to write or delete an object, or nil if it needs no change.
+    mutating func dueTime(of id: NamespacedKey, over stored: KeyStatus?, now: Duration) -> Duration?
+    {
+      guard let wanted = wanted(id) else {
+        schedules[id] = nil
+        return now
+      }
+      return schedules[id, default: WriteSchedule(leaderSince: leaderSince)]
+        .dueTime(of: wanted, over: stored, now: now)
     }
   }
 
@@ -81,7 +94,7 @@ final class StatusPublisher: Sendable {
 
   /// Makes the cache lead, and publishes the reports until the task is cancelled.
   func lead() async throws {
-    state.withLock { $0 = State() }
+    state.withLock { [now = time.now] in $0 = State(leaderSince: now) }
     defer { state.withLock { $0 = nil } }
     for object in objects.all { queue.add(object.id) }
     async let _ = queue.run(reconcile)
@@ -99,7 +112,10 @@ final class StatusPublisher: Sendable {
     let found = object(id)
     let (wanted, isReported) = state.withLock { state in
       state?.nextWriteAt[id] = nil
-      if found == nil, state?.reports[id]?.isEmpty == true { state?.reports[id] = nil }
+      if found == nil, state?.reports[id]?.isEmpty == true {
+        state?.reports[id] = nil
+        state?.schedules[id] = nil
+      }
       return (state?.wanted(id), state?.reports[id] != nil)
     }
     guard isReported else {
@@ -112,7 +128,11 @@ final class StatusPublisher: Sendable {
       cache.mark(key)
       return time.now + StatusRule.interval
     }
-    guard wanted == nil || found?.status != wanted, objects.isSynced else { return nil }
+    let now = time.now
+    guard objects.isSynced,
+      let dueAt = state.withLock({ $0?.dueTime(of: id, over: found?.status, now: now) })
+    else { return nil }
+    if now < dueAt { return dueAt }
     guard objects.isCurrent else { return time.now + StatusRule.interval }
     var pause = StatusRule.interval
     do {

@@ -103,7 +103,7 @@ struct CannotStartRule: KeyRule {
     }
     let hasFailed = turn.entry.job?.hasFailedPods == true
     let lookup = Lookup.warning(
-      turn.entry.reference, filter: "reason=FailedCreate", since: turn.ranUntil ?? 0)
+      turn.entry.reference, .creation, since: turn.ranUntil ?? 0)
     return Suspicion(lookup: lookup) { warning in
       warning != nil || hasFailed ? .podMissing(hasFailedPods: hasFailed, warning: warning) : nil
     }

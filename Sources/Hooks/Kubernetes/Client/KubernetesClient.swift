@@ -200,32 +200,6 @@ package final class KubernetesClient: Sendable {
     }
   }
 
-  /// Returns the message of an object's last Warning Event, or nil if it has none.
-  ///
-  /// - Parameters:
-  ///   - filter: A field selector for Events, such as `reason=FailedCreate`.
-  ///   - since: Events with an earlier `lastTimestamp` are left out. In Unix milliseconds.
-  /// - Throws: `KubernetesError` if the Events cannot be listed within 5 seconds.
-  package func lastWarning(
-    about object: ObjectReference, filter: String, since: Int
-  ) async throws(KubernetesError) -> String? {
-    let selector = ObjectSelector(
-      path: "/api/v1/namespaces/\(PercentEncoding.encode(object.namespace))/events", label: "",
-      fields: "involvedObject.uid=\(object.uid),type=Warning,\(filter)")
-    return try await within(.seconds(5), .GET) {
-      var message: String?
-      // Text order is time order. A list is sorted by name, and that ends in the time of creation.
-      var latest = String(RFC3339Timestamp.text(unixMilliseconds: max(since, 0)).prefix(19))
-      _ = try await self.list(selector) { event in
-        let time = (try? event.field("lastTimestamp"))?.string ?? latest
-        guard time >= latest else { return }
-        latest = time
-        message = try? event.field("message")?.string
-      }
-      return message.map { $0.utf8.count > 512 ? $0.truncated(toBytes: 509) + "…" : $0 }
-    }
-  }
-
   // MARK: ConfigMaps and Secrets
 
   /// Returns one value of a ConfigMap, or nil if that or the ConfigMap does not exist.

@@ -148,7 +148,7 @@ struct RolloutRule: KeyRule {
       return .explain(.warning(about: pod), .successorOnNode(node))
     }
     return .explain(
-      pod.map(Lookup.warning) ?? .warning(revision.reference, filter: "reason=FailedCreate"),
+      pod.map(Lookup.warning) ?? .warning(revision.reference, .creation),
       .successor)
   }
 
@@ -159,7 +159,7 @@ struct RolloutRule: KeyRule {
     let pod = rollout.pods(of: old.workload).first
     if pod?.isPrepared == true { return .wait }
     return .explain(
-      pod.map(Lookup.warning) ?? .warning(old.reference, filter: "reason=FailedCreate"),
+      pod.map(Lookup.warning) ?? .warning(old.reference, .creation),
       .fallback(revision: old.revision ?? 0))
   }
 
