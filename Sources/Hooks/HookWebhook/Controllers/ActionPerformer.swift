@@ -2,22 +2,19 @@ import Coordination
 import Core
 import CoreMetrics
 import HookStatus
-import JSON
 import Kubernetes
 import Logging
 import PodContract
 
-/// Performs the actions of rules, in the store and at the API server. Each action can be repeated.
+/// Passes each action to the ``PlanWriter``, the store, a worker or a report, and logs its outcome.
 struct ActionPerformer: Sendable {
   private struct TooManyEvents: Error {}
 
   /// How long the controller waits for the store. A slow etcd needs a few seconds.
   private static let storeTimeout = Duration.seconds(5)
 
-  let client: KubernetesClient
+  let writer: PlanWriter
   let store: any KeyStore
-  let notices: any NoticeBoard
-  let identity: HookIdentity
   let cache: ClusterCache
   let collector: OrphanedClaimCollector
   let waker: WorkloadWaker
@@ -61,23 +58,15 @@ struct ActionPerformer: Sendable {
     switch action {
     case .release(let grant, let pod, let cause): try await release(grant, of: pod, cause, key)
     case .collectClaims: collector.add(key)
-    case .post(let notice): try await notices.post(notice, deadline: deadline)
+    case .post(let notice): try await writer.post(notice, deadline: deadline)
     case .revokeCredentials(let pod):
       try await store.revokeCredentials(key, podUID: pod.uid, deadline: deadline)
     case .setHolderLabel(let pod, let isHolder):
-      try await client.setLabel(identity.holderLabel, to: isHolder ? "true" : nil, of: pod)
+      try await writer.setHolderLabel(of: pod, isHolder: isHolder)
       if isHolder { logger.info("labeled the holder", metadata: Self.metadata(key, pod)) }
-    case .setCondition(let pod, let condition):
-      try await client.setLabel(identity.conditionLabel, to: condition?.rawValue, of: pod)
-    case .evict(let pod, let isForced): try await evict(pod, isForced: isForced, key)
-    case .delete(let pod, let cause):
-      try await client.delete(pod, isForced: false)
-      logger.notice(
-        "deleted a Pod", metadata: Self.metadata(key, pod).merging(["cause": "\(cause)"]) { $1 })
-    case .removeGate(let pod, let placement):
-      try await client.removeGate(identity.queueLabel, of: pod, placing: placement)
-    case .fail(let pod): try await client.fail(pod)
-    case .orphan(let pod): try await client.orphan(pod)
+    case .direct(let pod, let directive):
+      try await writer.write(directive, to: pod)
+      if case .delete(let reason) = directive { didDelete(pod, because: reason, key) }
     case .wake(let workload): waker.add(workload)
     case .lookUp(let lookup): cache.begin(lookup, for: key)
     case .join(let waiter, let holder):
@@ -86,25 +75,14 @@ struct ActionPerformer: Sendable {
       try await store.leaveWaitQueue(key, waiter, deadline: deadline)
     case .setLength(let length): try await store.setLength(length, of: key, deadline: deadline)
     case .setState(let entry, let state, let times):
-      try await client.merge(
-        entry.patch(to: state, times, of: identity), into: entry.kind, entry.reference)
+      try await writer.setState(state, times, of: entry)
       guard let change = state?.rawValue ?? (times.isRequeued ? "requeued" : nil) else { return }
       let name = entry.holder.displayName
       logger.info(
         "changed an entry of the queue",
         metadata: ["key": "\(key)", "name": "\(name)", "state": "\(change)"])
-    case .dequeue(let job):
-      let patch: JSONValue = [
-        "metadata": [
-          "resourceVersion": .string(job.version), "labels": [identity.queueLabel: .null],
-        ]
-      ]
-      try await client.merge(patch, into: .job, job.reference)
-    case .clearStartTime(let job):
-      let patch: JSONValue = [
-        "metadata": ["resourceVersion": .string(job.version)], "status": ["startTime": .null],
-      ]
-      try await client.merge(patch, into: .job, job.reference)
+    case .dequeue(let job): try await writer.dequeue(job)
+    case .clearStartTime(let job): try await writer.clearStartTime(of: job)
     case .report(let pod, let kind): events.report(kind, pod, key: key)
     case .publish(let event): try publish(event)
     case .reportStart(let entry, let failure):
@@ -139,25 +117,28 @@ struct ActionPerformer: Sendable {
     events.report(.released, pod, key: key)
   }
 
-  private func evict(_ pod: ObjectReference, isForced: Bool, _ key: NamespacedKey) async throws {
-    // The admission policy requires this label.
-    try await perform(.setCondition(pod, .unreachable), key)
-    try await client.markAsDisrupted(
-      pod, reason: "NodeUnreachable",
-      message: "\(identity.serviceName): the node is unreachable and the lock has expired")
-    try await client.delete(pod, isForced: isForced)
-    metrics.evicted.increment()
-    logger.notice("evicted a Pod from an unreachable node", metadata: Self.metadata(key, pod))
-    events.report(.evicted, pod, key: key)
+  private func didDelete(
+    _ pod: ObjectReference, because reason: PodDirective.DeletionReason, _ key: NamespacedKey
+  ) {
+    switch reason {
+    case .deadNode, .deadNodeForced:
+      metrics.evicted.increment()
+      logger.notice("evicted a Pod from an unreachable node", metadata: Self.metadata(key, pod))
+      events.report(.evicted, pod, key: key)
+    case .outdated, .handover, .adoption, .misplaced:
+      logger.notice(
+        "deleted a Pod", metadata: Self.metadata(key, pod).merging(["cause": "\(reason)"]) { $1 })
+    case .stuckTerminating, .outdatedInJob: break
+    }
   }
 
   private func report(_ error: any Error, of action: KeyAction, _ key: NamespacedKey) {
     switch action {
     // `StoreMonitor` reports an outage, and the cache will show an entry's newer version.
     case .join, .leave, .setLength: return
-    case .setState, .clearStartTime, .dequeue, .removeGate:
+    case .setState, .clearStartTime, .dequeue, .direct(_, .schedule):
       if (error as? KubernetesError)?.kind == .conflict { return }
-    case .setHolderLabel, .setCondition: metrics.labelFailures.increment()
+    case .setHolderLabel, .direct(_, .run), .direct(_, .yield): metrics.labelFailures.increment()
     default: break
     }
     let (message, name): (Logger.Message, String) =
@@ -166,16 +147,22 @@ struct ActionPerformer: Sendable {
         ("could not release the lock or permit of a stopped Pod", pod.name)
       case .revokeCredentials(let pod): ("could not revoke the tokens of a deleted Pod", pod.name)
       case .setHolderLabel(let pod, _): ("could not update the holder label", pod.name)
-      case .setCondition(let pod, _): ("could not update the condition label", pod.name)
-      case .evict(let pod, _), .orphan(let pod):
-        ("could not evict a Pod from an unreachable node", pod.name)
-      case .delete(let pod, _), .fail(let pod): ("could not end a Pod", pod.name)
-      case .removeGate(let pod, _): ("could not remove a scheduling gate", pod.name)
+      case .direct(let pod, let directive): (Self.failure(of: directive), pod.name)
       case .setState(let entry, _, _), .clearStartTime(let entry), .dequeue(let entry):
         ("could not change an entry of the queue", entry.holder.displayName)
       default: ("could not post a notice", "")
       }
     logger.warning(message, metadata: ["key": "\(key)", "name": "\(name)", "reason": "\(error)"])
+  }
+
+  private static func failure(of directive: PodDirective) -> Logger.Message {
+    switch directive {
+    case .schedule: "could not remove a scheduling gate"
+    case .run, .yield: "could not update the condition label"
+    case .delete(.deadNode), .delete(.deadNodeForced), .delete(.stuckTerminating):
+      "could not evict a Pod from an unreachable node"
+    case .delete: "could not end a Pod"
+    }
   }
 
   private static func metadata(_ key: NamespacedKey, _ pod: ObjectReference) -> Logger.Metadata {

@@ -123,8 +123,8 @@ struct ClusterServices: Sendable {
         client: backgroundClient, identity: identity, isTrusted: isTrusted, time: time,
         logger: logger),
       actions: ActionPerformer(
-        client: client, store: store, notices: claims.hook.notices, identity: identity,
-        cache: cache, collector: claimCollector, waker: waker, events: events,
+        writer: PlanWriter(client: client, notices: claims.hook.notices, identity: identity),
+        store: store, cache: cache, collector: claimCollector, waker: waker, events: events,
         queueEvents: recorder(interval: .milliseconds(20)), statuses: statuses, metrics: metrics,
         time: time,
         logger: logger),

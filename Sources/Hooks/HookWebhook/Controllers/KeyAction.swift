@@ -13,17 +13,7 @@ enum KeyAction: Sendable, Equatable {
   /// Keeps a holder from renewing its lock at the API server, where it would not see its notice.
   case revokeCredentials(ObjectReference)
   case setHolderLabel(ObjectReference, isHolder: Bool)
-  case setCondition(ObjectReference, PodCondition?)
-  /// Deletes a Pod of an unreachable node.
-  case evict(ObjectReference, isForced: Bool)
-  /// Deletes a Pod with its full grace period.
-  case delete(ObjectReference, DeletionCause)
-  /// Lets the Pod of a rollout be scheduled.
-  case removeGate(ObjectReference, Placement)
-  /// Makes an outdated Pod of a Job fail.
-  case fail(ObjectReference)
-  /// Removes a terminating Pod from its ReplicaSet.
-  case orphan(ObjectReference)
+  case direct(ObjectReference, PodDirective)
   /// Makes a workload's controller try soon to create its Pods.
   case wake(WorkloadReference)
   /// Begins a lookup, unless it is in progress.
@@ -63,17 +53,6 @@ enum KeyAction: Sendable, Equatable {
     case unschedulable
   }
 
-  /// Why a Pod is deleted. Its workload creates another.
-  enum DeletionCause: String, Sendable {
-    case outdated
-    /// A Pod of a newer revision needs its key.
-    case handover
-    /// The adoption needs the real Pod in place of a placeholder, or the other way round.
-    case adoption
-    /// It has not requested its key, and cannot start on its node.
-    case misplaced
-  }
-
   /// Whether the actions after this one must wait until it has succeeded.
   var isPrerequisite: Bool {
     switch self {
@@ -82,20 +61,12 @@ enum KeyAction: Sendable, Equatable {
     }
   }
 
-  /// The Pod that a controller replaces after this action.
-  var endedPod: ObjectReference? {
-    switch self {
-    case .evict(let pod, _), .delete(let pod, _), .fail(let pod), .orphan(let pod): pod
-    default: nil
-    }
-  }
-
   /// The UID of the Job or the Pod that the queue changes with it.
   var entryUID: String? {
     switch self {
     case .setState(let entry, _, _), .clearStartTime(let entry), .dequeue(let entry):
       entry.reference.uid
-    case .setCondition(let pod, _): pod.uid
+    case .direct(let pod, _): pod.uid
     default: nil
     }
   }
@@ -104,8 +75,7 @@ enum KeyAction: Sendable, Equatable {
   var server: Server? {
     switch self {
     case .release, .post, .revokeCredentials, .join, .leave, .setLength: .store
-    case .setHolderLabel, .setCondition, .evict, .delete, .fail, .orphan, .removeGate, .setState,
-      .clearStartTime, .dequeue:
+    case .setHolderLabel, .direct, .setState, .clearStartTime, .dequeue:
       .apiServer
     case .collectClaims, .wake, .lookUp, .report, .publish, .reportStart, .reportRollout, .export,
       .setStatus:

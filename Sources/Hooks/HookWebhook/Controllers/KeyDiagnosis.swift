@@ -28,6 +28,7 @@ struct KeyDiagnosis {
   let steadyCount: Int
 
   private var view: KeyView { facts.view }
+  private var findings: KeyFindings { facts.findings }
 
   init(_ facts: NamespaceView, explain: Explain) {
     self.facts = facts
@@ -97,12 +98,12 @@ struct KeyDiagnosis {
   private var creators: [(workload: WorkloadReference, object: ObjectReference)] {
     let jobs = facts.turns.filter(\.lacksPod).map(\.entry.reference)
       .map { (workload: WorkloadReference(.job, $0), object: $0) }
-      .filter { view.explanations[$0.workload] == nil }
+      .filter { findings.problems[$0.workload] == nil }
     return facts.missing.map { (workload: $0.owner ?? $0.workload, object: $0.reference) } + jobs
   }
 
   private func workloadProblems(_ explain: Explain) -> [Finding] {
-    var found: [Finding] = view.explanations.filter { $0.key.namespace == facts.namespace }
+    var found: [Finding] = findings.problems.filter { $0.key.namespace == facts.namespace }
       .map { (object: Self.name(of: $0.key), problem: $0.value) }
     found.sort { $0.object < $1.object }
     for (workload, object) in creators.prefix(Self.limits.problems) {
@@ -134,9 +135,8 @@ struct KeyDiagnosis {
     controllers = []
     for pod in facts.pods
     where pod.condition == .deferred && controllers.insert(pod.controller).inserted {
-      guard let holders = view.unguardedHolders(delaying: pod.controller), !holders.isEmpty else {
-        continue
-      }
+      let holders = view.unguardedHolders(delaying: pod.controller, incumbents: findings.incumbents)
+      guard let holders, !holders.isEmpty else { continue }
       found.append((Self.name(of: pod), .waitsForUnguardedHolders(holders)))
     }
     return found
@@ -159,7 +159,7 @@ struct KeyDiagnosis {
     if view.queue?.entries[pod.reference.uid] != nil {
       // The queue explains the rest, later, so that an ordinary start costs no lookup.
       return hasFailure(pod)
-        && view.explanations[pod.controller ?? WorkloadReference(.pod, pod.reference)] == nil
+        && findings.problems[pod.controller ?? WorkloadReference(.pod, pod.reference)] == nil
     }
     let waitsForTurn = pod.condition == .deferred || facts.record?.role(of: pod) == .waiter
     return hasFailure(pod) || !pod.isPrepared || !waitsForTurn
@@ -204,7 +204,7 @@ struct KeyDiagnosis {
     return facts.waiters.prefix(Self.limits.queue).compactMap { waiter -> Finding? in
       guard let uid = waiter.podUID, let entry = view.queue?.entries[uid],
         let reason = WaitReason(
-          of: entry, refusal: view.refusedEntries[uid], permanentCount: permanentCount, view),
+          of: entry, refusal: findings.refusedEntries[uid], permanentCount: permanentCount, view),
         seen.insert(reason).inserted
       else { return nil }
       return (Self.name(of: waiter), .wait(reason))

@@ -3,7 +3,7 @@ import HookStatus
 import Kubernetes
 import PodContract
 
-/// Everything that a ``KeyRule`` can know about one key.
+/// The facts about one key, which all planners and reports share. None of them changes it.
 ///
 /// The stored properties come from the informers. A method that reads the store throws a ``Query`` until
 /// that has been answered, and returns nil if the request has failed. A rule waits for nothing else.
@@ -72,23 +72,8 @@ struct KeyView: Sendable {
   var issuer: String?
   /// The holder, if it can renew its lock in a Lease without the webhook.
   var directRenewer: ObjectReference?
-  /// Whether ``DeferralRule`` has found the application running in an unguarded Pod.
-  var isServedUnguarded = false
-  /// What ``VolumeRule`` has found, by the Pod's UID. See ``Lookup/unsafeVolume(_:)``.
+  /// The API server's last answers to ``Lookup/unsafeVolume(_:)``, by the Pod's UID.
   var volumeChecks: [String: Lookup.Answer] = [:]
-  /// The workloads that ``IncumbentRule`` has found running with the key in their templates.
-  var incumbents: Set<WorkloadReference> = []
-  /// What ``AdoptionRule`` and ``FallbackRule`` have found.
-  var holds = RolloutHolds()
-  /// The entries to which ``QueueRule`` has given their turn.
-  var turns: [AdmittedEntry] = []
-  /// Why the API server has refused that rule's change of an entry, by UID.
-  var refusedEntries: [String: String] = [:]
-  /// See ``CannotStartRule/jobsOverQuota``.
-  var jobsOverQuota: Set<String> = []
-
-  /// What the rules have found against Deployments and entries of the queue, for ``StatusRule``.
-  var explanations: [WorkloadReference: Problem] = [:]
 
   var reads = StoreReads()
   /// Whether a write has timed out at the API server. No further one is sent for this view, so that an
@@ -117,17 +102,14 @@ struct KeyView: Sendable {
     !needsVolumeCheck(pod) || volumeChecks[pod.reference.uid] == .no
   }
 
-  /// Leaves out the actions that would end a Pod in spite of ``mayEnd(_:)``.
-  func permitted(_ actions: [KeyAction]) -> [KeyAction] {
-    guard actions.contains(where: { $0.endedPod != nil }) else { return actions }
-    let kept = Set(pods.filter { !mayEnd($0) }.map(\.reference.uid))
-    return actions.filter { !kept.contains($0.endedPod?.uid ?? "") }
-  }
-
   /// The other workloads' Pods without the key for which a controller's new Pods wait. Nil until that is known.
   ///
-  /// - Parameter controller: Nil for bare Pods.
-  func unguardedHolders(delaying controller: WorkloadReference?) -> UnguardedHolders? {
+  /// - Parameters:
+  ///   - controller: Nil for bare Pods.
+  ///   - incumbents: The workloads that were running before those Pods counted, and wait for none.
+  func unguardedHolders(
+    delaying controller: WorkloadReference?, incumbents: Set<WorkloadReference>
+  ) -> UnguardedHolders? {
     if let controller, incumbents.contains(controller.templateOwner) { return UnguardedHolders() }
     return unguardedHolders?.besides(controller)
   }

@@ -31,6 +31,9 @@ struct ManagedPod: Sendable, Hashable {
     case forced
   }
 
+  /// A planner that can give a Pod the label `withdrawn`, and take it away.
+  enum Withdrawer: Sendable { case recovery, queue, rollout }
+
   /// A container run that a supervisor ended because the lock or permit was lost. The times are in
   /// RFC 3339, so text order is time order.
   struct FencedRun: Sendable, Hashable {
@@ -215,6 +218,12 @@ struct ManagedPod: Sendable, Hashable {
   var isStaying: Bool { !hasEnded && !isBeingDeleted }
   /// Whether it has an application, which may start once it has the key.
   var isLetThrough: Bool { condition != .deferred && !isPlaceholder }
+
+  /// The one planner that decides about its label `withdrawn`.
+  var withdrawnBy: Withdrawer {
+    if hasFinished { return .recovery }
+    return deployment == nil ? .queue : .rollout
+  }
 
   /// The Deployment of its ReplicaSet.
   var deployment: WorkloadReference? {

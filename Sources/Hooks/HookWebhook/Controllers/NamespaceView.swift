@@ -7,6 +7,7 @@ import PodContract
 struct NamespaceView {
   let namespace: String
   let view: KeyView
+  let findings: KeyFindings
   /// Nil while the store cannot be read.
   let record: KeyRecord?
   /// The namespace's waiting Pods and Jobs, in their order.
@@ -20,16 +21,19 @@ struct NamespaceView {
   /// Returns one for each namespace with a Pod or a workload of the key.
   ///
   /// - Parameter waiters: The waiting Pods and Jobs of each namespace, in their order.
-  static func all(in view: KeyView, _ record: KeyRecord?, waiters: [String: [Holder]]) -> [Self] {
+  static func all(
+    in view: KeyView, _ findings: KeyFindings, _ record: KeyRecord?, waiters: [String: [Holder]]
+  ) -> [Self] {
     let pods = Dictionary(grouping: view.pods.filter { !$0.hasEnded }, by: \.reference.namespace)
     let workloads = Dictionary(grouping: view.workloads, by: \.reference.namespace)
-    let turns = Dictionary(grouping: view.turns, by: \.entry.reference.namespace)
+    let turns = Dictionary(grouping: findings.turns, by: \.entry.reference.namespace)
     let others =
       view.podsWithoutSidecar.map(\.reference.namespace)
       + (view.isGuardOff ? [view.key.namespace] : [])
     return Set(others + pods.keys + workloads.keys + turns.keys + waiters.keys).map { namespace in
       NamespaceView(
-        namespace: namespace, view: view, record: record, waiters: waiters[namespace] ?? [],
+        namespace: namespace, view: view, findings: findings, record: record,
+        waiters: waiters[namespace] ?? [],
         pods: pods[namespace]?.sorted { $0.reference.name < $1.reference.name } ?? [],
         workloads: workloads[namespace]?.sorted { $0.reference.name < $1.reference.name } ?? [],
         turns: turns[namespace]?.sorted { $0.entry.reference.name < $1.entry.reference.name } ?? [])
@@ -52,7 +56,7 @@ struct NamespaceView {
 
   /// Whether the application runs in a Pod without the key.
   var isServedUnguarded: Bool {
-    let isAdopting = view.isServedUnguarded && pods.contains { !$0.isLetThrough }
+    let isAdopting = findings.isServedUnguarded && pods.contains { !$0.isLetThrough }
     if view.isGuardOff || isAdopting { return true }
     let byWorkload = Dictionary(grouping: pods, by: \.controller?.workload)
     return workloads.contains { workload in

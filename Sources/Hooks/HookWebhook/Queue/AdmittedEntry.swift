@@ -63,7 +63,8 @@ struct AdmittedEntry: Sendable {
   ///   - all: Its Pods, with those that have ended or are terminating.
   ///   - room: How many permits are left beside the holders that never end.
   init(
-    _ entry: QueueEntry, pods all: [ManagedPod], room: Int, hasGivenWay: Bool, _ record: KeyRecord,
+    _ entry: QueueEntry, pods all: [ManagedPod], room: Int, hasGivenWay: Bool,
+    isOverQuota: Bool, _ record: KeyRecord,
     _ view: KeyView
   ) {
     func holds(_ pod: ManagedPod) -> Bool { record.role(of: pod) == .holder }
@@ -103,7 +104,6 @@ struct AdmittedEntry: Sendable {
     hasFurtherPods = left > wanted
     let lacking = demand - holders.count - waitingPods.count { !$0.entry.isWaiting }
     heldCount = holders.count + max(min(all.count(where: holds) - holders.count, lacking), 0)
-    let isOverQuota = view.jobsOverQuota.contains(entry.reference.uid)
     overQuotaCount = isOverQuota ? max(demand - max(live.count, heldCount), 0) : 0
     let isSettled = view.podsChangedAt.map { view.now - $0 > Self.longestJobBackoff } ?? true
     lentCount = isSettled && record.usedCount < entry.length ? overQuotaCount : 0

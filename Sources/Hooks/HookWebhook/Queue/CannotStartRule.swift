@@ -26,6 +26,8 @@ struct CannotStartRule: KeyRule {
   /// For how long Kubernetes may still report the cause after an entry has given way, as when a pull fails.
   private static let lateWarningTime = Duration.seconds(60)
 
+  /// The entries that have their turn. The caller sets this before each decision.
+  var turns: [AdmittedEntry] = []
   /// The entries that lack a running Pod, by UID.
   private var stalled: [String: Progress] = [:]
 
@@ -50,7 +52,7 @@ struct CannotStartRule: KeyRule {
       progress.gaveWayAt = gaveWayAt
       if view.now < gaveWayAt + Self.lateWarningTime { next[uid] = progress }
     }
-    for turn in view.turns where turn.entry.obstacle == nil {
+    for turn in turns where turn.entry.obstacle == nil {
       guard turn.runningCount < turn.demand || turn.holders.contains(where: \.runs.lacksContainer)
       else { continue }
       let known = stalled[turn.uid]

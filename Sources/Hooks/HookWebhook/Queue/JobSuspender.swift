@@ -27,22 +27,20 @@ struct JobSuspender {
     bars = bars.filter { view.queue?.entries[$0.key] != nil }
     var actions: [KeyAction] = []
     let losers = Set(admitted.filter { !$0.hasTurn }.map(\.uid))
-    for pod in view.pods where !pod.isBeingDeleted && !pod.hasEnded && !pod.hasFinished {
-      // `FallbackRule` labels the Pods of Deployments.
-      if pod.deployment != nil { continue }
+    for pod in view.pods where pod.isStaying && pod.withdrawnBy == .queue {
       let uid = pod.reference.uid
       let entry = view.queue?.entries[uid].map { view.queue?.job(of: $0) ?? $0 }
       let isBeingSuspended = entry?.kind == .job && entry?.isWaiting == true
       guard let entry, losers.contains(entry.reference.uid) || isBeingSuspended else {
         // Once the entry's version has changed, no earlier suspension can take effect.
         if pod.condition == .withdrawn, entry?.times.isRequeued != true {
-          actions.append(.setCondition(pod.reference, nil))
+          actions.append(.direct(pod.reference, .run))
         }
         bars[uid] = nil
         continue
       }
       if pod.condition == nil || pod.condition == .failing {
-        actions.append(.setCondition(pod.reference, .withdrawn))
+        actions.append(.direct(pod.reference, .yield(.turnEnded)))
       }
       let holds = record.role(of: pod) == .holder
       if holds { bars[uid]?.quietSince = view.now }

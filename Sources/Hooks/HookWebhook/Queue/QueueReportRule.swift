@@ -13,6 +13,8 @@ struct QueueReportRule: KeyRule {
   /// An earlier leader has reported the ordinary waits that are this much older than the present one.
   private static let reportedAge = Duration.seconds(60)
 
+  /// The caller sets this before each decision.
+  var findings = KeyFindings()
   /// The last Event of each entry, by UID.
   private var reported: [String: (reason: String, at: Duration)] = [:]
   private var readAt: Duration?
@@ -23,7 +25,7 @@ struct QueueReportRule: KeyRule {
     var decision = Decision()
     let entries = view.queue?.entries ?? [:]
     let changes = (view.queue?.revision ?? 0, view.podsChangedAt)
-    let isQuiet = seen.map { $0 == changes } == true && view.refusedEntries.isEmpty
+    let isQuiet = seen.map { $0 == changes } == true && findings.refusedEntries.isEmpty
     let dueAt = readAt.map { $0 + (isQuiet ? Self.quietInterval : Self.interval) } ?? view.now
     guard entries.isEmpty || decision.hasReached(dueAt, now: view.now) else { return decision }
     let record = entries.isEmpty ? nil : try view.record(allowsCached: true)
@@ -36,7 +38,7 @@ struct QueueReportRule: KeyRule {
     for (uid, entry) in entries {
       guard
         let wait = WaitReason(
-          of: entry, refusal: view.refusedEntries[uid], permanentCount: permanentCount, view)
+          of: entry, refusal: findings.refusedEntries[uid], permanentCount: permanentCount, view)
       else { continue }
       let reason = Wording.eventReason(for: wait, of: view.resource)
       let age = Duration.milliseconds(max(view.unixMilliseconds - entry.queuedAt, 0))
@@ -86,7 +88,9 @@ struct QueueReportRule: KeyRule {
     }
     // The store also has the Pods that are ending.
     let named = own + view.pods.filter { record.role(of: $0) == .holder }.map(\.jobUID)
-    let turns = view.turns.filter { $0.holders.isEmpty && $0.demand > 0 && !named.contains($0.uid) }
+    let turns = findings.turns.filter {
+      $0.holders.isEmpty && $0.demand > 0 && !named.contains($0.uid)
+    }
     return pods + turns.map(\.entry.holder)
   }
 }

@@ -19,6 +19,8 @@ struct QueueRule: KeyRule {
   /// After how many milliseconds a start timeout is stored for the next leader. Most end sooner.
   private static let storeDelay = 5000
 
+  /// The UIDs of the Jobs whose Pods a quota has refused. Its planner sets this before each decision.
+  var jobsOverQuota: Set<String> = []
   /// The entries that had their turn in the last decision.
   private(set) var turns: [AdmittedEntry] = []
   private(set) var refusals = RefusedWrites()
@@ -34,7 +36,7 @@ struct QueueRule: KeyRule {
     var decision = Decision()
     guard let queue = view.queue else { return decision }
     let hasBarredPods = view.pods.contains {
-      $0.condition == .withdrawn && !$0.hasEnded && !$0.hasFinished && $0.deployment == nil
+      $0.condition == .withdrawn && !$0.hasEnded && $0.withdrawnBy == .queue
     }
     if queue.entries.isEmpty, places.isEmpty, !hasBarredPods {
       self = QueueRule()
@@ -109,7 +111,8 @@ struct QueueRule: KeyRule {
       let uid = entry.reference.uid
       return AdmittedEntry(
         entry, pods: podsOfJobs[uid] ?? pods[uid] ?? [], room: entry.length - permanentCount,
-        hasGivenWay: entry.times.isRequeued || refusals.endsTurn(of: uid), record, view)
+        hasGivenWay: entry.times.isRequeued || refusals.endsTurn(of: uid),
+        isOverQuota: jobsOverQuota.contains(uid), record, view)
     }
   }
 

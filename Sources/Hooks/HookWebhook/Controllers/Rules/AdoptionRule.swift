@@ -64,7 +64,7 @@ struct AdoptionRule: KeyRule {
         holds.add(deleted)
         // Only a new answer deletes, which also spaces the repeats.
         guard case .pods = view.answers[.unguardedPods(controller)] else { continue }
-        decision.actions += deleted.map { .delete($0.reference, .adoption) }
+        decision.actions += deleted.map { .direct($0.reference, .delete(.adoption)) }
       }
     }
     return decision

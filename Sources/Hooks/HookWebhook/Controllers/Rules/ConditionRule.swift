@@ -16,14 +16,14 @@ struct ConditionRule: KeyRule {
     var decision = Decision()
     // The next Pod waits for this label.
     let finished = view.pods.filter {
-      $0.hasFinished && $0.condition != .withdrawn && !$0.isBeingDeleted
+      $0.withdrawnBy == .recovery && $0.condition != .withdrawn && !$0.isBeingDeleted
     }
     withdrawn = withdrawn.filter { view.now < $1 + Self.delay }
     for pod in finished where !view.isOnDeadNode(pod) {
       decision.decideAgain(at: view.now + Self.delay)
       guard withdrawn[pod.reference.uid] == nil else { continue }
       withdrawn[pod.reference.uid] = view.now
-      decision.actions.append(.setCondition(pod.reference, .withdrawn))
+      decision.actions.append(.direct(pod.reference, .yield(.finished)))
     }
     // On a dead node, the status is outdated, and `EvictionRule` needs the label.
     let mislabeled = view.pods.filter {
@@ -33,7 +33,9 @@ struct ConditionRule: KeyRule {
     }
     dueAt = mislabeled.isEmpty ? nil : dueAt ?? view.now + Self.delay
     guard let due = dueAt, decision.hasReached(due, now: view.now) else { return decision }
-    decision.actions += mislabeled.map { .setCondition($0.reference, Self.condition(of: $0, view)) }
+    decision.actions += mislabeled.map {
+      .direct($0.reference, Self.condition(of: $0, view) == nil ? .run : .yield(.failing))
+    }
     dueAt = view.now + Self.delay
     decision.decideAgain(at: dueAt)
     return decision

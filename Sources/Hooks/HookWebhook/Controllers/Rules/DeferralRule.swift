@@ -29,6 +29,9 @@ struct DeferralRule: KeyRule {
   /// The shortest interval while a placeholder is Ready, and so gets requests that it cannot serve.
   private static let placeholderInterval = Duration.milliseconds(250)
 
+  /// Its planner sets these two before each decision.
+  var holds = RolloutHolds()
+  var incumbents: Set<WorkloadReference> = []
   private var workloads: [WorkloadReference?: Progress] = [:]
   /// The UIDs of Pods that may have lost the condition although the watch does not show it yet.
   private var chosen: Set<String> = []
@@ -41,9 +44,10 @@ struct DeferralRule: KeyRule {
     let controllers = Set(view.pods.filter { !$0.hasEnded }.compactMap(\.controller))
       .union(view.workloads.filter { $0.kind == .replicaSet }.map(\.workload))
     let revisions = Dictionary(grouping: controllers, by: \.workload)
+    let held = holds.pods
     func isCandidate(_ pod: ManagedPod) -> Bool {
       let isAlone = pod.controller.flatMap { revisions[$0.workload]?.count } ?? 1 == 1
-      let isHeld = pod.isGated || view.holds.pods.contains(pod.reference.uid)
+      let isHeld = pod.isGated || held.contains(pod.reference.uid)
       return pod.condition == .deferred && !isHeld
         && (pod.isPrepared || isAlone && !pod.isPlaceholder)
     }
@@ -54,7 +58,7 @@ struct DeferralRule: KeyRule {
       var progress = known[owner] ?? Progress(changedAt: view.now)
       let waiting = pending.filter(isCandidate)
       let uids = waiting.map(\.reference.uid).sorted()
-      let others = view.unguardedHolders(delaying: owner)
+      let others = view.unguardedHolders(delaying: owner, incumbents: incumbents)
       let hasOtherHolders = exchange(&progress.others, with: others) != others
       if exchange(&progress.candidates, with: uids) != uids || hasOtherHolders {
         progress.changedAt = view.now
@@ -121,7 +125,7 @@ struct DeferralRule: KeyRule {
       chosen.insert(pod.reference.uid)
       // Admission does not set the limit for a deferred Pod, so set it now.
       if view.resource == .permit { actions.append(.setLength(pod.capacity)) }
-      actions.append(.setCondition(pod.reference, nil))
+      actions.append(.direct(pod.reference, .run))
     }
     return actions
   }

@@ -58,14 +58,16 @@ struct EvictionRule: KeyRule {
     dueAt = view.now
     decision.decideAgain(at: dueAt)
     lastOwner = pod.controller
+    let eviction: PodDirective.DeletionReason =
+      pod.eviction == .forced ? .deadNodeForced : .deadNode
     decision.actions.append(
-      isEvictable(pod, view)
-        ? .evict(pod.reference, isForced: pod.eviction == .forced) : .orphan(pod.reference))
+      .direct(pod.reference, .delete(isEvictable(pod, view) ? eviction : .stuckTerminating)))
     return decision
   }
 
   mutating func didPerform(_ action: KeyAction, now: Duration) {
-    if case .orphan = action, let lastOwner { wakes[lastOwner] = now + Self.wakeDelay }
+    guard case .direct(_, .delete(.stuckTerminating)) = action, let lastOwner else { return }
+    wakes[lastOwner] = now + Self.wakeDelay
   }
 
   private func isSettled(_ pod: ManagedPod, _ view: KeyView) -> Bool {

@@ -233,8 +233,8 @@ struct FallbackRule: KeyRule {
       // A sidecar could take the other hook's supervisor for an application that runs.
       decision.actions.append(
         pod.lacksApplication
-          ? .delete(pod.reference, .adoption)
-          : .setCondition(pod.reference, uids.contains(uid) ? .withdrawn : nil))
+          ? .direct(pod.reference, .delete(.adoption))
+          : .direct(pod.reference, uids.contains(uid) ? .yield(.revisionFailed) : .run))
     }
   }
 

@@ -15,6 +15,8 @@ struct GateRule: KeyRule {
   /// Admission knows a rollout by the other revision's Pod, so that must exist when a Pod is replaced.
   private static let deletionInterval = Duration.seconds(2)
 
+  /// Its planner sets this before each decision.
+  var holds = RolloutHolds()
   /// By UID.
   private var pods: [String: Progress] = [:]
   private var nextDeletionAt = Duration.zero
@@ -23,7 +25,7 @@ struct GateRule: KeyRule {
     var decision = Decision()
     let known = exchange(&pods, with: [:])
     let replicas = view.pods.filter { !$0.hasEnded && $0.controller?.kind == "ReplicaSet" }
-    let due = Self.nextToSchedule(among: replicas, view)
+    let due = nextToSchedule(among: replicas, view)
     // A replacement that has gone to the same node would do so again.
     let returned = Set(
       replicas.filter { $0.isBeingDeleted && $0.condition == .deferred && view.isStranded($0) }.map(
@@ -45,7 +47,7 @@ struct GateRule: KeyRule {
         progress.dueAt =
           view.now + min(max(pause, Self.intervals.lowerBound), Self.intervals.upperBound)
         if isStranded {
-          decision.actions.append(.delete(pod.reference, .misplaced))
+          decision.actions.append(.direct(pod.reference, .delete(.misplaced)))
         } else {
           decision.actions +=
             pod.hasVolumeClaim ? [.lookUp(lookup)] : place(pod, by: .no, progress, view)
@@ -60,12 +62,12 @@ struct GateRule: KeyRule {
   /// Returns the UIDs of the gated Pods that are not held back. A Deployment's Pods with volume claims go one at
   /// a time, so that the second can follow the first. No Pod with a persistent volume goes while another is left
   /// to Kubernetes for the sake of its volumes.
-  private static func nextToSchedule(among pods: [ManagedPod], _ view: KeyView) -> Set<String> {
+  private func nextToSchedule(among pods: [ManagedPod], _ view: KeyView) -> Set<String> {
     let staying = pods.filter { !$0.isBeingDeleted }
     let unbound = staying.filter { $0.node == nil && !$0.isGated && !$0.isUnschedulable }
     var busy = Set(unbound.filter(\.hasVolumeClaim).map(\.deployment))
     let blocked = Set(staying.filter { !view.mayEnd($0) }.map(\.deployment))
-    let free = staying.filter { $0.isGated && !view.holds.pods.contains($0.reference.uid) }
+    let free = staying.filter { $0.isGated && !holds.pods.contains($0.reference.uid) }
       .filter { !$0.hasPersistentVolume || !blocked.contains($0.deployment) }
     return Set(
       free.sorted { $0.reference.name < $1.reference.name }
@@ -83,13 +85,13 @@ struct GateRule: KeyRule {
         return []
       }
       nextDeletionAt = view.now + Self.deletionInterval
-      return [.delete(pod.reference, .misplaced)]
+      return [.direct(pod.reference, .delete(.misplaced))]
     }
-    let silent = view.holds.silentNodes
+    let silent = holds.silentNodes
     let placement: Placement =
       if let node { .on(node: node) } else if silent.isEmpty { .anywhere } else {
         .avoiding(nodes: silent)
       }
-    return [.removeGate(pod.reference, placement)]
+    return [.direct(pod.reference, .schedule(placement))]
   }
 }

@@ -1,9 +1,9 @@
-/// One thing that the controller does for a key: a pure function from a ``KeyView`` and the rule's
+/// One step of a planner, or one report: a pure function from a ``KeyView`` and the rule's
 /// memory to a ``Decision``. The value is that memory.
 protocol KeyRule: Sendable {
   /// Decides what to do now. It is called after each change of the key, and when it asks to be.
   ///
-  /// - Throws: The read of the store that the view lacks. ``KeyReconciler`` then discards the changes to
+  /// - Throws: The read of the store that the view lacks. ``RuleApplier`` then discards the changes to
   ///   the memory, adds the answer, and calls this again. So a request is sent only if a rule needs it.
   mutating func decide(_ view: KeyView) throws(KeyView.Query) -> Decision
 
@@ -18,6 +18,12 @@ protocol KeyRule: Sendable {
 extension KeyRule {
   mutating func didPerform(_ action: KeyAction, now: Duration) {}
   func wasRefused(_ action: KeyAction, because reason: String, _ view: KeyView) -> Duration? { nil }
+}
+
+/// Lets a rule decide, and performs its actions before it returns. So a planner decides its rules' order and
+/// their inputs, and never touches the store or the API server itself.
+protocol RuleApplier {
+  mutating func apply(_ rule: inout some KeyRule) async
 }
 
 /// What a ``KeyRule`` wants done, and when it must decide again although nothing has changed.

@@ -40,6 +40,8 @@ struct MissingPodsRule: KeyRule {
   private static let lifetime = Duration.seconds(1200)
   private static let probeBackoff = Backoff(.seconds(10) ... .seconds(60))
 
+  /// The entries that have their turn. The caller sets this before each decision.
+  var turns: [AdmittedEntry] = []
   private var workloads: [WorkloadReference: WorkloadMissingPods] = [:]
   private var dueAt = Duration.zero
   private var noticeAt = Duration.zero
@@ -99,7 +101,7 @@ struct MissingPodsRule: KeyRule {
     for workload in view.workloads where workload.isMissingPods(beside: view.pods) {
       add(workload.workload, workload.policy, hasFailedPods: workload.hasFailedPods)
     }
-    for turn in view.turns where turn.entry.obstacle == nil && turn.pods.count < turn.demand {
+    for turn in turns where turn.entry.obstacle == nil && turn.pods.count < turn.demand {
       guard let job = turn.entry.job else { continue }
       add(WorkloadReference(.job, turn.entry.reference), .wait, hasFailedPods: job.hasFailedPods)
     }

@@ -43,7 +43,7 @@ struct OutdatedPodRule: KeyRule {
         progress.retryAt, remedy == .delete ? deletionTime(of: pod, progress, view) : .zero)
       if remedy != .none, decision.hasReached(dueAt, now: view.now) {
         decision.actions.append(
-          remedy == .delete ? .delete(pod.reference, .outdated) : .fail(pod.reference))
+          .direct(pod.reference, .delete(remedy == .delete ? .outdated : .outdatedInJob)))
         if remedy == .delete, pod.hasCrashed { countCrash(of: pod, now: view.now) }
         progress.retryAt = view.now + Self.retryInterval
         decision.decideAgain(at: progress.retryAt)

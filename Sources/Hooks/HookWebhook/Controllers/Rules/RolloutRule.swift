@@ -38,6 +38,8 @@ struct RolloutRule: KeyRule {
   /// How long a rollout may stand still without an Event.
   private static let reportDelay = Duration.seconds(15)
 
+  /// Its planner sets this before each decision.
+  var holds = RolloutHolds()
   /// By UID, here and below.
   private var progress: [String: Progress] = [:]
   private var readySince: [String: Duration] = [:]
@@ -46,7 +48,7 @@ struct RolloutRule: KeyRule {
     var decision = Decision()
     let known = exchange(&progress, with: [:])
     for deployment in view.workloads where deployment.isRolling && !view.isGuardOff {
-      guard deployment.hasOldPods || view.holds.adoptions.contains(deployment.workload) else {
+      guard deployment.hasOldPods || holds.adoptions.contains(deployment.workload) else {
         continue
       }
       var next =
@@ -71,7 +73,7 @@ struct RolloutRule: KeyRule {
       case .delete(let pod):
         // The Deployment's status shows this only later.
         next.changedAt = view.now
-        decision.actions.append(.delete(pod.reference, .handover))
+        decision.actions.append(.direct(pod.reference, .delete(.handover)))
       case .blocked(let problem) where isOverdue:
         decision.actions += Self.report(problem, &next, view)
       case .unready(let pod) where next.deployment.isPastDeadline || isOverdue && pod.hasCrashed:
@@ -111,9 +113,9 @@ struct RolloutRule: KeyRule {
   }
 
   private func step(of rollout: Rollout, _ view: KeyView) throws(KeyView.Query) -> Step {
-    if let reason = view.holds.reasons[rollout.workload] { return .blocked(reason) }
+    if let reason = holds.reasons[rollout.workload] { return .blocked(reason) }
     guard view.hasAllPods, view.hasAllWorkloads, let current = rollout.current else { return .wait }
-    if view.holds.revisions.contains(current.workload) { return Self.stepOfFallback(rollout) }
+    if holds.revisions.contains(current.workload) { return Self.stepOfFallback(rollout) }
     let new = rollout.pods(of: current.workload)
     let unready = new.filter { !$0.isReady }
     if unready.isEmpty { return Self.explain(nil, of: current) }

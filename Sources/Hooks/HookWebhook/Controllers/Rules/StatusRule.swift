@@ -22,6 +22,8 @@ struct StatusRule: KeyRule {
   private static let startTime = Duration.seconds(10)
   private static let lookupIntervals = Duration.seconds(4)...Duration.seconds(120)
 
+  /// The caller sets this before each decision.
+  var findings = KeyFindings()
   private var reportAt = Duration.zero
   private var readAt = Duration.zero
   private var explanations: [Lookup: Explanation] = [:]
@@ -48,7 +50,7 @@ struct StatusRule: KeyRule {
       readAt = record == nil ? view.now + pause : .zero
       if record == nil { decision.decideAgain(at: readAt) }
     }
-    let namespaces = NamespaceView.all(in: view, record, waiters: waiters(view, record))
+    let namespaces = NamespaceView.all(in: view, findings, record, waiters: waiters(view, record))
     // No watch reports an expiry, or any change in Redis or etcd.
     if let record, !view.isStoreWatched || view.pods.contains(where: view.isStranded) {
       decision.decideAgain(at: view.now + Self.interval * 2)

@@ -71,7 +71,7 @@ import Testing
   @Test func anIncumbentDoesNotWaitForOtherWorkloads() throws {
     var runner = RuleRunner(DeferralRule(), [try pod("a")])
     runner.view.unguardedHolders?.counts = [Self.database: 1]
-    runner.view.incumbents = [WorkloadReference("Deployment/web", in: "demo")]
+    runner.rule.incumbents = [WorkloadReference("Deployment/web", in: "demo")]
     #expect(runner.decide() == ["a is normal"])
   }
 

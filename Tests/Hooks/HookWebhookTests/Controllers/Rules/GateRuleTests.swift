@@ -17,9 +17,9 @@ import Testing
 
   @Test func aPodIsScheduledUnlessItIsHeld() throws {
     var runner = RuleRunner(GateRule(), [try .ofRevision(2, "new", isGated: true)])
-    runner.view.holds.pods = ["uid-new"]
+    runner.rule.holds.pods = ["uid-new"]
     #expect(runner.run(until: 60) == [])
-    runner.view.holds.pods = []
+    runner.rule.holds.pods = []
     #expect(runner.decide() == ["schedule new anywhere"])
     #expect(runner.lookups == [])
   }

@@ -146,7 +146,7 @@ import Testing
 
   @Test func noPodEndsForAFailedRevision() throws {
     var held = try single()
-    held.view.holds.revisions = [WorkloadReference("ReplicaSet/web-2", in: "demo")]
+    held.rule.holds.revisions = [WorkloadReference("ReplicaSet/web-2", in: "demo")]
     #expect(held.run(until: 60) == [])
   }
 
@@ -154,7 +154,7 @@ import Testing
     var runner = try single()
     runner.view.pods[0] = try .ofRevision(
       1, "old", application: .waiting("CreateContainerConfigError"))
-    runner.view.holds.revisions = [WorkloadReference("ReplicaSet/web-2", in: "demo")]
+    runner.rule.holds.revisions = [WorkloadReference("ReplicaSet/web-2", in: "demo")]
     runner.warning = "configmap not found"
     #expect(runner.run(until: 60).map { $0.drop { $0 != " " } } == [" web RolloutBlocked"])
   }

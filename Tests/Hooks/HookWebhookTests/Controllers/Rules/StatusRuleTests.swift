@@ -322,7 +322,7 @@ import Testing
     waiter.setNamespace("lab", for: RuleRunner<StatusRule>.key)
     var runner = runner([try Pod.holder.value, guest])
     runner.record = KeyRecord(grants: Self.held.grants, waiters: [waiter])
-    runner.view.explanations = [
+    runner.rule.findings.problems = [
       WorkloadReference("Deployment/api", in: "lab"): .rollout(.successorWaits(behind: []))
     ]
     #expect(runner.decide() == ["k 1", "demo is Running, lab is Waiting"])

@@ -46,11 +46,14 @@ import Testing
     view.unreadyNodes = ["node-1"]
     view.volumeChecks = ["uid-unsafe": .message(Self.problem), "uid-safe": .no]
     let actions = pods.map(\.reference).flatMap { pod -> [KeyAction] in
-      [.evict(pod, isForced: false), .orphan(pod), .delete(pod, .misplaced), .fail(pod)]
+      let reasons: [PodDirective.DeletionReason] = [
+        .deadNode, .stuckTerminating, .misplaced, .outdatedInJob,
+      ]
+      return reasons.map { .direct(pod, .delete($0)) }
     }
-    #expect(view.permitted(actions) == Array(actions.suffix(8)))
+    #expect(KeyPlan().permitted(actions, view) == Array(actions.suffix(8)))
     let label = KeyAction.setHolderLabel(pods[0].reference, isHolder: false)
-    #expect(view.permitted([actions[0], label]) == [label])
+    #expect(KeyPlan().permitted([actions[0], label], view) == [label])
   }
 
   @Test(arguments: [(Lookup.Answer.no, ["schedule gated anywhere"]), (.message(problem), [])])

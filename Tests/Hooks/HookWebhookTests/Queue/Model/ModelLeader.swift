@@ -10,11 +10,30 @@ import TestSupport
 
 /// Applies the queue's rules to a ``ModelCluster``, as `KeyReconciler` does to a real one.
 struct ModelLeader {
+  /// Keeps the first error of the model, which no planner expects.
+  private struct Pass: RuleApplier {
+    var view: KeyView
+    let hook: ModelHook
+    let cluster: ModelCluster
+    var plan = KeyPlan()
+    var next = Decision()
+    var failure: (any Error)?
+
+    mutating func apply(_ rule: inout some KeyRule) async {
+      guard failure == nil else { return }
+      do {
+        let dueAt = try await ModelLeader.apply(&rule, &self)
+        next.decideAgain(at: dueAt)
+      } catch {
+        failure = error
+      }
+    }
+  }
+
   var dueAt: Duration? = .zero
-  private var queue = QueueRule()
-  private var condition = ConditionRule()
+  private var queue = QueuePlanner()
+  private var recovery = RecoveryPlanner()
   private var report = QueueReportRule()
-  private var cannotStart = CannotStartRule()
 
   /// Whether admission refuses a Job's Pods.
   static func refusesPods(of job: ModelJob, _ hook: ModelHook) -> Bool {
@@ -30,19 +49,22 @@ struct ModelLeader {
     view.workloads = try cluster.workloads()
     view.hasAllWorkloads = true
     view.unguardedHolders = cluster.unguardedHolders
-    view.jobsOverQuota = cannotStart.jobsOverQuota
-    var due = [try await Self.apply(&queue, &view, hook, cluster)]
-    due.append(try await Self.apply(&condition, &view, hook, cluster))
-    view.turns = queue.turns
-    view.refusedEntries = queue.refusals.reasons
-    due.append(try await Self.apply(&report, &view, hook, cluster))
-    due.append(try await Self.apply(&cannotStart, &view, hook, cluster))
-    dueAt = hook.hasAnswers ? view.now : due.compactMap(\.self).min()
+    var pass = Pass(view: view, hook: hook, cluster: cluster)
+    var findings = KeyFindings()
+    await queue.plan(with: &pass, adding: &findings)
+    await recovery.labelPods(with: &pass)
+    report.findings = findings
+    await pass.apply(&report)
+    if let failure = pass.failure { throw failure }
+    dueAt = hook.hasAnswers ? view.now : pass.next.dueAt
   }
 
-  private static func apply(
-    _ rule: inout some KeyRule, _ view: inout KeyView, _ hook: ModelHook, _ cluster: ModelCluster
-  ) async throws -> Duration? {
+  private static func apply(_ rule: inout some KeyRule, _ pass: inout Pass) async throws
+    -> Duration?
+  {
+    let (hook, cluster) = (pass.hook, pass.cluster)
+    var view = pass.view
+    defer { pass.view = view }
     var decision: Decision?
     while decision == nil {
       var attempt = rule
@@ -58,10 +80,11 @@ struct ModelLeader {
         }
       }
     }
-    for action in decision?.actions ?? [] {
+    for action in pass.plan.permitted(decision?.actions ?? [], view) {
       if action.server != nil { try await cluster.interleave() }
       do {
         try await perform(action, hook, cluster)
+        pass.plan.didPerform(action)
         rule.didPerform(action, now: view.now)
       } catch let error as KubernetesError {
         guard error.isRefusal else { continue }
@@ -75,6 +98,10 @@ struct ModelLeader {
     async throws
   {
     let (key, store, identity) = (ModelCluster.key, hook.store, hook.identity)
+    func setCondition(_ label: JSONValue, of pod: ObjectReference) throws {
+      try cluster.merge(
+        ["metadata": ["labels": [identity.conditionLabel: label]]], into: pod.name, by: hook)
+    }
     switch action {
     case .join(var waiter, let holder):
       if cluster.ignoresArrivals, identity.isLock { waiter.arrival = nil }
@@ -91,10 +118,9 @@ struct ModelLeader {
       try cluster.merge(
         ["metadata": ["resourceVersion": .string(job.version)], "status": ["startTime": .null]],
         into: job.reference.name, by: hook)
-    case .setCondition(let pod, let condition):
-      let label = condition.map { JSONValue.string($0.rawValue) } ?? .null
-      try cluster.merge(
-        ["metadata": ["labels": [identity.conditionLabel: label]]], into: pod.name, by: hook)
+    case .direct(let pod, .run): try setCondition(.null, of: pod)
+    case .direct(let pod, .yield(let reason)):
+      try setCondition(.string(reason.condition.rawValue), of: pod)
     case .post(let notice):
       cluster.pods.first { $0.name == notice.subject }?[hook].barredUntil =
         cluster.now + Notice.lifetime.inSeconds

@@ -1,0 +1,31 @@
+/// Frees the key of Pods that cannot use it, and has those Pods replaced. It takes nothing from a Pod that may
+/// still run its application.
+///
+/// Its steps run at three points of a pass, because what frees the key is urgent, and a label `failing` must not
+/// replace another planner's directive. docs/design/controller.md follows a Pod on a dead node through them.
+struct RecoveryPlanner: Sendable {
+  private var release = ReleaseRule()
+  private var unusedClaims = UnusedClaimRule()
+  private var notices = NoticeRule()
+  private var eviction = EvictionRule()
+  private var outdatedPods = OutdatedPodRule()
+  private var condition = ConditionRule()
+
+  /// Releases the grants of Pods that have stopped, and the claims that no Pod can use.
+  mutating func freeKey(with applier: inout some RuleApplier) async {
+    await applier.apply(&release)
+    await applier.apply(&unusedClaims)
+  }
+
+  /// Warns the sidecars on unready nodes, and deletes the Pods that can never run again.
+  mutating func replacePods(with applier: inout some RuleApplier) async {
+    await applier.apply(&notices)
+    await applier.apply(&eviction)
+    await applier.apply(&outdatedPods)
+  }
+
+  /// Makes the Pods yield whose applications cannot run or have finished.
+  mutating func labelPods(with applier: inout some RuleApplier) async {
+    await applier.apply(&condition)
+  }
+}
