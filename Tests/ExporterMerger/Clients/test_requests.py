@@ -83,13 +83,13 @@ class CredentialsTest(unittest.TestCase):
 
     def test_an_unusable_token_file_fails_its_source_only(self):
         merger = self.start()
-        for count, contents in enumerate([None, "\n", "hunter2\nhunter3", "hunter2é", "hunter2" * 10_000], 1):
+        for count, contents in enumerate([None, "\n", "hunter2\nhunter3", "hunter2é", "hunter2" * 10_000, " hunter2"], 1):
             if contents:
                 self.token.write_text(contents)
             metrics = merger.scrape()
             self.assertIn(f'errors_total{{merger_url="{self.base}/private",reason="file"}} {count}\n', metrics)
             self.assertEqual(self.authorizations, {"/public": None})
-        merger.wait_until(lambda: merger.output.count(f"bearer token file {self.token}") == 5, "all are logged")
+        merger.wait_until(lambda: merger.output.count(f"bearer token file {self.token}") == 6, "all are logged")
         self.assertNotIn("hunter", merger.output)
         self.rotate("hunter2")
         self.assertIn(f'source_up{{merger_url="{self.base}/private"}} 1\n', merger.scrape())

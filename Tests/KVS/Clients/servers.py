@@ -30,11 +30,11 @@ def bearer(token):
 class Server(Process):
     """An http-kvs whose `probe` has succeeded. Without `--store`, it keeps its values in a new directory."""
 
-    def __init__(self, *options, environment=None, wrapper=(), probe="/readyz"):
+    def __init__(self, *options, environment=None, wrapper=(), probe="/readyz", program=PROGRAMS / "http-kvs"):
         self.port, monitor_address = free_port(), f"127.0.0.1:{free_port()}"
         self.url, self.metrics_url = f"http://127.0.0.1:{self.port}", f"http://{monitor_address}/metrics"
         super().__init__(
-            *wrapper, PROGRAMS / "http-kvs", "--address", f"127.0.0.1:{self.port}", "--lameduck", "0s",
+            *wrapper, program, "--address", f"127.0.0.1:{self.port}", "--lameduck", "0s",
             "--monitor-address", monitor_address, *options, environment=environment or {})
         self.wait_until(lambda: self.status("GET", probe) == 200, f"{probe} of http-kvs succeeds")
 

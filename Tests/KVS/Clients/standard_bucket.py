@@ -34,13 +34,18 @@ class Object:
 
 
 class StandardBucket(http.server.ThreadingHTTPServer):
-    """`objects` has each Object by its name. With `throttles`, a name can change only once per second."""
+    """`objects` has each Object by its name.
+
+    With `throttles`, a name can change only once per second. Without `checks_changes`, only reads have preconditions.
+    `refuse` gets the method, name, query and headers of each request, and may return an `error` in place of its response.
+    """
 
     bucket = "bucket"
 
-    def __init__(self, throttles=False):
+    def __init__(self, throttles=False, checks_changes=True):
         super().__init__(("127.0.0.1", free_port()), Handler)
         self.port, self.throttles, self.mutex = self.server_port, throttles, threading.Lock()
+        self.checks_changes, self.refuse = checks_changes, lambda *_: None
         self.objects, self.uploads, self.changed = {}, {}, {}
         self.environment = {"S3_ENDPOINT_URL": f"http://127.0.0.1:{self.port}", "AWS_REGION": "us-east-1",
                             "AWS_ACCESS_KEY_ID": "id", "AWS_SECRET_ACCESS_KEY": "secret"}
@@ -54,6 +59,8 @@ class StandardBucket(http.server.ThreadingHTTPServer):
         """The client closes the connections that it has given up."""
 
     def respond(self, method, name, query, headers, body):
+        if refusal := self.refuse(method, name, query, headers):
+            return refusal
         if not name:
             return self.list(query)
         if method in ("GET", "HEAD"):
@@ -76,6 +83,8 @@ class StandardBucket(http.server.ThreadingHTTPServer):
             if time.monotonic() < self.changed.get(name, -1) + 1:
                 return error(429, "SlowDown")
             self.changed[name] = time.monotonic()
+        if not self.checks_changes:
+            return None
         current = self.objects.get(name)
         if "if-match" in headers and not current:
             return error(404, "NoSuchKey")

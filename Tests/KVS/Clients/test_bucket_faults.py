@@ -41,6 +41,8 @@ OPERATIONS = {
 }
 # These begin without a value.
 CREATIONS = {"create", "write a first value"}
+# These also write the key with the suffix "-copy".
+TRANSFERS = {"copy", "move"}
 # These make several changes, so an error can follow one that has been applied.
 COMPOUND = {"move", "lock", "unlock"}
 # When a late attempt arrives: after its request's answer, after another change, or after the key is as it was before.
@@ -64,7 +66,9 @@ class Client:
     def read(self):
         response = self.server.request("GET", self.key)
         self.test.assertIn(response.status, (200, 404))
-        self.value.read(response.body if response.status == 200 else GONE)
+        value = response.body if response.status == 200 else GONE
+        self.value.read(value)
+        return value
 
     def read_lock(self):
         """Only a key that is not locked accepts the release of a lock that nobody has."""
@@ -135,11 +139,24 @@ class OnEveryBucket:
             request, after = OPERATIONS[operation](key, etag)
             is_about_lock = operation in ("lock", "unlock")
             register, *states = (client.lock, was_locked, not was_locked) if is_about_lock else (client.value, before, after)
-            change, is_overtaken = register.begin(*states), threading.Event()
+            changes, is_overtaken = [(register, register.begin(*states))], threading.Event()
+            # Each client, with the value that its key had at first.
+            clients = {client: before}
+            if operation in TRANSFERS:
+                destination = Client(self, client.server, key + "-copy", GONE, False)
+                clients[destination] = GONE
+                changes.append((destination.value, destination.value.begin(GONE, before)))
+
+            def read():
+                return [each.read() for each in clients]
+
+            def read_untouched():
+                """Reads the keys while no other request has changed them."""
+                self.assertNotEqual(read(), [GONE, GONE], "a transfer has lost its value")
 
             def overtake():
-                client.read()
-                if client.set_value(before):
+                read()
+                if all(each.set_value(value) for each, value in clients.items()):
                     is_overtaken.set()
 
             bucket.plan(index, fault, *[overtake] * (variant == "overtaken"))
@@ -151,23 +168,29 @@ class OnEveryBucket:
             # Without a lock, the bucket cannot always show whether an attempt has been applied.
             may_fail = fault == "hang" or is_unanswered or (is_change and not self.has_locks)
             self.assertIn(response.status, (200, 201, 206) + (503,) * bool(may_fail), response.body)
-            if succeeded:
-                register.succeed(change)
-            elif b"may have been applied" not in response.body and operation not in COMPOUND:
-                register.fail_without_effect(change)
-            client.read()
+            for register, change in changes:
+                if succeeded:
+                    register.succeed(change)
+                elif b"may have been applied" not in response.body and operation not in COMPOUND:
+                    register.fail_without_effect(change)
+            read_untouched()
 
             if fault and variant != "at once":
-                is_free = client.set_lock(False) and client.set_value(b"later")
-                self.assertTrue(is_free or (self.has_locks and is_unanswered and not succeeded), requests[index])
-                client.read()
+                for each in clients:
+                    is_free = each.set_lock(False) and each.set_value(b"later")
+                    self.assertTrue(is_free or (self.has_locks and is_unanswered and not succeeded), requests[index])
+                read()
             if variant == "after a return":
-                client.set_value(before)
+                for each, value in clients.items():
+                    each.set_value(value)
                 client.set_lock(was_locked)
             if bucket.deliver:
                 status = bucket.deliver()
                 self.assertFalse(succeeded and is_change and status < 300, f"{requests[index]} took effect after its answer")
-            client.read()
+            if variant == "at once":
+                read_untouched()
+            else:
+                read()
             if is_about_lock:
                 client.read_lock()
             return requests

@@ -78,3 +78,10 @@ class Damage(ServerTest):
         output = self.run_client(PROGRAMS / "http-kvs", "--store", newer, status=1)
         self.assertIn("has format 3, which only a newer release", output)
         self.assertEqual(os.listdir(newer), ["format"])
+
+    def test_a_version_that_cannot_be_read_stops_the_start_and_is_kept(self):
+        for make, reason in (lambda path: path.write_text("three"), "is not a number"), (os.mkdir, "cannot read"):
+            store = self.folder()
+            make(store / "format")
+            self.assertIn(reason, self.run_client(PROGRAMS / "http-kvs", "--store", store, status=1))
+            self.assertEqual(os.listdir(store), ["format"])

@@ -1,15 +1,22 @@
 """http-kvs on a bucket that needs no locks, as Amazon's. The faults are in test_standard_bucket_faults.py."""
 
+import http.client
+import itertools
 import json
-from concurrent.futures import ThreadPoolExecutor
+import time
+from concurrent.futures import ThreadPoolExecutor, wait
 
 from faulty_bucket import FaultyBucket
 from servers import ServerTest
-from standard_bucket import Object, StandardBucket
+from standard_bucket import Object, StandardBucket, error
 from test_locks import info
+from testbed import eventually
+
+PARTS = "--part-memory", "5MiB"
+LARGE = b"x" * (6 << 20)
 
 
-class WithoutLocks(ServerTest):
+class OnStandardBucket(ServerTest):
     def setUp(self):
         self.store = self.enterContext(StandardBucket())
 
@@ -17,6 +24,11 @@ class WithoutLocks(ServerTest):
         environment = self.store.environment | ({"S3_ENDPOINT_URL": proxy.url} if proxy else {})
         return self.start("--store", "s3://bucket", *options, environment=environment, **settings)
 
+    def expire(self, key):
+        self.store.objects[key].headers["x-amz-meta-kvs-expires"] = "1"
+
+
+class WithoutLocks(OnStandardBucket):
     def test_a_state_whose_first_attempt_arrives_after_the_next_apply_is_not_rolled_back(self):
         proxy = self.enterContext(FaultyBucket(self.store.port))
         first, second = self.replica(proxy=proxy), self.replica()
@@ -63,10 +75,165 @@ class WithoutLocks(ServerTest):
     def test_a_value_that_replaces_an_expired_one_gets_another_etag_than_a_sweep_would_name(self):
         server = self.replica()
         expired = server.request("PUT", "/key", b"same").headers["ETag"]
-        self.store.objects["key"].headers["x-amz-meta-kvs-expires"] = "1"
+        self.expire("key")
         self.assertNotEqual(server.request("PUT", "/key", b"same").headers["ETag"], expired)
         self.assertEqual(server.request("GET", "/key").body, b"same")
 
+    def test_a_late_removal_of_an_expired_value_spares_a_new_one_with_the_same_content(self):
+        proxy = self.enterContext(FaultyBucket(self.store.port))
+        first, second = self.replica(*PARTS, proxy=proxy), self.replica(*PARTS)
+
+        def sweep(key, value, *fault):
+            """A read of a value that expired long ago starts its removal."""
+            self.assertEqual(second.status("PUT", f"/{key}", value), 200)
+            self.expire(key)
+            proxy.plan(*fault)
+            self.assertEqual(first.status("GET", f"/{key}"), 404)
+
+        sweep("other", b"same")
+        eventually(lambda: not self.store.objects, "the value and its lock are removed")
+        index = proxy.requests.index(("DELETE", "/bucket/other"))
+        for key, value, headers in ("small", b"same", {}), ("new", b"same", {"If-None-Match": "*"}), ("large", LARGE, {}):
+            with self.subTest(key), ThreadPoolExecutor() as pool:
+                proxy.finish()
+                sweep(key, value, index, "apply late")
+                eventually(lambda: proxy.deliver, "the removal is on its way")
+                self.assertEqual(proxy.requests[index], ("DELETE", f"/bucket/{key}"))
+                if value != LARGE:
+                    # The second replica sweeps too. The sleep gives it time to remove the value, which it must not.
+                    self.assertEqual(second.status("GET", f"/{key}"), 404)
+                    time.sleep(0.5)
+                write = pool.submit(second.status, "PUT", f"/{key}", value, headers)
+                wait([write], timeout=1.5)
+                proxy.deliver()
+                self.assertEqual(write.result(), 200)
+                self.assertTrue(second.request("GET", f"/{key}").body == value)
+
+    def test_an_upload_that_has_lost_a_race_is_not_completed_again(self):
+        server, completions = self.replica(*PARTS), []
+
+        def conflict(method, _name, query, _headers):
+            if method == "POST" and "uploadId" in query:
+                completions.append(query["uploadId"])
+                return error(409, "ConditionalRequestConflict") if len(completions) == 1 else None
+
+        self.store.refuse = conflict
+        self.assertEqual([server.status("PUT", "/key", LARGE) for _ in range(2)], [503, 200])
+        self.assertEqual((len(completions), len(set(completions)), self.store.uploads), (2, 2, {}))
+
+
+class Checksums(OnStandardBucket):
+    def test_a_server_that_refuses_their_headers_is_used_without_them(self):
+        refusals = [(403, "SignatureDoesNotMatch"), (400, "InvalidArgument"), (500, "InternalError"), (501, "NotImplemented")]
+        for refusal, header in itertools.product(refusals, ["x-amz-checksum-", "x-amz-checksum-crc32", "x-amz-checksum-mode"]):
+            with self.subTest(refusal=refusal, header=header):
+                self.store.refuse = lambda *request, header=header, refusal=refusal: (
+                    error(*refusal) if any(name.startswith(header) for name in request[3]) else None)
+                server = self.replica(*PARTS)
+                self.assertEqual(server.status("PUT", "/key", LARGE), 200)
+                self.assertTrue(server.request("GET", "/key").body == LARGE)
+                self.assertEqual(self.store.uploads, {})
+                server.stop()
+
+    def test_a_replica_that_may_not_probe_still_checks_large_values(self):
+        self.assertEqual(self.replica(*PARTS).status("PUT", "/key", LARGE), 200)
+        self.store.refuse = lambda method, *_: None if method in ("GET", "HEAD") else error(403, "AccessDenied")
+        reader = self.replica()
+        self.assertTrue(reader.request("GET", "/key").body == LARGE)
+        self.store.objects["key"].body = LARGE[:-1] + b"y"
+        self.assertRaises(http.client.IncompleteRead, reader.request, "GET", "/key")
+
+
+class RefusedReads(OnStandardBucket):
+    """Amazon S3 answers 403 for an object with a policy of its own, and 400 for one with a customer's key (SSE-C)."""
+
+    REFUSALS = (403, "AccessDenied"), (400, "InvalidRequest")
+
+    def put_unreadable(self, key, refusal):
+        self.store.objects[key] = unreadable = Object(b"secret", {"etag": '"0"'})
+
+        def refuse(method, name, _query, headers):
+            needs_reading = method in ("GET", "HEAD") or "if-match" in headers
+            return error(*refusal) if needs_reading and self.store.objects.get(name) is unreadable else None
+
+        self.store.refuse = refuse
+
+    def deny(self, reads, listings):
+        """Without the right to list, a missing key is denied too."""
+        def refuse(method, name, *_):
+            is_denied = (reads or listings and name not in self.store.objects) if name else listings
+            return error(403, "AccessDenied") if method in ("GET", "HEAD") and is_denied else None
+
+        self.store.refuse = refuse
+
+    def test_such_a_value_is_listed_and_can_be_replaced_and_deleted(self):
+        server = self.replica(*PARTS)
+        for refusal in self.REFUSALS:
+            with self.subTest(refusal):
+                self.put_unreadable("dir/key", refusal)
+                self.assertEqual(server.keys(), ["dir/key"])
+                self.assertEqual([server.status(method, "/dir/key", headers={"Destination": "/copy"})
+                                  for method in ("GET", "HEAD", "MOVE", "PROPFIND")], [502, 502, 502, 207])
+                self.assertEqual(server.status("PUT", "/dir/key", b"new", {"If-None-Match": "*"}), 412)
+                for value in b"new", LARGE:
+                    self.put_unreadable("dir/key", refusal)
+                    self.assertEqual(server.status("PUT", "/dir/key", value), 200)
+                    self.assertTrue(server.request("GET", "/dir/key").body == value)
+                for path in "/dir/key", "/dir/":
+                    self.put_unreadable("dir/key", refusal)
+                    self.assertEqual(server.status("DELETE", path), 200)
+                    self.assertNotIn("dir/key", self.store.objects)
+
+    def test_its_late_delete_removes_no_value_that_was_acknowledged(self):
+        proxy = self.enterContext(FaultyBucket(self.store.port))
+        server = self.replica(proxy=proxy)
+        for _ in range(2):
+            self.put_unreadable("key", self.REFUSALS[0])
+            proxy.plan()
+            self.assertEqual(server.status("DELETE", "/key"), 200)
+        self.put_unreadable("key", self.REFUSALS[0])
+        proxy.plan(proxy.requests.index(("DELETE", "/bucket/key")), "apply late")
+        self.assertEqual([server.status("DELETE", "/key"), server.status("PUT", "/key", b"new")], [503, 503])
+        self.assertEqual(proxy.deliver(), 204)
+        self.assertEqual([server.status("PUT", "/key", b"new"), server.status("GET", "/key")], [200, 200])
+
+    def test_below_a_build_cache_prefix_it_is_removed(self):
+        server = self.replica("--build-cache-prefix", "gradle/")
+        for refusal, method in itertools.product(self.REFUSALS, ["GET", "HEAD"]):
+            self.put_unreadable("gradle/key", refusal)
+            self.assertEqual(server.status(method, "/gradle/key"), 404)
+            self.assertNotIn("gradle/key", self.store.objects)
+
+    def test_a_build_cache_stays_if_the_credentials_lose_the_right_to_read(self):
+        server = self.replica("--build-cache-prefix", "gradle/")
+        self.put_unreadable("gradle/key", self.REFUSALS[0])
+        self.assertEqual([server.status("GET", "/gradle/key"), server.status("PUT", "/gradle/key", b"value")], [404, 200])
+        self.deny(reads=True, listings=False)
+        self.assertEqual(server.status("GET", "/gradle/key"), 502)
+        self.assertIn("gradle/key", self.store.objects)
+
+    def test_credentials_that_can_neither_read_nor_list_report_no_value_as_missing(self):
+        self.store.objects["key"] = Object(b"value", {"etag": '"0"'})
+        # The first replica has found a bucket without locks, as on Amazon S3. The second assumes the worst.
+        probed = self.replica()
+        self.deny(reads=True, listings=True)
+        probed.wait_until(lambda: probed.status("GET", "/readyz") == 200, "the replica has tried to list")
+        self.assertEqual([probed.status(method, "/key") for method in ("GET", "HEAD", "DELETE")], [502] * 3)
+        self.assertIn("key", self.store.objects)
+        unprobed = self.replica()
+        self.assertEqual([unprobed.status(method, "/key") for method in ("GET", "DELETE")], [502, 200])
+        self.assertNotIn("key", self.store.objects)
+
+    def test_credentials_that_can_read_but_not_list_still_find_keys_missing_and_replace_expired_values(self):
+        server = self.replica()
+        self.assertEqual(server.status("PUT", "/expired", b"old"), 200)
+        self.expire("expired")
+        self.deny(reads=False, listings=True)
+        self.assertEqual([server.status(method, "/expired", b"new") for method in ("PUT", "GET")], [200, 200])
+        self.assertEqual([self.replica().status(method, "/key") for method in ("GET", "DELETE")], [404, 404])
+
+
+class Formats(OnStandardBucket):
     def test_an_object_of_a_newer_format_is_listed_and_named_as_such(self):
         server = self.replica()
         self.assertEqual(server.status("PUT", "/key", b"value"), 200)
@@ -83,6 +250,16 @@ class WithoutLocks(ServerTest):
         self.assertIn("the bucket has format 2", server.request("PUT", "/key", b"value").text)
         self.assertNotIn("key", self.store.objects)
 
+    def test_a_bucket_whose_format_cannot_be_read_is_not_changed(self):
+        cases = (b"2", error(500, "InternalError"), 503), (b"2", error(403, "AccessDenied"), 502), (b"?", None, 500)
+        for content, refusal, status in cases:
+            with self.subTest(status):
+                self.store.objects = {".http-kvs/format": Object(content, {"etag": '"0"'})}
+                self.store.refuse = lambda _, name, *__, refusal=refusal: name == ".http-kvs/format" and refusal
+                server = self.replica(probe="/healthz")
+                self.assertEqual([server.status("PUT", "/key", b"value"), server.status("GET", "/readyz")], [status, 503])
+                self.assertNotIn("key", self.store.objects)
+
 
 class Throttled(ServerTest):
     def test_the_first_write_succeeds_where_a_name_can_change_once_per_second(self):
@@ -91,3 +268,21 @@ class Throttled(ServerTest):
         self.assertEqual([server.status("PUT", "/key", value) for value in (b"1", b"2", b"3")], [200] * 3)
         self.assertRegex(server.output, '"locks": ?"false"')
         self.assertEqual({name: found.body for name, found in store.objects.items()}, {"key": b"3"})
+
+    def test_replicas_share_a_key_where_a_name_can_change_once_per_second_and_changes_have_no_preconditions(self):
+        """Google Cloud Storage is such a server. The record of a lock, too, can be deleted only a second after its write."""
+        store = self.enterContext(StandardBucket(throttles=True, checks_changes=False))
+        replicas = [self.start("--store", "s3://bucket", environment=store.environment, probe="/healthz") for _ in range(2)]
+
+        def race(*request):
+            with ThreadPoolExecutor() as pool:
+                return sorted(pool.map(lambda number: replicas[number % 2].status(*request), range(4)))
+
+        self.assertEqual(race("PUT", "/key", b"1", {"If-None-Match": "*"}), [200, 412, 412, 412])
+        self.assertRegex(replicas[0].output, '"locks": ?"true"')
+        self.assertEqual(race("PUT", "/key", b"2"), [200] * 4)
+        self.assertEqual([replicas[0].status("LOCK", "/key", info("1")), replicas[1].status("LOCK", "/key", info("2")),
+                          replicas[0].status("PUT", "/key?ID=1", b"3"), replicas[1].status("UNLOCK", "/key", info("1")),
+                          replicas[0].status("MOVE", "/key", headers={"Destination": "/moved"})], [200, 423, 200, 200, 201])
+        eventually(lambda: not any(name.startswith(".http-kvs") for name in list(store.objects)), "all locks are released")
+        self.assertEqual((replicas[1].keys(), store.objects["moved"].body), (["moved"], b"3"))

@@ -10,7 +10,7 @@ struct ProbeTests {
   @Test("The probe finds the limits of MinIO, SeaweedFS and Garage")
   func realServers() async throws {
     let minio = S3Capabilities(
-      conditionalDeletes: false, nestedKeys: false,
+      conditionalDeletes: false, nestedKeys: false, readsBlockChanges: true,
       keyRestrictions: [.emptySegment, .leadingSlash, .longSegment, .minioDirectorySuffix])
     #expect(try await SharedS3Server.capabilities(.minio) == minio)
     let seaweedfs = S3Capabilities(

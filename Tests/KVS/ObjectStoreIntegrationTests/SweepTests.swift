@@ -70,7 +70,8 @@ struct SweepTests {
     // The new value is written between the sweep's lookup and its delete.
     let isWritten = Observed(false)
     try await FaultProxy.with(server.port) { request in
-      request.method == .DELETE && !isWritten.current ? .refuse(503, "SlowDown") : .none
+      let isRemoval = request.method == .DELETE && request.target.hasSuffix("/key")
+      return isRemoval && !isWritten.current ? .refuse(503, "SlowDown") : .none
     } _: { proxy in
       let store = try s3Store(proxy.endpoint, bucket: bucket, clock: clock) {
         $0.sweepDelay = 0

@@ -58,7 +58,7 @@ struct LockAnnouncement: Sendable {
   }
 
   private func exists(_ marker: String) async throws -> Bool {
-    try await store.head(ObjectKey("\(StateLocks.directory)/\(marker)"), .uncached).info != nil
+    try await store.listedInfo(of: ObjectKey("\(StateLocks.directory)/\(marker)"), .uncached) != nil
   }
 
   private func write(_ marker: String) async throws {

@@ -21,7 +21,11 @@ struct AccessOptions: ParsableArguments {
   var trustedHeader: String?
 
   @Flag(
-    "allow-anonymous", help: "Allow full access without authentication, even from other machines.")
+    "allow-anonymous",
+    help: """
+      Allow full access without authentication, even from other machines. With --tokens-file or \
+      --trust-header, it only turns off the check of the Host header.
+      """)
   var allowsAnonymous = false
 
   @Flag("allow-anonymous-reads", help: "Allow reading values without a token.")

@@ -26,7 +26,7 @@ package struct ObjectStoreError: Error, Sendable, CustomStringConvertible {
     case busy
     /// Stored data or a backend's response is malformed.
     case corrupt
-    /// A newer release has stored the data. The message is meant for the client.
+    /// The data's format is a newer release's, or unknown. The message is meant for the client.
     case format
     /// The task was cancelled.
     case cancelled
@@ -50,9 +50,13 @@ package struct ObjectStoreError: Error, Sendable, CustomStringConvertible {
 
   package var description: String { message }
 
-  /// Whether a read has failed because of the value or its file's permissions, and other values may be fine.
+  /// The cause of an error that affects only one value.
+  private struct UnreadableValue: Error {}
+
+  /// Whether a read has failed because of the value or its own permissions, and other values may be fine.
   package var isUnreadableValue: Bool {
-    kind == .corrupt || kind == .format || (cause as? FileError)?.isDenied == true
+    kind == .corrupt || kind == .format || cause is UnreadableValue
+      || (cause as? FileError)?.isDenied == true
   }
 
   /// The same error, for a preparatory step that failed before the change itself was attempted.
@@ -79,6 +83,12 @@ package struct ObjectStoreError: Error, Sendable, CustomStringConvertible {
 
   static func newerFormat(_ version: String, of key: ObjectKey) -> ObjectStoreError {
     newerFormat(version, of: "the value of \(key.text.debugDescription)")
+  }
+
+  static func unreadableValue(of key: ObjectKey, _ reason: ObjectStoreError) -> ObjectStoreError {
+    ObjectStoreError(
+      reason.kind, "the value of \(key.text.debugDescription) cannot be read: \(reason)",
+      cause: UnreadableValue())
   }
 
   static func conditionFailed(_ condition: WriteCondition) -> ObjectStoreError {

@@ -124,9 +124,31 @@ struct FaultyWriteTests {
       #expect(
         try await failure { try await store.put("key", "mine", if: .isMissing) } == .conditionFailed
       )
-      #expect(proxy.requestLines.count < 5)
+      #expect(proxy.requestLines.count { $0.hasPrefix("PUT") } == 1)
       #expect(try await failure { try await store.put("key", "mine") } == .denied)
       try await store.put("new", "mine")
+    }
+  }
+
+  @Test("A newer format stays known when the credentials lose the right to read it")
+  func newerFormat() async throws {
+    let clock = ManualTime()
+    let isDenied = Mutex(false)
+    let server = try await SharedS3Server.server()
+    let bucket = try await server.newBucket()
+    try await s3Store(server.endpoint, bucket: bucket) { $0.capabilities = .standard }
+      .put(".http-kvs/format", "2")
+    try await FaultProxy.with(server.port) { request in
+      request.method == .GET && isDenied.withLock { $0 } ? .refuse(403, "AccessDenied") : .none
+    } _: { proxy in
+      let store = try s3Store(proxy.endpoint, bucket: bucket, clock: clock) {
+        $0.capabilities = .standard
+      }
+      #expect(try await failure { try await store.put("key", "value") } == .format)
+      isDenied.withLock { $0 = true }
+      clock.advance(by: .seconds(3600))
+      #expect(try await failure { try await store.check() } == .format)
+      #expect(try await failure { try await store.put("key", "value") } == .format)
     }
   }
 
@@ -163,7 +185,7 @@ struct FaultyWriteTests {
     "A multipart upload survives faults in parts and in the completion",
     arguments: [
       Fault.drop, .loseResponse, .refuse(500, "InternalError"), .refuseAfter(500, "InternalError"),
-      .refuse(200, "InternalError"), .refuse(409, "ConditionalRequestConflict"),
+      .refuse(200, "InternalError"), .refuse(409, "OperationAborted"),
       .refuseAfter(409, "ConditionalRequestConflict"),
     ])
   func multipart(_ fault: Fault) async throws {
@@ -198,17 +220,13 @@ struct FaultyWriteTests {
     }
   }
 
-  /// S3 discards an upload that lost a race, and reports that only when completion is retried.
-  @Test("A discarded upload fails and can be retried")
-  func discardedUpload() async throws {
-    let answers = Mutex([(409, "ConditionalRequestConflict"), (404, "NoSuchUpload")])
+  @Test(
+    "An upload that has lost a race is not completed again, and the write can be retried",
+    arguments: [Fault.refuse(409, "ConditionalRequestConflict"), .refuse(404, "NoSuchUpload")])
+  func discardedUpload(_ fault: Fault) async throws {
+    let completing = Self.first(fault, .POST)
     try await withFaultyStore(partBytes: 5 << 20) { request in
-      guard request.method == .POST, !request.target.contains("uploads") else { return .none }
-      return answers.withLock { answers in
-        guard let (status, code) = answers.first else { return .none }
-        answers.removeFirst()
-        return .refuse(status, code)
-      }
+      completing(request)
     } _: { store, direct, _ in
       for expected in [ObjectStoreError.Kind.busy, nil] {
         let kind = try await store.failure(

@@ -1,6 +1,7 @@
 import Glibc
 import LocalServers
 import Logging
+import NIOCore
 import TestSupport
 import Testing
 
@@ -83,6 +84,30 @@ struct FileStoreSweepTests {
       clock.advance(by: .seconds(1))
       #expect(try await store.sweep() == 1)
       #expect(files(below: "\(directory)/values") == ["a/key="])
+    }
+  }
+
+  @Test("A file of a newer format does not keep the directory from getting its version")
+  func newerFile() async throws {
+    try await withTemporaryDirectory { directory in
+      let store = try fileStore(directory)
+      try await store.put("key", "x")
+      let file = try Descriptor("\(directory)/values/key=", O_WRONLY)
+      try file.write(ByteBuffer(bytes: [3]), at: 4)
+      #expect(try await failure { _ = try await store.get("key") } == .format)
+      try await store.sweep()
+      #expect(try StoreFormat.isCurrent(directory))
+    }
+  }
+
+  @Test("A sweep does not overwrite a version that it cannot read")
+  func unreadableVersion() async throws {
+    try await withTemporaryDirectory { directory in
+      let store = try fileStore(directory)
+      let file = try Descriptor("\(directory)/format", O_WRONLY | O_CREAT)
+      try file.write(ByteBuffer(string: "3 beta"), at: 0)
+      #expect(try await failure { try await store.sweep() } == .format)
+      #expect(try file.status().st_nlink == 1)
     }
   }
 

@@ -4,21 +4,19 @@ import NIOCore
 
 /// The version of a ``StoreDirectory``, which its file `format` holds as a decimal number.
 ///
-/// A directory without that file may have values of format 1, so it gets the file only after a sweep
-/// has migrated them. Each value's file also has a version of its own.
+/// A directory without that file may have values of format 1, so it gets the file only after a
+/// ``FileMigration``. Each value's file also has a version of its own.
 enum StoreFormat {
   private static let current = 2
   private static let fileName = "format"
 
-  /// Throws `format` if a newer release has used the directory. Blocks.
-  static func check(_ path: String) throws(ObjectStoreError) {
-    if let version = version(of: path), version > current {
-      throw .newerFormat("\(version)", of: "the directory")
-    }
-  }
-
-  static func isCurrent(_ directory: StoreDirectory) -> Bool {
-    version(of: directory.path) ?? 0 >= current
+  /// Returns false if the directory has an earlier format, or does not exist. Blocks.
+  ///
+  /// - Throws: `format` if a newer release has used the directory, or why its version cannot be read.
+  static func isCurrent(_ path: String) throws(ObjectStoreError) -> Bool {
+    guard let version = try version(of: path) else { return false }
+    guard version <= current else { throw .newerFormat("\(version)", of: "the directory") }
+    return version == current
   }
 
   static func markCurrent(_ directory: StoreDirectory) throws(ObjectStoreError) {
@@ -33,10 +31,18 @@ enum StoreFormat {
     }
   }
 
-  private static func version(of path: String) -> Int? {
-    guard let file = try? Descriptor("\(path)/\(fileName)", O_RDONLY),
-      let bytes = try? FileReader(file).read(at: 0, count: 16, blocking: true)
-    else { return nil }
-    return Int(String(buffer: bytes).filter { !$0.isWhitespace })
+  private static func version(of path: String) throws(ObjectStoreError) -> Int? {
+    let name = "\(path)/\(fileName)"
+    let bytes: ByteBuffer?
+    do throws(FileError) {
+      bytes = try FileReader(Descriptor(name, O_RDONLY)).read(at: 0, count: 16, blocking: true)
+    } catch {
+      if error.isMissing { return nil }
+      throw error.storeError("cannot read \(name)")
+    }
+    guard let bytes, let version = Int(String(buffer: bytes).filter { !$0.isWhitespace }) else {
+      throw ObjectStoreError(.format, "the directory's format is not a number: restore \(name)")
+    }
+    return version
   }
 }

@@ -51,7 +51,7 @@ package final class FileObjectStore: ObjectStore {
     self.configuration = configuration
     self.clock = clock
     self.logger = logger
-    try StoreFormat.check(configuration.directory)
+    _ = try StoreFormat.isCurrent(configuration.directory)
     do throws(FileError) {
       let directory = try StoreDirectory(configuration.directory)
       var evictor: LRUEvictor?
@@ -253,34 +253,35 @@ package final class FileObjectStore: ObjectStore {
   /// - Returns: The number of removed values.
   @discardableResult
   package func sweep() async throws(ObjectStoreError) -> Int {
-    let outcome = try await FileThreadPool.scans.runCancellable {
+    let (migration, sweep) = try await FileThreadPool.scans.runCancellable {
       [files] (cancellation) throws(ObjectStoreError) in
       try withStoreError("cannot remove orphaned temporary files") { () throws(FileError) in
         try files.directory.removeOrphanedFiles()
       }
-      let isMigrated = StoreFormat.isCurrent(files.directory)
-      guard files.mayExpire || !isMigrated else { return FileSweep.Outcome() }
-      var sweep = FileSweep(files, cancellation)
-      let outcome = try sweep.run()
-      // After a failure, the next sweep scans the directory again.
-      if !isMigrated, outcome.unreadable == 0 { try? StoreFormat.markCurrent(files.directory) }
-      return outcome
+      let migration = try FileMigration(files: files, cancellation: cancellation).run()
+      guard files.mayExpire else { return (migration, ValueFileWalk.Outcome()) }
+      return (migration, try FileSweep(files: files, cancellation: cancellation).run())
     }
+    logFailures(of: migration, in: "the migration")
+    logFailures(of: sweep, in: "the sweep")
+    if migration.changed > 0 {
+      logger.notice("values of format 1 were migrated", metadata: ["count": "\(migration.changed)"])
+    }
+    if sweep.changed > 0 {
+      logger.debug("expired values were removed", metadata: ["count": "\(sweep.changed)"])
+    }
+    return sweep.changed
+  }
+
+  private func logFailures(of outcome: ValueFileWalk.Outcome, in pass: String) {
     if outcome.corrupt > 0 {
-      logger.error("the sweep found corrupt files", metadata: ["count": "\(outcome.corrupt)"])
+      logger.error("\(pass) found corrupt files", metadata: ["count": "\(outcome.corrupt)"])
     }
     if let firstError = outcome.firstError {
       logger.warning(
-        "the sweep could not read some files",
+        "\(pass) could not read some files",
         metadata: ["count": "\(outcome.unreadable)", "reason": "\(firstError)"])
     }
-    if outcome.migrated > 0 {
-      logger.notice("values of format 1 were migrated", metadata: ["count": "\(outcome.migrated)"])
-    }
-    if outcome.removed > 0 {
-      logger.debug("expired values were removed", metadata: ["count": "\(outcome.removed)"])
-    }
-    return outcome.removed
   }
 
   private func sweepAndLog() async {

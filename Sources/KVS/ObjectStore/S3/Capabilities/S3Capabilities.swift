@@ -17,6 +17,8 @@ package struct S3Capabilities: Sendable, Hashable {
   var sortedListings = true
   /// Directories exist on their own, and respond to requests as if they were objects (SeaweedFS).
   var hasDirectories = false
+  /// A change may have to wait until all reads of its object have ended, as on MinIO.
+  var readsBlockChanges = false
   /// The kinds of keys that the server refuses, rewrites or hides.
   var keyRestrictions: [S3KeyRestriction] = []
   /// False if the other properties are assumptions, because the startup probe could not write test
@@ -33,7 +35,8 @@ package struct S3Capabilities: Sendable, Hashable {
   /// The assumptions for a server that cannot be probed, for example with read-only credentials.
   static let unverified = S3Capabilities(
     conditionalDeletes: false, fullChecksums: false, nestedKeys: false, sortedListings: false,
-    keyRestrictions: S3KeyRestriction.allCases, isVerified: false, mayKeepRecords: false)
+    readsBlockChanges: true, keyRestrictions: S3KeyRestriction.allCases, isVerified: false,
+    mayKeepRecords: false)
 
   /// Whether the server treats names, listings and preconditions as Amazon S3 does.
   var isStandard: Bool {
@@ -41,9 +44,6 @@ package struct S3Capabilities: Sendable, Hashable {
     others.fullChecksums = true
     return others == .standard
   }
-
-  /// Whether a change may have to wait until all reads of its object have ended, as on MinIO.
-  var readsBlockChanges: Bool { keyRestrictions.contains(.minioDirectorySuffix) }
 
   /// Whether replicas must exclude each other with ``S3BucketLocks`` when they change a key.
   var needsLocks: Bool {

@@ -107,40 +107,52 @@ struct S3Probe {
     if isChecksummed { begin.headers += S3Checksum.uploadHeaders }
     let begun = try await bucket.client.perform(begin)
     guard let upload = (try? XMLFields(begun.body))?["UploadId"] else { return nil }
+    var abort = try call(.DELETE, name)
+    abort.query = [("uploadId", upload)]
+    do throws(ObjectStoreError) {
+      let response = try await complete(
+        name, upload, if: precondition, isChecksummed: isChecksummed)
+      if !response.isSuccess { _ = try? await bucket.client.perform(abort) }
+      return response.status
+    } catch {
+      _ = try? await bucket.client.perform(abort)
+      throw error
+    }
+  }
+
+  /// Sends the only part of an upload, and returns the response to its completion.
+  private func complete(
+    _ name: String, _ upload: String, if precondition: S3Precondition, isChecksummed: Bool
+  ) async throws(ObjectStoreError) -> S3Response {
     let body = S3Body(Self.body)
     var part = try call(.PUT, name)
     part.query = [("partNumber", "1"), ("uploadId", upload)]
     part.body = body
     if isChecksummed { part.headers = [S3Checksum.partHeader(body.crc32)] }
     let etag = try await bucket.client.perform(part).header("etag") ?? ""
-    var complete = S3MultipartUpload.completion(
+    var completion = S3MultipartUpload.completion(
       of: try key(name), upload, [S3MultipartUpload.Part(1, body, etag: etag)],
       isChecksummed: isChecksummed)
-    complete.attempts = part.attempts
-    complete.headers += precondition.headers
-    let response = try await bucket.client.perform(complete)
-    if !response.isSuccess {
-      var abort = try call(.DELETE, name)
-      abort.query = [("uploadId", upload)]
-      _ = try? await bucket.client.perform(abort)
-    }
-    return response.status
+    completion.attempts = part.attempts
+    completion.headers += precondition.headers
+    return try await bucket.client.perform(completion)
   }
 
   /// Whether the server returns the right ``S3Checksum`` for a multipart upload.
   private func keepsChecksum() async throws(ObjectStoreError) -> Bool {
+    var read = try call(.GET, "checksum")
+    read.headers = [S3Checksum.readHeader]
     do throws(ObjectStoreError) {
       guard try await upload("checksum", if: .none, isChecksummed: true) == 200 else {
         return false
       }
+      let response = try await bucket.client.perform(read)
+      return S3Checksum.ofWholeObject(in: response) == S3Body(Self.body).crc32
     } catch {
-      guard Self.isServerError(error) else { throw error }
+      // The same credentials have just written without the checksum's headers.
+      guard Self.isServerError(error) || error.kind == .denied else { throw error }
       return false
     }
-    var read = try call(.GET, "checksum")
-    read.headers = [S3Checksum.readHeader]
-    let response = try await bucket.client.perform(read)
-    return S3Checksum.ofWholeObject(in: response) == S3Body(Self.body).crc32
   }
 
   /// Some servers respond with status 500 to a request that they do not support.
@@ -175,6 +187,9 @@ struct S3Probe {
     capabilities.nestedKeys = stored.contains("parent") && stored.contains("parent/child")
     capabilities.sortedListings = first == ["order-1"]
     capabilities.keyRestrictions.removeAll { $0.sample.map(stored.contains) ?? false }
+    // Testing this would take a stalled download of megabytes. MinIO is the only server known for it,
+    // and its reserved suffix shows through a proxy, which its `Server` header may not.
+    capabilities.readsBlockChanges = capabilities.keyRestrictions.contains(.minioDirectorySuffix)
     // Garage drops leading slashes, and so finds an object under a name that was never written.
     let alias = try? ObjectKey("/\(directory)/order-1")
     if try await !bucket.client.perform(S3Call(.HEAD, alias)).isSuccess {

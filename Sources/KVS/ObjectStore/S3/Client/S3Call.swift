@@ -29,6 +29,8 @@ struct S3Call: Sendable {
   /// Whether this is `PutObject` or `CreateMultipartUpload`, which set an object's properties.
   var createsObject: Bool { method == .PUT ? query.isEmpty : query.first?.name == "uploads" }
 
+  var completesUpload: Bool { method == .POST && query.first?.name == "uploadId" }
+
   /// The name of the operation, for error messages.
   var name: String {
     let operation = query.first { ["uploads", "uploadId", "list-type"].contains($0.name) }
@@ -64,6 +66,10 @@ struct S3Response {
   var mayHaveRunBefore: Bool
 
   var isSuccess: Bool { (200..<300).contains(status) }
+
+  /// Whether a concurrent change of the key has made Amazon S3 refuse a conditional request. A
+  /// multipart upload must then begin again.
+  var isConflict: Bool { status == 409 && error.code == "ConditionalRequestConflict" }
 
   var etag: ETag? { header("etag").flatMap { ETag(header: $0) } }
 

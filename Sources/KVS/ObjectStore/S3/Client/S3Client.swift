@@ -154,6 +154,7 @@ final class S3Client: Sendable {
     }
     // A load balancer answers for a server that is down.
     if response.status < 500 { outage.recordAnswer() }
+    if call.completesUpload, response.isConflict { return response }
     if let failure = S3AttemptError(response, region: region) {
       if failure.needsNewCredentials {
         self.credentials.discard(credentials, reason: CredentialError(failure.message))

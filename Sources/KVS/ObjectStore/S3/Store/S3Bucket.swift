@@ -25,6 +25,7 @@ final class S3Bucket: Sendable {
   let clock: any TimeSource
   let logger: Logger
   let recordFormat = S3RecordFormat()
+  let readRefusals = S3ReadRefusals()
   private let capabilityCache: S3CapabilityCache
   private let listPermission = Mutex<(isAllowed: Bool, expires: Int64)?>(nil)
 
@@ -53,7 +54,7 @@ final class S3Bucket: Sendable {
 
   /// Returns the server's capabilities, or throws the error that prevents the probe.
   func writeCapabilities() async throws(ObjectStoreError) -> S3Capabilities {
-    try recordFormat.check()
+    try await recordFormat.check(self)
     return try await capabilityCache.forWriting(self)
   }
 
@@ -87,11 +88,17 @@ final class S3Bucket: Sendable {
       let record = try S3ObjectRecord(response)
       return record.info.etag.text.isEmpty ? .directory(nil) : .found(record)
     }
-    switch (response.status, response.error.code) {
-    case (404, _): return .missing
-    case (403, ""), (403, "AccessDenied"): return .hidden
-    default: throw storeError(for: call, response)
-    }
+    if response.status == 404 { return .missing }
+    let error = storeError(for: call, response)
+    guard let refusal = S3Refusal(response, error) else { throw error }
+    return .refused(refusal)
+  }
+
+  /// Returns whether a listing has an object with exactly this name.
+  func isListed(_ key: ObjectKey) async throws(ObjectStoreError) -> Bool {
+    // With a limit of 1, MinIO resolves the prefix as a key and repeats it.
+    let page = try await listPage(ListRequest(prefix: key.text), nil, limit: 2)
+    return page.entries.first?.name.utf8.elementsEqual(key.text.utf8) == true
   }
 
   /// Returns one page of `ListObjectsV2`, including expired objects.
@@ -175,18 +182,14 @@ final class S3Bucket: Sendable {
     return try await mayList()
   }
 
-  /// Whether an error response to a read means that the key is missing.
-  ///
-  /// S3 responds with 403 instead of 404 if the credentials may not list the bucket. In that case,
-  /// a 403 counts as a missing key. Otherwise it is thrown as an error.
-  func isMissing(_ call: S3Call, _ response: S3Response) async throws(ObjectStoreError) -> Bool {
-    guard response.status == 403 else { return response.status == 404 }
-    if !response.error.code.isEmpty, response.error.code != "AccessDenied" {
-      throw storeError(for: call, response)
-    }
-    if try await isListingAllowed() { throw storeError(for: call, response) }
-    logger.debug("S3 denies both reading and listing; treating the key as missing")
-    return true
+  /// Returns if the error response to a read means that the key is missing, and otherwise throws it.
+  func checkIsMissing(
+    _ key: ObjectKey, _ call: S3Call, _ response: S3Response
+  ) async throws(ObjectStoreError) {
+    if response.status == 404 { return }
+    let error = storeError(for: call, response)
+    guard let refusal = S3Refusal(response, error) else { throw error }
+    try await readRefusals.checkIsMissing(key, after: refusal, in: self)
   }
 
   /// Converts an unexpected response to an error.

@@ -9,42 +9,62 @@ import NIOHTTP1
 /// attempt has been applied, and otherwise fails with an unknown outcome.
 ///
 /// `CompleteMultipartUpload` is the exception: an upload is completed only once, by whichever attempt.
-struct S3Change: Sendable {
-  enum Effect {
-    /// Stores an object with this write ID.
-    case write(id: String)
-    case delete
-  }
-
+///
+/// `Applied` is what the bucket shows of an applied change: the written object, or nothing.
+struct S3Change<Applied: Sendable>: Sendable {
   enum Outcome {
     case response(S3Response)
-    /// The response was lost. The record is that of the written object.
-    case applied(S3ObjectRecord?)
+    /// The response was lost.
+    case applied(Applied)
   }
 
   private let call: S3Call
   private let key: ObjectKey
-  private let effect: Effect
   private let replaced: S3ObjectRecord?
   private let metadata: S3MetadataReader
   /// Whether a lock keeps all others from changing the key.
   private let isExclusive: Bool
+  /// Returns nil unless a lookup proves that an attempt has been applied.
+  private let effect: @Sendable (S3Lookup) -> Applied?
 
   /// - Parameter replaced: The object that the key had when it was last looked up.
   init(
-    _ call: S3Call, of key: ObjectKey, _ effect: Effect, replacing replaced: S3ObjectRecord?,
+    _ call: S3Call, of key: ObjectKey, writing id: String, replacing replaced: S3ObjectRecord?,
     _ metadata: S3MetadataReader, _ capabilities: S3Capabilities
+  ) where Applied == S3ObjectRecord {
+    let isExclusive = OnDemandLock.isHeld && capabilities.needsLocks
+    self.init(call, key, replaced, metadata, isExclusive: isExclusive) {
+      $0.record?.info.writeID == id ? $0.record : nil
+    }
+  }
+
+  /// - Parameter replaced: The object that the key had when it was last looked up.
+  init(
+    _ call: S3Call, of key: ObjectKey, deleting replaced: S3ObjectRecord?,
+    _ metadata: S3MetadataReader, _ capabilities: S3Capabilities
+  ) where Applied == Void {
+    let othersLock = capabilities.needsLocks || replaced.map(metadata.mayBeSwept) == true
+    let isExclusive = OnDemandLock.isHeld && othersLock
+    self.init(call, key, replaced, metadata, isExclusive: isExclusive) { lookup in
+      // Without a lock, the delete may have been another client's.
+      guard isExclusive, case .missing = lookup else { return nil }
+      return ()
+    }
+  }
+
+  private init(
+    _ call: S3Call, _ key: ObjectKey, _ replaced: S3ObjectRecord?, _ metadata: S3MetadataReader,
+    isExclusive: Bool, effect: @escaping @Sendable (S3Lookup) -> Applied?
   ) {
     var call = call
-    let isLocked = UnansweredChange.current != nil
     // Without its response, the lock would have to stay.
-    if isLocked { call.cancellationDelay = metadata.bucket.configuration.silenceTimeout }
+    if OnDemandLock.isHeld { call.cancellationDelay = metadata.bucket.configuration.silenceTimeout }
     self.call = call
     self.key = key
-    self.effect = effect
     self.replaced = replaced
     self.metadata = metadata
-    isExclusive = isLocked && capabilities.needsLocks
+    self.isExclusive = isExclusive
+    self.effect = effect
   }
 
   /// - Throws: The errors of ``S3Client/perform(_:)``. With `mayHaveRun`, the outcome is unknown.
@@ -62,15 +82,15 @@ struct S3Change: Sendable {
         break
       }
       guard let lookup = try? await metadata.lookUp(key, attempts: 1) else { continue }
-      if showsEffect(lookup) {
+      if let applied = effect(lookup) {
         UnansweredChange.current?.end()
-        return .applied(lookup.record)
+        return .applied(applied)
       }
       guard mayRepeat(after: unclear, lookup) else { continue }
       switch try? await client.performUntilUnclear(call) {
       case .success(var response)?:
         if response.isSuccess { UnansweredChange.current?.end() }
-        response.mayHaveRunBefore = completesUpload
+        response.mayHaveRunBefore = call.completesUpload
         return .response(response)
       case .failure(let attempt)?:
         unclear = attempt
@@ -81,27 +101,15 @@ struct S3Change: Sendable {
     throw unclear.error
   }
 
-  private var completesUpload: Bool { call.method == .POST }
-
   /// Keeps the key's lock, if there is one, for as long as the attempt may arrive.
   private func noteIfUnanswered(_ attempt: S3UnclearAttempt) {
     if attempt.isAnswered { return }
-    UnansweredChange.current?.begin { showsEffect(try await metadata.lookUp(key, attempts: 1)) }
-  }
-
-  /// Whether a lookup proves that an attempt has been applied.
-  private func showsEffect(_ lookup: S3Lookup) -> Bool {
-    switch (effect, lookup) {
-    case (.write(let id), _): lookup.record?.info.writeID == id
-    // Without a lock, the delete may have been another client's.
-    case (.delete, .missing): isExclusive
-    case (.delete, _): false
-    }
+    UnansweredChange.current?.begin { effect(try await metadata.lookUp(key, attempts: 1)) != nil }
   }
 
   /// Whether an attempt that does not show in the bucket can be sent again without running twice.
   private func mayRepeat(after attempt: S3UnclearAttempt, _ lookup: S3Lookup) -> Bool {
-    if completesUpload { return true }
+    if call.completesUpload { return true }
     guard attempt.isAnswered else { return false }
     // Without a lock, others may have replaced or deleted what the attempt has written.
     let isUntouched = replaced != nil && lookup.record?.info == replaced?.info

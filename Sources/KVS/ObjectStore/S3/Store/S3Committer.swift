@@ -6,10 +6,11 @@ import NIOHTTP1
 /// That request is `PutObject` or `CompleteMultipartUpload`. The condition is translated into an
 /// ``S3Precondition``, which the server checks atomically. On a server that does not, the key's
 /// ``S3BucketLocks`` make the check atomic. The translation may need a `HeadObject` lookup,
-/// which returns the object's metadata (`record`), or `hidden` after a 403.
+/// which returns the object's metadata (`record`).
 ///
 /// A write without a condition also names the version that it replaces, so that an attempt that
-/// arrives late cannot replace another. Only data that can be rebuilt is written blindly.
+/// arrives late cannot replace another. Only data that can be rebuilt is written blindly. If that
+/// version cannot be read, or a sweep may be removing it, the write takes the ``OnDemandLock``.
 struct S3Committer: Sendable {
   /// The maximum number of attempts when other writers change the key concurrently.
   private static let maximumAttempts = 64
@@ -17,7 +18,7 @@ struct S3Committer: Sendable {
   let bucket: S3Bucket
   let metadata: S3MetadataReader
   let locks: KeyedLock
-  let bucketLocks: S3BucketLocks
+  let bucketLock: OnDemandLock
   let paths: S3PathGuard
   let index: S3ExpiryIndex
 
@@ -37,11 +38,11 @@ struct S3Committer: Sendable {
     let isExclusive = !isBlind(write) || capabilities.needsLocks
     let result = try await locks.withLock(write.key, isExclusive ? .conditionalWrite : .write) {
       () async throws(ObjectStoreError) in
-      try await bucketLocks.withLock(
+      try await bucketLock.run(
         write.key, capabilities, isDelete: false, isRequired: needsLock,
         onEveryServer: write.request.isCopy || condition.comparesWriteID
       ) {
-        () async throws(ObjectStoreError) in
+        (capabilities) async throws(ObjectStoreError) in
         try await commitLocked(write, by: call, capabilities)
       }
     }
@@ -66,14 +67,16 @@ struct S3Committer: Sendable {
       return try await send(write, by: call, .absent, replacing: nil, capabilities)
     }
     let lookup = try await metadata.lookUp(write.key)
-    // Throws if the 403 means a missing permission, and not a missing key.
-    if case .hidden = lookup, condition != .none, condition != .isMissing || !isChecked {
-      _ = try await metadata.find(write.key)
+    // Throws if the refusal means a missing permission, and not a missing key.
+    if case .refused(let refusal) = lookup, condition != .none,
+      condition != .isMissing || !isChecked
+    {
+      try await bucket.readRefusals.checkIsMissing(write.key, after: refusal, in: bucket)
     }
     guard var found = S3Precondition(condition, for: lookup.record, at: bucket.clock.objectTime)
     else { throw .conditionFailed(condition) }
-    let isLocked = capabilities.needsLocks && capabilities.mayKeepRecords
-    let reliesOnLock = isLocked && condition == .none && !lookup.showsVersion
+    try lockIfSwept(write.key, lookup.record, capabilities)
+    let reliesOnLock = OnDemandLock.isHeld && condition == .none && !lookup.showsVersion
     if !isChecked || reliesOnLock { found = .none }
     guard
       let first = try await preconditionAvoidingSameETag(
@@ -113,12 +116,11 @@ struct S3Committer: Sendable {
       var conditionalCall = call
       conditionalCall.headers += precondition.headers
       let change = S3Change(
-        conditionalCall, of: write.key, .write(id: write.id), replacing: replaced, metadata,
+        conditionalCall, of: write.key, writing: write.id, replacing: replaced, metadata,
         capabilities)
       let response: S3Response
       switch try await change.send() {
-      case .applied(let record?): return .found(record)
-      case .applied(nil): throw .unknownOutcome
+      case .applied(let record): return .found(record)
       case .response(let answer): response = answer
       }
       if response.isSuccess { return .response(response) }
@@ -128,7 +130,7 @@ struct S3Committer: Sendable {
         precondition = .none
         continue
       }
-      guard response.status == 412 || response.status == 404 else {
+      guard response.status == 412 || response.status == 404 || response.isConflict else {
         throw bucket.storeError(for: call, response)
       }
       if response.mayHaveRunBefore {
@@ -143,15 +145,20 @@ struct S3Committer: Sendable {
       let found = lookup.record
       if let found, found.info.writeID == write.id { return .found(found) }
       // Without read permission, neither the version nor the expiry of the value is known.
-      if case .hidden = lookup, precondition == .absent, response.status == 412 {
-        throw condition == .none ? Self.unreadable : .conditionFailed(condition)
+      if lookup.isRefused, precondition == .absent, response.status == 412 {
+        guard condition == .none else { throw .conditionFailed(condition) }
+        try bucketLock.require(for: write.key, capabilities)
+        precondition = .none
+        replaced = nil
+        continue
       }
       guard let next = S3Precondition(condition, for: found, at: bucket.clock.objectTime) else {
         throw .conditionFailed(condition)
       }
-      if response.error.code == "NoSuchUpload" {
+      if response.error.code == "NoSuchUpload" || response.isConflict {
         throw ObjectStoreError(.busy, "the upload was lost in a race with another write")
       }
+      try lockIfSwept(write.key, found, capabilities)
       let isUnchanged = found != nil && found?.info == replaced?.info
       if isUnchanged, response.status == 404 {
         throw ObjectStoreError(.busy, "S3 returns 404 for a write to an existing object")
@@ -175,8 +182,12 @@ struct S3Committer: Sendable {
     throw ObjectStoreError(.busy, "the value changes faster than it can be written")
   }
 
-  private static var unreadable: ObjectStoreError {
-    ObjectStoreError(.denied, "to replace a value, the credentials must also allow reading it")
+  /// Waits for a sweep of the replaced object. Credentials that permit no lock do not sweep either.
+  private func lockIfSwept(
+    _ key: ObjectKey, _ replaced: S3ObjectRecord?, _ capabilities: S3Capabilities
+  ) throws(ObjectStoreError) {
+    guard let replaced, metadata.mayBeSwept(replaced) else { return }
+    try bucketLock.demand(for: key, capabilities)
   }
 
   // MARK: Replacing an expired value with identical content
@@ -184,7 +195,7 @@ struct S3Committer: Sendable {
   /// Returns a safe precondition for writing a value over an expired one.
   ///
   /// If the new value had the expired one's ETag, `If-Match` would let all concurrent creators
-  /// succeed. Without a lock, it would also let another replica's sweep remove the new value.
+  /// succeed. A sweep whose request outlasts its lock would also remove the new value.
   ///
   /// - Returns: Nil if the value must be sent as a multipart upload to get a different ETag.
   private func preconditionAvoidingSameETag(
@@ -222,9 +233,9 @@ struct S3Committer: Sendable {
     call.body = S3Body(marker.id)
     call.headers = marker.headers + S3Precondition.version(expired.info.etag).headers
     let change = S3Change(
-      call, of: key, .write(id: marker.id), replacing: expired, metadata, capabilities)
+      call, of: key, writing: marker.id, replacing: expired, metadata, capabilities)
     switch try await change.send() {
-    case .applied(let record): return record.map { .version($0.info.etag) }
+    case .applied(let record): return .version(record.info.etag)
     case .response(let response):
       if response.isSuccess { return response.etag.map { .version($0) } }
       if response.status == 412 || response.status == 404 { return nil }

@@ -1,11 +1,11 @@
 import NIOCore
 import NIOHTTP1
 
-/// Deletes values and expired objects from S3. A `record` is an object's metadata, and a `hidden`
-/// lookup is one that S3 denied with 403.
+/// Deletes values and expired objects from S3. A `record` is an object's metadata.
 ///
 /// A delete names the version that it removes, so that an attempt that arrives late cannot remove
-/// another. Only data that can be rebuilt is deleted blindly.
+/// another. Only data that can be rebuilt is deleted blindly. If that version cannot be read, the
+/// delete takes the ``OnDemandLock``.
 struct S3Deleter: Sendable {
   private static let maximumAttempts = 64
 
@@ -14,6 +14,8 @@ struct S3Deleter: Sendable {
   let locks: KeyedLock
   let bucketLocks: S3BucketLocks
   let cleanups: DirectoryCleanups
+
+  var bucketLock: OnDemandLock { OnDemandLock(bucket: bucket, locks: bucketLocks) }
 
   func delete(_ key: ObjectKey, if condition: WriteCondition) async throws(ObjectStoreError) {
     if let restriction = try await metadata.ambiguousKeyRestriction(of: key) {
@@ -24,11 +26,11 @@ struct S3Deleter: Sendable {
       return try await deleteBlindly(key, capabilities)
     }
     try await locks.withLock(key, .conditionalWrite) { () async throws(ObjectStoreError) in
-      try await bucketLocks.withLock(
+      try await bucketLock.run(
         key, capabilities, isDelete: true,
         isRequired: condition != .none && !capabilities.conditionalDeletes,
         onEveryServer: condition.comparesWriteID
-      ) { () async throws(ObjectStoreError) in
+      ) { (capabilities) async throws(ObjectStoreError) in
         for _ in 0..<Self.maximumAttempts {
           if try await tryDelete(key, if: condition, capabilities) { return }
         }
@@ -52,19 +54,38 @@ struct S3Deleter: Sendable {
   private func tryDelete(
     _ key: ObjectKey, if condition: WriteCondition, _ capabilities: S3Capabilities
   ) async throws(ObjectStoreError) -> Bool {
-    let record: S3ObjectRecord?
     if condition != .none {
-      record = try await metadata.findLive(key)
+      let record = try await metadata.findLive(key)
       guard condition.holds(for: record?.info) else { throw .conditionFailed(condition) }
-    } else if capabilities.needsLocks {
-      let lookup = try await metadata.lookUp(key)
-      if lookup.isCertainlyMissing { return true }
-      return try await remove(key, lookup.showsVersion ? lookup.record : nil)
-    } else {
-      record = try await metadata.find(key)
+      guard let record else { return true }
+      return try await remove(key, record)
     }
-    guard let record else { return true }
-    return try await remove(key, record)
+    let lookup = try await metadata.lookUp(key)
+    if lookup.isCertainlyMissing { return true }
+    if capabilities.needsLocks {
+      return try await remove(key, lookup.showsVersion ? lookup.record : nil)
+    }
+    if let record = lookup.record {
+      // The value has expired, and only the holder of its lock may remove the object.
+      return metadata.mayBeSwept(record) ? true : try await remove(key, record)
+    }
+    if try await isMissing(key, despite: lookup) { return true }
+    try bucketLock.require(for: key, capabilities)
+    return try await remove(key, nil)
+  }
+
+  /// Whether a lookup was refused only because the key is missing.
+  private func isMissing(
+    _ key: ObjectKey, despite lookup: S3Lookup
+  ) async throws(ObjectStoreError) -> Bool {
+    guard case .refused(let refusal) = lookup else { return false }
+    do throws(ObjectStoreError) {
+      try await bucket.readRefusals.checkIsMissing(key, after: refusal, in: bucket)
+      return true
+    } catch {
+      guard error.kind == .denied else { throw error }
+      return false
+    }
   }
 
   /// Deletes an object. Returns false if `record` is given, and the object is missing or has another
@@ -80,7 +101,7 @@ struct S3Deleter: Sendable {
     call.attempts = attempts
     let etag = capabilities.conditionalDeletes ? record?.info.etag : nil
     if let etag { call.headers = S3Precondition.version(etag).headers }
-    let change = S3Change(call, of: key, .delete, replacing: record, metadata, capabilities)
+    let change = S3Change(call, of: key, deleting: record, metadata, capabilities)
     guard case .response(let response) = try await change.send(), !response.isSuccess else {
       return true
     }

@@ -78,7 +78,7 @@ struct S3Lister: Sendable {
     }
     guard let key = try? ObjectKey(name) else { return unchecked }
     let found = try await metadata.lookUp(key)
-    if case .hidden = found { return unchecked }
+    if found.isRefused { return unchecked }
     guard let record = found.record, metadata.isLive(record, key) else { return nil }
     return .object(ListedObject(key, record.info))
   }

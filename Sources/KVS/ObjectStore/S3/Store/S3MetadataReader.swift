@@ -14,14 +14,13 @@ struct S3MetadataReader: Sendable {
     _ key: ObjectKey, attempts: Int? = nil
   ) async throws(ObjectStoreError) -> S3ObjectRecord? {
     let lookup = try await self.lookUp(key, attempts: attempts)
-    if case .hidden = lookup, try await bucket.isListingAllowed() {
-      throw ObjectStoreError(
-        .denied, "HEAD at \(bucket.client.endpoint.origin) was refused (status 403)")
+    if case .refused(let refusal) = lookup {
+      try await bucket.readRefusals.checkIsMissing(key, after: refusal, in: bucket)
     }
     return lookup.record
   }
 
-  /// Like ``find(_:attempts:)``, but reports a 403 as `hidden` and distinguishes directories.
+  /// Like ``find(_:attempts:)``, but returns a refusal as such, and distinguishes directories.
   func lookUp(_ key: ObjectKey, attempts: Int? = nil) async throws(ObjectStoreError) -> S3Lookup {
     let lookup = try await bucket.headObject(key, attempts: attempts)
     guard await bucket.readCapabilities.hasDirectories else { return lookup }
@@ -54,6 +53,13 @@ struct S3MetadataReader: Sendable {
     record.info.isExpired(at: bucket.clock.objectTime - bucket.configuration.sweepDelay)
   }
 
+  /// Whether a sweep of any replica may be removing an object by the time that a change reaches it.
+  ///
+  /// Half of the delay allows for clock skew and for the change's way to the server.
+  func mayBeSwept(_ record: S3ObjectRecord) -> Bool {
+    record.info.isExpired(at: bucket.clock.objectTime - bucket.configuration.sweepDelay / 2)
+  }
+
   /// Returns the restriction under which the server might resolve a key to another key's object.
   ///
   /// None applies if the server lists an object with exactly this name, such as a folder marker of
@@ -67,12 +73,7 @@ struct S3MetadataReader: Sendable {
     guard let restriction = restrictions.first(where: { $0.isAmbiguous && $0.applies(to: key) })
     else { return nil }
     do throws(ObjectStoreError) {
-      // With a limit of 1, MinIO resolves the prefix as a key and repeats it.
-      let first = try await bucket.listPage(ListRequest(prefix: key.text), nil, limit: 2).entries
-        .first
-      if let first, first.name.utf8.elementsEqual(key.text.utf8), try await find(key) != nil {
-        return nil
-      }
+      if try await bucket.isListed(key), try await find(key) != nil { return nil }
     } catch {
       guard error.kind == .denied || error.kind == .invalidKey else { throw error }
     }

@@ -78,24 +78,26 @@ enum S3Lookup: Sendable {
   case missing
   /// The server has a directory of this name, which may hold the key's value.
   case directory(S3ObjectRecord?)
-  /// The server responded with 403, which does not reveal whether the object exists.
-  case hidden
+  /// The server has denied the lookup, which does not reveal whether the object exists.
+  case refused(S3Refusal)
 
   var record: S3ObjectRecord? {
     switch self {
     case .found(let record): record
     case .directory(let record): record
-    case .missing, .hidden: nil
+    case .missing, .refused: nil
     }
   }
 
   var isFound: Bool { if case .found = self { true } else { false } }
 
+  var isRefused: Bool { if case .refused = self { true } else { false } }
+
   /// Whether the key has no value. A directory is not a key's value.
   var isCertainlyMissing: Bool {
     switch self {
     case .missing, .directory(nil): true
-    case .found, .directory, .hidden: false
+    case .found, .directory, .refused: false
     }
   }
 
@@ -103,7 +105,7 @@ enum S3Lookup: Sendable {
   var showsVersion: Bool {
     switch self {
     case .found, .missing: true
-    case .directory, .hidden: false
+    case .directory, .refused: false
     }
   }
 

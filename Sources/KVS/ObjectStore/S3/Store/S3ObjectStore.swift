@@ -14,10 +14,8 @@ import ServiceLifecycle
 /// value over an expired one. The store then forces a different ETag: it uses a multipart upload
 /// with one part, or, for a large value, first replaces the expired object with a marker.
 ///
-/// No attempt of a change that has succeeded can take effect later; see `S3Change`. The removal of
-/// an expired value names that value's ETag. On servers that need no locks, it can therefore hit a
-/// value that has been given that ETag again since the lookup. To make this unlikely, expired values
-/// are removed only after ``S3Configuration/sweepDelay``, and never while this process writes the key.
+/// No attempt of a change that has succeeded can take effect later; see `S3Change`. An expired value
+/// is removed under a lock, which all changes of that value take too; see `OnDemandLock`.
 package final class S3ObjectStore: ObjectStore {
   /// Keys that begin with this are for the store's own objects. Callers must not use them.
   package static let reservedPrefix = ".http-kvs"
@@ -59,7 +57,7 @@ package final class S3ObjectStore: ObjectStore {
       bucket: bucket, metadata: metadata, deleter: deleter, index: index,
       expiredKeys: expired.stream)
     let committer = S3Committer(
-      bucket: bucket, metadata: metadata, locks: locks, bucketLocks: bucketLocks,
+      bucket: bucket, metadata: metadata, locks: locks, bucketLock: deleter.bucketLock,
       paths: S3PathGuard(deleter: deleter), index: index)
     let memory = PartMemory(bytes: configuration.partMemory)
     uploader = S3Uploader(bucket: bucket, metadata: metadata, committer: committer, memory: memory)
@@ -100,7 +98,7 @@ package final class S3ObjectStore: ObjectStore {
   package func check() async throws(ObjectStoreError) {
     _ = try await bucket.mayList(attempts: 2)
     await bucket.recordFormat.refresh(from: bucket)
-    try bucket.recordFormat.check()
+    try await bucket.recordFormat.check(bucket)
     _ = await bucket.readCapabilities
   }
 

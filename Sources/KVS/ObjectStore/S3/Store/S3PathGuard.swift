@@ -17,10 +17,10 @@ struct S3PathGuard: Sendable {
     let capabilities = await deleter.bucket.readCapabilities
     let bytes = Array(key.text.utf8)
     for end in bytes.indices where bytes[end] == Self.slash {
-      guard let parent = try? ObjectKey(Array(bytes[..<end])),
-        try await deleter.bucket.headObject(parent).record != nil
-      else { continue }
-      try await removeIfExpired(parent)
+      guard let parent = try? ObjectKey(Array(bytes[..<end])) else { continue }
+      let found = try await deleter.bucket.headObject(parent)
+      if case .refused(let refusal) = found, !refusal.mayHideAbsence { throw refusal.error }
+      if found.record != nil { try await removeIfExpired(parent) }
     }
     if lookup.isDirectory || !capabilities.hasDirectories, bytes.last != Self.slash {
       try await clear(below: key)
@@ -67,7 +67,7 @@ struct S3PathGuard: Sendable {
     let capabilities = await deleter.bucket.readCapabilities
     for _ in 0..<Self.maximumAttempts {
       let lookup = try await deleter.metadata.lookUp(key)
-      if case .hidden = lookup { break }
+      if lookup.isRefused { break }
       guard let record = lookup.record else { return }
       guard record.info.isExpired(at: deleter.bucket.clock.objectTime),
         capabilities.conditionalDeletes || capabilities.mayKeepRecords

@@ -71,9 +71,7 @@ struct S3Reader: Sendable {
       return try await tryRead(key, ReadRequest())
     case 416: return try await tryReadAfterHead(key, request)
     default:
-      guard try await bucket.isMissing(call, response) else {
-        throw bucket.storeError(for: call, response)
-      }
+      try await bucket.checkIsMissing(key, call, response)
       return .missing
     }
   }
@@ -91,18 +89,21 @@ struct S3Reader: Sendable {
     let (call, response) = try await get(key, rangeHeader, precondition: info.etag)
     if response.isSuccess { return try await content(of: key, response) }
     if response.status == 412 || response.status == 416 { return nil }
-    guard try await bucket.isMissing(call, response) else {
-      throw bucket.storeError(for: call, response)
-    }
+    try await bucket.checkIsMissing(key, call, response)
     return nil
   }
 
+  /// - Parameter hasChecksum: Whether the object is known to have an ``S3Checksum``.
   private func get(
-    _ key: ObjectKey, _ range: String?, precondition: ETag?
+    _ key: ObjectKey, _ range: String?, precondition: ETag?, hasChecksum: Bool = false
   ) async throws(ObjectStoreError) -> (call: S3Call, response: S3Response) {
     var call = S3Call(.GET, key)
     call.streamsResponse = true
-    call.headers.append(range.map { ("range", $0) } ?? S3Checksum.readHeader)
+    let capabilities = await bucket.readCapabilities
+    let mayHaveChecksum = hasChecksum || capabilities.fullChecksums
+    let asksForChecksum = range == nil && mayHaveChecksum
+    if let range { call.headers.append(("range", range)) }
+    if asksForChecksum { call.headers.append(S3Checksum.readHeader) }
     if let precondition { call.headers.append(("if-match", precondition.description)) }
     var response = try await bucket.client.perform(call)
     // Some servers ignore `If-Match`.
@@ -111,17 +112,18 @@ struct S3Reader: Sendable {
       response.status = 412
     }
     // SeaweedFS serves a value that has keys below it only as a whole.
-    if response.status == 404, range != nil, await bucket.readCapabilities.hasDirectories {
+    if response.status == 404, range != nil, capabilities.hasDirectories {
       return try await get(key, nil, precondition: precondition)
     }
     // A range that covers the whole value is served and cached as that value, so it needs the checksum.
-    if range != nil, response.isSuccess, S3Checksum.isKept(in: response),
-      let header = response.header("content-range"), let sent = ContentRange(header),
-      sent.range.count == sent.size
-    {
+    // So does a replica that may not probe the server, for the objects of one that may.
+    let header = response.header("content-range")
+    let sent = header.flatMap { ContentRange($0) }
+    let isWhole = sent.map { $0.range.count == $0.size } ?? (header == nil)
+    if !asksForChecksum, isWhole, response.isSuccess, S3Checksum.isKept(in: response) {
       response.stream?.close()
-      var whole = try await get(key, nil, precondition: precondition)
-      if whole.response.etag == response.etag {
+      var whole = try await get(key, nil, precondition: precondition, hasChecksum: true)
+      if let header, whole.response.etag == response.etag {
         whole.response.headers.add(name: "content-range", value: header)
       }
       return whole

@@ -2,6 +2,9 @@ import Logging
 
 /// Removes S3 objects whose time to live has expired, in the background. A sweep is one pass over
 /// the due entries of the ``S3ExpiryIndex``. Reads check expiry themselves.
+///
+/// A removal holds the key's lock in the bucket on every server, because a new value with the same
+/// content has the ETag that the removal names. See ``OnDemandLock``.
 struct S3Sweeper: Sendable {
   let bucket: S3Bucket
   let metadata: S3MetadataReader
@@ -29,8 +32,12 @@ struct S3Sweeper: Sendable {
       let capabilities = try await bucket.deleteCapabilities()
       guard capabilities.mayKeepRecords || capabilities.isFull else { return }
       let due = bucket.clock.objectTime - bucket.configuration.sweepDelay
-      try await index.drain(through: due) { key in await removeIfDue(key) }
-      if capabilities.needsLocks { try await deleter.bucketLocks.deleteExpiredRecords() }
+      var usesLocks = capabilities.needsLocks
+      try await index.drain(through: due) { key in
+        usesLocks = true
+        return await removeIfDue(key)
+      }
+      if usesLocks { try await deleter.bucketLocks.deleteExpiredRecords() }
       if capabilities.hasDirectories { try await deleter.cleanups.deleteExpiredRecords() }
     } catch {
       if error.kind == .cancelled { return }
@@ -44,12 +51,14 @@ struct S3Sweeper: Sendable {
     await deleter.locks.withSweepLock(key) {
       do throws(ObjectStoreError) {
         let capabilities = try await bucket.deleteCapabilities()
+        let isRebuildable = bucket.configuration.rebuildableKeys.contains(key)
+        let needsLock = !isRebuildable || !capabilities.conditionalDeletes
+        // A key that has been rewritten costs no lock.
+        if needsLock, try await dueRecord(of: key) == nil { return true }
         return try await deleter.bucketLocks.withLock(
-          key, capabilities, isDelete: true, isRequired: !capabilities.conditionalDeletes
+          key, capabilities, isDelete: true, isRequired: needsLock, onEveryServer: true
         ) { () async throws(ObjectStoreError) in
-          guard let record = try await metadata.find(key, attempts: 1),
-            metadata.isDueForRemoval(record)
-          else { return true }
+          guard let record = try await dueRecord(of: key) else { return true }
           return try await deleter.remove(key, record, attempts: 1)
         }
       } catch {
@@ -59,5 +68,10 @@ struct S3Sweeper: Sendable {
         return false
       }
     }
+  }
+
+  private func dueRecord(of key: ObjectKey) async throws(ObjectStoreError) -> S3ObjectRecord? {
+    guard let record = try await metadata.find(key, attempts: 1) else { return nil }
+    return metadata.isDueForRemoval(record) ? record : nil
   }
 }
