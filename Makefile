@@ -152,6 +152,7 @@ lint: ## Check format, style, Python types, and that imports follow the architec
 	@scripts/check/sources
 	@scripts/check/python-types
 	@scripts/check/imports
+	@scripts/check/controller-folders
 	@python3 -B -m unittest discover -q -s Tests/Scripts -p 'test_check_*.py'
 	@python3 -B -m unittest discover -q -s Benchmarks
 

@@ -76,16 +76,20 @@ let hooks: [Target] = [
   library("Hooks/StoreAPI", ["Coordination", "HTTPClient", "HTTPServer", "TLS", .cryptoExtras]),
   library("Hooks/StoreAccess", ["Coordination"]),
   library("Hooks/HookSidecar", ["CLinux", "StoreAccess", "StoreAPI"]),
-  library("Hooks/HookStatus", ["StatusPage", "StoreAccess"]),
-  library(
-    "Hooks/HookWebhook",
-    ["HookStatus", "ImageRegistry", "OTLP", "PodInjection", "StoreAPI", .x509]),
+  library("Hooks/HookStatus", ["Coordination", "StatusPage"]),
+  library("Hooks/HookCommands", ["HookStatus", "StoreAccess"]),
+  library("Hooks/HookFacts", ["HookStatus", "PodInjection", "StoreAPI"]),
+  library("Hooks/HookController", ["HookFacts"]),
+  library("Hooks/HookAdmission", ["HookFacts", "ImageRegistry", "OTLP", "StoreAccess"]),
+  library("Hooks/HookWebhook", ["HookAdmission", "HookController", .x509]),
   .systemLibrary(name: "CSupervisor", path: "Sources/Hooks/CSupervisor"),
   optimized(staticExecutable("Hooks/pod-supervisor", ["CSupervisor", "GrantFile"])),
   // Building a hook also builds the supervisor, which is part of its image.
-  executable("Hooks/exactly-one-pod-hook", ["HookSidecar", "HookWebhook", "pod-supervisor"]),
   executable(
-    "Hooks/at-least-semaphore-pod-hook", ["HookSidecar", "HookWebhook", "pod-supervisor"]),
+    "Hooks/exactly-one-pod-hook", ["HookCommands", "HookSidecar", "HookWebhook", "pod-supervisor"]),
+  executable(
+    "Hooks/at-least-semaphore-pod-hook",
+    ["HookCommands", "HookSidecar", "HookWebhook", "pod-supervisor"]),
 
   tests("Hooks/ImageRegistry", [.crypto]),
   tests("Hooks/GrantFile"),
@@ -94,9 +98,10 @@ let hooks: [Target] = [
   tests("Hooks/Coordination"),
   tests("Hooks/StoreAPI", ["HookTestSupport"]),
   tests("Hooks/HookSidecar", ["HookTestSupport"]),
-  tests("Hooks/HookStatus", ["HookTestSupport"]),
-  // These also test PodInjection through admission, and that a sidecar reads what the webhook
-  // wrote.
+  // These also test HookCommands.
+  tests("Hooks/HookStatus", ["HookCommands", "HookTestSupport"]),
+  // These also test the modules that the webhook assembles, which share their fixtures, and that a
+  // sidecar reads what the webhook wrote.
   tests(
     "Hooks/HookWebhook", fixtures: true, ["HookSidecar", "HookTestSupport", "JSONPatchSupport"]),
 

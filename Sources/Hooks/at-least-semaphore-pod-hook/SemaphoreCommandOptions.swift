@@ -1,6 +1,6 @@
 import ArgumentParser
 import Coordination
-import HookStatus
+import HookCommands
 import PodContract
 import StoreAccess
 

@@ -1,5 +1,5 @@
 import ArgumentParser
-import HookStatus
+import HookCommands
 
 /// The `uninstall` command, which the chart's Helm hooks run.
 struct Uninstall: AsyncParsableCommand {

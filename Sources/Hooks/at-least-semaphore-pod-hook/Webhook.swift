@@ -1,4 +1,5 @@
 import ArgumentParser
+import HookAdmission
 import HookWebhook
 import PodContract
 import StoreAccess

@@ -1,6 +1,6 @@
 import ArgumentParser
 import Coordination
-import HookStatus
+import HookCommands
 import StoreAccess
 
 /// The options with which `status` and `release` reach the store.

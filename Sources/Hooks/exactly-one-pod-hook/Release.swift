@@ -1,6 +1,7 @@
 import ArgumentParser
 import Coordination
 import Core
+import HookCommands
 import HookStatus
 import PodContract
 import ServiceKit

@@ -1,5 +1,5 @@
 import ArgumentParser
-import HookStatus
+import HookCommands
 
 /// The `status` command, which prints the holders and waiters of locks.
 struct Status: AsyncParsableCommand {

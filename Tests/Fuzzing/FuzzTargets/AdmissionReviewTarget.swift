@@ -7,7 +7,8 @@ import Logging
 import PodContract
 
 @testable import HookTestSupport
-@testable import HookWebhook
+@testable import HookAdmission
+@testable import HookFacts
 @testable import PodInjection
 
 /// Both hooks answer any AdmissionReview with JSON, and their patches apply to its object.

@@ -3,6 +3,7 @@ import JSON
 import PodContract
 import Testing
 
+@testable import HookCommands
 @testable import HookStatus
 
 @Suite struct KeyStatusTests {

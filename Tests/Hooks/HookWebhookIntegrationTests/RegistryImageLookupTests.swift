@@ -11,7 +11,7 @@ import TestSupport
 import Testing
 
 @testable import HookTestSupport
-@testable import HookWebhook
+@testable import HookAdmission
 @testable import Kubernetes
 @testable import StoreAccess
 

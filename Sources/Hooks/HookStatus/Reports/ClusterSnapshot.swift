@@ -1,5 +1,5 @@
 import Core
-import PodContract
+package import PodContract
 
 /// What `status` and the operator's page take from the API server: the queue, and the leader's reports.
 package struct ClusterSnapshot: Sendable {
@@ -19,7 +19,7 @@ package struct ClusterSnapshot: Sendable {
   func statuses(of key: NamespacedKey) -> [KeyStatus] { statuses[Self.shortened(key)] ?? [] }
 
   /// Returns the keys that have a report but are not in the store, followed by `stored`.
-  func keys(beside stored: [NamespacedKey]) -> [NamespacedKey] {
+  package func keys(beside stored: [NamespacedKey]) -> [NamespacedKey] {
     Set(statuses.keys).subtracting(stored.map(Self.shortened)).sorted {
       $0.description < $1.description
     } + stored

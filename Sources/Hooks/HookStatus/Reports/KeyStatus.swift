@@ -31,8 +31,8 @@ package struct KeyStatus: Sendable, Equatable, Codable {
   /// Why a workload or a Pod does not run.
   package struct Problem: Sendable, Hashable, Codable {
     /// `Kind/name`.
-    let object: String
-    let message: String
+    package let object: String
+    package let message: String
 
     package init(object: String, message: String) {
       self.object = object

@@ -1,5 +1,5 @@
 package import ArgumentParser
-import HookStatus
+import HookAdmission
 package import ServiceKit
 import StoreAccess
 

@@ -1,3 +1,4 @@
+import HookController
 import ServiceKit
 import StoreAccess
 

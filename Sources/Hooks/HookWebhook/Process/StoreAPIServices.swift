@@ -1,5 +1,7 @@
 import Coordination
 import Core
+import HookAdmission
+import HookController
 import Kubernetes
 import Logging
 import PodContract

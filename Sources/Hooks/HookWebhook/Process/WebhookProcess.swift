@@ -1,6 +1,8 @@
 import Coordination
 import Core
 import CoreMetrics
+package import HookAdmission
+import HookController
 import HookStatus
 import Kubernetes
 package import Logging
@@ -111,20 +113,10 @@ package struct WebhookProcess {
         cache: control?.cache, share: share, certificates: certificates, time: time, logger: logger)
       : nil
     if api == nil { template.issuer = control?.issuer }
-    let admission = PodAdmission(
-      identity: identity, template: template, claims: claims,
-      claimCollector: control?.claimCollector, controller: control?.controller, images: images,
-      canLabelHolders: control != nil, storeRoutes: api?.monitor,
-      queuedCount: { [control] in control?.cache.waitingCount(in: $0) },
-      isRequeued: { [control] in control?.cache.isRequeued($0) == true },
-      existingPods: { [control] in control?.cache.pods(of: $0) ?? [] },
-      resourcePolicies: { [control] in control?.resourcePolicies(in: $0) ?? [] },
-      searches: control?.searches,
-      isFullyGuarded: { [control] in control?.cache.isFullyGuarded($0, by: $1) == true },
-      unguardedHolders: { [control] key in
-        guard let control else { return UnguardedHolders() }
-        return control.cache.unguardedHolders(of: key)
-      })
+    var admission = PodAdmission(of: identity, template: template, claims: claims)
+    admission.images = images
+    admission.storeRoutes = api?.monitor
+    control?.connect(&admission)
 
     let storeChecks =
       api.map { [$0.monitor.healthCheck] } ?? stores.map { storeCheck($0, time).healthCheck }

@@ -1,5 +1,6 @@
 import Testing
 
+@testable import HookCommands
 @testable import HookStatus
 
 @Suite struct AgeTests {

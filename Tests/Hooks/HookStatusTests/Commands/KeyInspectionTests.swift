@@ -4,6 +4,7 @@ import ServiceKit
 import TestSupport
 import Testing
 
+@testable import HookCommands
 @testable import HookStatus
 @testable import HookTestSupport
 

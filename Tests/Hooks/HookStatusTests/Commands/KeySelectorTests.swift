@@ -3,6 +3,7 @@ import PodContract
 import ServiceKit
 import Testing
 
+@testable import HookCommands
 @testable import HookStatus
 @testable import HookTestSupport
 

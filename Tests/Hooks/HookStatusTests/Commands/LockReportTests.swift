@@ -5,6 +5,7 @@ import PodContract
 import ServiceKit
 import Testing
 
+@testable import HookCommands
 @testable import HookStatus
 
 @Suite struct LockReportTests {

@@ -6,6 +6,7 @@ import Synchronization
 import TestSupport
 import Testing
 
+@testable import HookCommands
 @testable import HookStatus
 
 @Suite(.timeLimit(.minutes(2))) struct StatusPrinterTests {

@@ -4,7 +4,7 @@ import PodContract
 import Testing
 
 @testable import HookTestSupport
-@testable import HookWebhook
+@testable import HookAdmission
 @testable import Kubernetes
 @testable import PodInjection
 

@@ -1,7 +1,7 @@
 import Core
 import Testing
 
-@testable import HookWebhook
+@testable import HookAdmission
 
 @Suite struct BodyBudgetTests {
   @Test func largeRequestsOfSomeNamespacesLeaveRoomForAnOrdinaryOne() {

@@ -6,8 +6,9 @@ import PodInjection
 import TestSupport
 import Testing
 
+@testable import HookFacts
 @testable import HookTestSupport
-@testable import HookWebhook
+@testable import HookAdmission
 
 @Suite("Admission: Pods and Jobs that bring the hook's marks along")
 struct CopiedMarksTests {

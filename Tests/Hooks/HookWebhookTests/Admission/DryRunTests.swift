@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 @testable import HookTestSupport
-@testable import HookWebhook
+@testable import HookAdmission
 
 @Suite struct DryRunTests {
   private static let dry: [String: JSONValue] = ["dryRun": true]

@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 @testable import HookTestSupport
-@testable import HookWebhook
+@testable import HookAdmission
 
 @Suite(.timeLimit(.minutes(2))) struct FairAdmissionTests {
   @Test(arguments: [false, true])

@@ -10,7 +10,7 @@ import TestSupport
 import Testing
 
 @testable import HookTestSupport
-@testable import HookWebhook
+@testable import HookAdmission
 @testable import PodInjection
 
 /// The admission and the injection with `--lock-mode kubernetes`.

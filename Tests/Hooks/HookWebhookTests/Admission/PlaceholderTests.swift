@@ -4,8 +4,9 @@ import PodContract
 import PodInjection
 import Testing
 
+@testable import HookFacts
 @testable import HookTestSupport
-@testable import HookWebhook
+@testable import HookAdmission
 
 @Suite("Admission: Pods that replace one without the key")
 struct PlaceholderTests {

@@ -9,7 +9,7 @@ import TestSupport
 import Testing
 
 @testable import HookTestSupport
-@testable import HookWebhook
+@testable import HookAdmission
 
 /// A later admission step can refuse a Pod that has a claim, and the webhook is not told.
 @Suite struct RefusedPodTests {
@@ -43,7 +43,7 @@ import Testing
       findPods: { _, ids, _ in
         requests.update { $0 += 1 }
         return Set(try await find(ids))
-      }, metrics: ControllerMetrics(), time: time,
+      }, didRelease: {}, time: time,
       logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
     return hook
   }

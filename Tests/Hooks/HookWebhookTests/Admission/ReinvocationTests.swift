@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 @testable import HookTestSupport
-@testable import HookWebhook
+@testable import HookAdmission
 
 /// The API server may reinvoke the webhook with a new request UID, and users copy manifests.
 @Suite struct ReinvocationTests {

@@ -5,7 +5,8 @@ import PodInjection
 import Testing
 
 @testable import HookTestSupport
-@testable import HookWebhook
+@testable import HookAdmission
+@testable import HookFacts
 
 @Suite("Admission: Pods that replace or copy another")
 struct SuccessorTests {

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import HookWebhook
+@testable import HookAdmission
 
 /// The webhook must respond shortly before the API server's timeout.
 @Suite struct TimeLimitTests {

@@ -5,7 +5,7 @@ import PodInjection
 import Testing
 
 @testable import HookTestSupport
-@testable import HookWebhook
+@testable import HookAdmission
 
 /// The webhook fails closed when the store is unavailable.
 @Suite struct UnavailableStoreTests {

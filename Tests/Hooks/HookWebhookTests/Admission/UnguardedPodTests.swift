@@ -4,7 +4,7 @@ import PodInjection
 import Testing
 
 @testable import HookTestSupport
-@testable import HookWebhook
+@testable import HookAdmission
 
 /// Requests that do not concern the hook are allowed without using the store.
 @Suite struct UnguardedPodTests {

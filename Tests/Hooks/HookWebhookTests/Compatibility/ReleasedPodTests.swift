@@ -6,7 +6,8 @@ import LocalServers
 import PodContract
 import Testing
 
-@testable import HookWebhook
+@testable import HookAdmission
+@testable import HookFacts
 
 /// Reads the Pods and Jobs in `Tests/Hooks/Samples`. A failure means that an upgraded webhook would
 /// misread running Pods, so change the code and not the samples.

@@ -5,7 +5,8 @@ import Kubernetes
 import PodContract
 import Testing
 
-@testable import HookWebhook
+@testable import HookController
+@testable import HookFacts
 
 @Suite struct ClusterStateTests {
   private static let key = RuleRunner<ReleaseRule>.key

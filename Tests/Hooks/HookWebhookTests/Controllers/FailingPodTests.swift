@@ -2,7 +2,8 @@ import JSON
 import Kubernetes
 import Testing
 
-@testable import HookWebhook
+@testable import HookController
+@testable import HookFacts
 
 @Suite("Controller: whether an application cannot run")
 struct FailingPodTests {

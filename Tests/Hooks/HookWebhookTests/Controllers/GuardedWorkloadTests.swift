@@ -3,7 +3,8 @@ import JSON
 import Kubernetes
 import Testing
 
-@testable import HookWebhook
+@testable import HookController
+@testable import HookFacts
 
 @Suite struct GuardedWorkloadTests {
   /// The kind, its spec and status, and how many Pods it is missing. Nil if the cache drops it.

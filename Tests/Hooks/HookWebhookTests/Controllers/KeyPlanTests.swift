@@ -1,6 +1,7 @@
 import Testing
 
-@testable import HookWebhook
+@testable import HookController
+@testable import HookFacts
 
 @Suite struct KeyPlanTests {
   @Test func aPodGetsNoSecondDirectiveOnceOneIsWritten() throws {

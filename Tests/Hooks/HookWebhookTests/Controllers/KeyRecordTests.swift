@@ -5,7 +5,8 @@ import TestSupport
 import Testing
 
 @testable import HookTestSupport
-@testable import HookWebhook
+@testable import HookController
+@testable import HookFacts
 
 @Suite struct KeyRecordTests {
   private let time = ManualTime()

@@ -3,7 +3,8 @@ import Kubernetes
 import PodContract
 import Testing
 
-@testable import HookWebhook
+@testable import HookController
+@testable import HookFacts
 
 @Suite("Controller: whether a container can run again")
 struct RestartRuleTests {

@@ -1,7 +1,8 @@
 import Kubernetes
 import Testing
 
-@testable import HookWebhook
+@testable import HookController
+@testable import HookFacts
 
 @Suite("Controller: what proves that a Pod has stopped")
 struct StoppingTests {

@@ -4,7 +4,8 @@ import PodContract
 import TestSupport
 import Testing
 
-@testable import HookWebhook
+@testable import HookController
+@testable import HookFacts
 
 @Suite struct UnguardedPodIndexTests {
   private static let owners = [

@@ -4,7 +4,8 @@ import PodContract
 import TestSupport
 import Testing
 
-@testable import HookWebhook
+@testable import HookController
+@testable import HookFacts
 
 @Suite struct WarningReaderTests {
   private func lookup(_ uid: String, _ kind: Lookup.WarningKind = .creation, since: Int = 0)

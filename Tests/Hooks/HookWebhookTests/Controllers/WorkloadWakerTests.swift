@@ -3,7 +3,8 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import HookWebhook
+@testable import HookController
+@testable import HookFacts
 
 @Suite struct WorkloadWakerTests {
   /// Records the wakes. A workload whose name begins with `large` has 2 MiB.

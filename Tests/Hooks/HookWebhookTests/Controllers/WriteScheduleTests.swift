@@ -1,7 +1,8 @@
 import Testing
 
 @testable import HookStatus
-@testable import HookWebhook
+@testable import HookController
+@testable import HookFacts
 
 @Suite struct WriteScheduleTests {
   private func report(

@@ -4,7 +4,7 @@ import Kubernetes
 import PodInjection
 import Testing
 
-@testable import HookWebhook
+@testable import HookAdmission
 
 /// Where a container's command comes from, and what happens if it is unknown.
 @Suite struct CommandResolutionTests {

@@ -1,7 +1,7 @@
 import JSON
 import Testing
 
-@testable import HookWebhook
+@testable import HookAdmission
 @testable import PodInjection
 
 @Suite struct FirstProcessTests {

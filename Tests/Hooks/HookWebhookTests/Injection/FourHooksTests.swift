@@ -5,7 +5,7 @@ import PodContract
 import Testing
 
 @testable import HookTestSupport
-@testable import HookWebhook
+@testable import HookAdmission
 @testable import PodInjection
 
 /// Both hooks and two variants of each on one Pod, in every order in which the API server may call

@@ -1,7 +1,7 @@
 import PodInjection
 import Testing
 
-@testable import HookWebhook
+@testable import HookAdmission
 
 /// The limits of what is saved, and of what waits to be saved.
 @Suite struct ImageArchiveTests {

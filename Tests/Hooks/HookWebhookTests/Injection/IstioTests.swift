@@ -4,7 +4,7 @@ import Kubernetes
 import PodInjection
 import Testing
 
-@testable import HookWebhook
+@testable import HookAdmission
 
 /// The sidecar's probes and connections must bypass Istio's proxy, and the application's must not.
 @Suite struct IstioTests {

@@ -2,7 +2,7 @@ import JSON
 import Kubernetes
 import Testing
 
-@testable import HookWebhook
+@testable import HookAdmission
 @testable import PodInjection
 
 /// A Pod records its first run in a volume that lasts as long as what it can keep.

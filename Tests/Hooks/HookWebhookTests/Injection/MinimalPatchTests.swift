@@ -5,7 +5,7 @@ import PodInjection
 import Testing
 
 @testable import HookTestSupport
-@testable import HookWebhook
+@testable import HookAdmission
 
 /// The fields of a container that can be supervised.
 private let app = #""name":"app","command":["/app"]"#

@@ -5,7 +5,8 @@ import PodContract
 import TestSupport
 import Testing
 
-@testable import HookWebhook
+@testable import HookFacts
+@testable import HookAdmission
 @testable import PodInjection
 
 /// The sidecar's values under LimitRanges, ResourceQuotas and assigned users. The end-to-end tests

@@ -3,7 +3,7 @@ import JSON
 import Kubernetes
 import Testing
 
-@testable import HookWebhook
+@testable import HookAdmission
 @testable import PodInjection
 
 /// Injection with `--enable-sidecar-containers=false`.

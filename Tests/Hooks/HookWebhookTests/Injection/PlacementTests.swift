@@ -3,7 +3,7 @@ import JSON
 import PodContract
 import Testing
 
-@testable import HookWebhook
+@testable import HookAdmission
 @testable import PodInjection
 
 @Suite struct PlacementTests {

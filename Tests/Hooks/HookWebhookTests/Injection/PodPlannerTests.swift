@@ -3,6 +3,7 @@ import JSON
 import Kubernetes
 import Testing
 
+@testable import HookAdmission
 @testable import HookWebhook
 @testable import PodInjection
 

@@ -6,7 +6,7 @@ import PodInjection
 import TestSupport
 import Testing
 
-@testable import HookWebhook
+@testable import HookAdmission
 
 @Suite struct ProbePortTests {
   private func port(_ spec: [String: JSONValue]) async throws -> Int? {

@@ -5,7 +5,7 @@ import PodContract
 import PodInjection
 import Testing
 
-@testable import HookWebhook
+@testable import HookAdmission
 
 /// Probes and lifecycle hooks of containers whose supervisor may have to wait.
 @Suite struct ProbeTests {

@@ -2,7 +2,7 @@ import JSON
 import PodContract
 import Testing
 
-@testable import HookWebhook
+@testable import HookAdmission
 @testable import PodInjection
 
 /// The sidecar must not change a Pod's QoS class.

@@ -5,7 +5,7 @@ import PodInjection
 import TestSupport
 import Testing
 
-@testable import HookWebhook
+@testable import HookAdmission
 
 /// Properties of the patch that hold for any Pod.
 @Suite struct RandomPodTests {

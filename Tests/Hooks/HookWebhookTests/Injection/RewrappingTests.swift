@@ -4,7 +4,7 @@ import Kubernetes
 import PodContract
 import Testing
 
-@testable import HookWebhook
+@testable import HookAdmission
 @testable import PodInjection
 
 /// Pods that already contain wrappers: reinvocations, copies, forgeries and several hooks.

@@ -5,7 +5,7 @@ import PodContract
 import PodInjection
 import Testing
 
-@testable import HookWebhook
+@testable import HookAdmission
 
 /// Compares the whole admitted Pod with the original plus the expected additions.
 @Suite struct WholePodTests {

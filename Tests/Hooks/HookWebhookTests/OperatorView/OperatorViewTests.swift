@@ -10,7 +10,6 @@ import TestSupport
 import Testing
 
 @testable import HookTestSupport
-@testable import HookWebhook
 
 /// Tests the operator view's routes with in-memory stores.
 @Suite(.timeLimit(.minutes(2))) struct OperatorViewTests {

@@ -1,9 +1,9 @@
 import Kubernetes
 import Testing
 
+@testable import HookAdmission
 @testable import HookStatus
 @testable import HookTestSupport
-@testable import HookWebhook
 
 /// The operator view's event list and permit history are bounded.
 @Suite struct ViewMemoryTests {

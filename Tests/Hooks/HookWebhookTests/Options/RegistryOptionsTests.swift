@@ -5,6 +5,7 @@ import ServiceKit
 import Testing
 
 @testable import HookTestSupport
+@testable import HookAdmission
 @testable import HookWebhook
 @testable import StoreAccess
 

@@ -9,7 +9,7 @@ import TestSupport
 import Testing
 
 @testable import HookTestSupport
-@testable import HookWebhook
+@testable import HookAdmission
 
 @Suite(.timeLimit(.minutes(2))) struct SemaphoreGaugesTests {
   private let time = ManualTime()

@@ -6,7 +6,9 @@ import PodInjection
 import Testing
 
 @testable import HookStatus
-@testable import HookWebhook
+@testable import HookAdmission
+@testable import HookController
+@testable import HookFacts
 
 @Suite("Queue: whose turn it is")
 struct QueueRuleTests {

@@ -3,7 +3,8 @@ import Kubernetes
 import PodContract
 import Testing
 
-@testable import HookWebhook
+@testable import HookController
+@testable import HookFacts
 
 @Suite struct ReplacementsTests {
   /// A change of a holder's successor, as the leader sees it.

@@ -5,7 +5,8 @@ import PodContract
 import TestSupport
 import Testing
 
-@testable import HookWebhook
+@testable import HookController
+@testable import HookFacts
 
 @Suite("Queue: Jobs that start slowly, or never")
 struct StartTimeoutTests {

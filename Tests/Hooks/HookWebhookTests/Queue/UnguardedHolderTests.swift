@@ -2,7 +2,8 @@ import Kubernetes
 import PodContract
 import Testing
 
-@testable import HookWebhook
+@testable import HookController
+@testable import HookFacts
 
 @Suite("Queue: Pods that should have the key")
 struct UnguardedHolderTests {

@@ -8,7 +8,7 @@ import TestSupport
 import Testing
 
 @testable import HookTestSupport
-@testable import HookWebhook
+@testable import HookAdmission
 @testable import PodInjection
 
 /// The lock webhook without HTTP, with an in-memory store and a manual clock.

@@ -3,7 +3,7 @@ import Kubernetes
 import PodContract
 import PodInjection
 
-@testable import HookWebhook
+@testable import HookFacts
 
 /// The Deployment `web` with the key `k`, and other workloads, as the leader's cache has them.
 enum Deployments {

@@ -8,7 +8,7 @@ import TestSupport
 import Testing
 
 @testable import HookTestSupport
-@testable import HookWebhook
+@testable import HookAdmission
 @testable import PodInjection
 
 /// The semaphore webhook without HTTP, with in-memory stores and a manual clock.

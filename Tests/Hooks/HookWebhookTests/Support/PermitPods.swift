@@ -1,8 +1,6 @@
 import JSON
 import PodContract
 
-@testable import HookWebhook
-
 extension Pods {
   static let permitDomain = HookIdentity.atLeastSemaphore(variant: nil).domain
 

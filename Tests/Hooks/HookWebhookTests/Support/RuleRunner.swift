@@ -4,7 +4,8 @@ import JSON
 import Kubernetes
 import PodContract
 
-@testable import HookWebhook
+@testable import HookController
+@testable import HookFacts
 
 /// Applies one rule to a key whose Pods, store and API server the test describes.
 struct RuleRunner<Rule: KeyRule> {
@@ -18,11 +19,11 @@ struct RuleRunner<Rule: KeyRule> {
   var isGone: Bool? = true
   var hasObsoleteCA: Bool? = false
   var isServing = false
-  var unguardedPods: Lookup.UnguardedPods? = .init()
+  var unguardedPods: UnguardedPods? = .init()
   var warning: String?
   var volumeNode: Lookup.Answer = .no
   /// The unguarded Pods of the workloads with these names, in place of ``unguardedPods``.
-  var unguardedPodsOf: [String: Lookup.UnguardedPods] = [:]
+  var unguardedPodsOf: [String: UnguardedPods] = [:]
   var unsafeVolume: Lookup.Answer = .no
   /// The subjects of the leader's notices in the store, such as the revisions that have failed.
   var failures: Set<String> = []

@@ -1,6 +1,6 @@
 import Synchronization
 
-@testable import HookWebhook
+@testable import HookAdmission
 @testable import PodInjection
 
 /// A registry with fixed images. It records the look-ups. Those of the image `slow` time out.

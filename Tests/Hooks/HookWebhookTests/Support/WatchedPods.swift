@@ -3,7 +3,8 @@ import JSON
 import Kubernetes
 import PodContract
 
-@testable import HookWebhook
+@testable import HookController
+@testable import HookFacts
 
 /// Pods as a watch shows them, with the labels and annotations that the webhook leaves.
 enum WatchedPods {

@@ -5,7 +5,7 @@ import PodContract
 import TestSupport
 import Testing
 
-@testable import HookWebhook
+@testable import HookAdmission
 @testable import PodInjection
 
 /// What the fixtures of the two webhooks have in common.

@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 
 @testable import HookTestSupport
-@testable import HookWebhook
+@testable import HookAdmission
 @testable import PodInjection
 
 @Suite struct ExhaustionTests {

@@ -5,7 +5,7 @@ import PodContract
 import Testing
 
 @testable import HookTestSupport
-@testable import HookWebhook
+@testable import HookAdmission
 @testable import PodInjection
 
 @Suite struct PermitAnnotationTests {

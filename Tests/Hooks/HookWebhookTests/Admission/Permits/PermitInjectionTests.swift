@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 
 @testable import HookTestSupport
-@testable import HookWebhook
+@testable import HookAdmission
 @testable import PodInjection
 
 /// The whole Pod after its admission by the semaphore's hook.

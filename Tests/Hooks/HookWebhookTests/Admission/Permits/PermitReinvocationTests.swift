@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 @testable import HookTestSupport
-@testable import HookWebhook
+@testable import HookAdmission
 
 @Suite struct PermitReinvocationTests {
   private func bind(_ admitted: Admitted, in webhookFixture: PermitAdmissionFixture) async throws {

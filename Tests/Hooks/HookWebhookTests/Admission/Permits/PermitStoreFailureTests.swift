@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 
 @testable import HookTestSupport
-@testable import HookWebhook
+@testable import HookAdmission
 
 /// Store failures refuse the Pod (fail closed) and leak no permit.
 @Suite(.timeLimit(.minutes(2))) struct PermitStoreFailureTests {

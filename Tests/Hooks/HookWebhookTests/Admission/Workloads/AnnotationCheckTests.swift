@@ -2,7 +2,8 @@ import JSON
 import PodContract
 import Testing
 
-@testable import HookWebhook
+@testable import HookAdmission
+@testable import HookFacts
 
 @Suite("Rollouts: mistakes in annotations")
 struct AnnotationCheckTests {

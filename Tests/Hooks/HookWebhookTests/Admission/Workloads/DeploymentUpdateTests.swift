@@ -6,7 +6,8 @@ import PodInjection
 import TestSupport
 import Testing
 
-@testable import HookWebhook
+@testable import HookAdmission
+@testable import HookFacts
 
 @Suite("Rollouts: updates of a workload")
 struct DeploymentUpdateTests {

@@ -6,11 +6,12 @@ import PodContract
 import TestSupport
 import Testing
 
-@testable import HookWebhook
+@testable import HookAdmission
+@testable import HookFacts
 
 @Suite("Rollouts: a further update during a handover")
 struct ReplicaSetAdmissionTests {
-  private typealias Revision = ReplicaSetAdmission.Revision
+  private typealias Revision = ReplicaSetRevision
 
   private static let key = Pods.pod()["metadata"]?["annotations"]?[
     WatchedPods.identity.keyAnnotation]?.string
@@ -108,7 +109,7 @@ struct ReplicaSetAdmissionTests {
     let record = KeyRecord(
       grants: [grant].compactMap(\.self), waiters: [Holder(pod: "new", podUID: "uid-new", since: 0)]
     )
-    return ReplicaSetAdmission.timeLeft(for: Self.old, among: pods, record, now: 300_000).components
+    return HandoverTimer.timeLeft(for: Self.old, among: pods, record, now: 300_000).components
       .seconds
   }
 

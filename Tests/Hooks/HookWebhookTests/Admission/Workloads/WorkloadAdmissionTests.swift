@@ -6,7 +6,8 @@ import TestSupport
 import Testing
 
 @testable import HookTestSupport
-@testable import HookWebhook
+@testable import HookAdmission
+@testable import HookFacts
 
 @Suite("Rollouts: workload admission")
 struct WorkloadAdmissionTests {

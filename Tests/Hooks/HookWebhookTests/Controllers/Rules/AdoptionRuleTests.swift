@@ -3,10 +3,11 @@ import Kubernetes
 import PodContract
 import Testing
 
-@testable import HookWebhook
+@testable import HookController
+@testable import HookFacts
 
 @Suite struct AdoptionRuleTests {
-  private static func old(_ wanted: Int, leaving: Int = 0) -> Lookup.UnguardedPods {
+  private static func old(_ wanted: Int, leaving: Int = 0) -> UnguardedPods {
     .init(count: wanted + leaving, wantedCount: wanted)
   }
 
@@ -20,7 +21,7 @@ import Testing
 
   /// Gives the rule the answers that ``DeferralRule`` asks for. Returns its actions, and the Pods that may go on.
   private func decide(
-    _ runner: inout RuleRunner<AdoptionRule>, beside old: Lookup.UnguardedPods
+    _ runner: inout RuleRunner<AdoptionRule>, beside old: UnguardedPods
   ) -> (actions: [String], free: [String]) {
     for controller in runner.view.pods.compactMap(\.controller) {
       runner.view.answers[.unguardedPods(controller)] = .pods(old)
@@ -57,7 +58,7 @@ import Testing
   }
 
   @Test(arguments: [old(0), old(0, leaving: 1)])
-  func aPlaceholderIsReplacedOnceTheOldPodEnds(old: Lookup.UnguardedPods) throws {
+  func aPlaceholderIsReplacedOnceTheOldPodEnds(old: UnguardedPods) throws {
     var runner = try runner([.ofRevision(2, "p", isReady: true, isPlaceholder: true)])
     #expect(decide(&runner, beside: old).actions == ["delete p"])
   }

@@ -5,7 +5,8 @@ import Kubernetes
 import PodContract
 import Testing
 
-@testable import HookWebhook
+@testable import HookController
+@testable import HookFacts
 
 @Suite struct EventRuleTests {
   @Test(arguments: [SupervisorDirectory.hiddenMessage, "the application's own"])

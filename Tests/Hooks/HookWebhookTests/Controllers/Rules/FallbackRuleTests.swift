@@ -4,7 +4,8 @@ import Kubernetes
 import PodContract
 import Testing
 
-@testable import HookWebhook
+@testable import HookController
+@testable import HookFacts
 
 @Suite struct FallbackRuleTests {
   private typealias Revision = Deployments.Revision

@@ -3,7 +3,8 @@ import Kubernetes
 import PodContract
 import Testing
 
-@testable import HookWebhook
+@testable import HookController
+@testable import HookFacts
 
 @Suite struct IncumbentRuleTests {
   private static let web = WorkloadReference("Deployment/web", in: "demo")

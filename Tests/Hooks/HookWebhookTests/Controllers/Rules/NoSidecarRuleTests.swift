@@ -3,7 +3,8 @@ import Kubernetes
 import PodContract
 import Testing
 
-@testable import HookWebhook
+@testable import HookController
+@testable import HookFacts
 
 @Suite struct NoSidecarRuleTests {
   @Test(arguments: [nil, "True", "", "false"] as [JSONValue?])

@@ -3,7 +3,8 @@ import Kubernetes
 import PodContract
 import Testing
 
-@testable import HookWebhook
+@testable import HookController
+@testable import HookFacts
 
 @Suite struct OutdatedPodRuleTests {
   /// - Parameter exitCode: That of the application's last run.

@@ -5,7 +5,9 @@ import PodContract
 import Testing
 
 @testable import HookStatus
-@testable import HookWebhook
+@testable import HookAdmission
+@testable import HookController
+@testable import HookFacts
 
 @Suite struct StatusRuleTests {
   enum Pod {

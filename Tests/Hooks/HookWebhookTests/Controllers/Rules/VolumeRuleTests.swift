@@ -4,7 +4,8 @@ import Kubernetes
 import Testing
 
 @testable import HookStatus
-@testable import HookWebhook
+@testable import HookController
+@testable import HookFacts
 
 @Suite struct VolumeRuleTests {
   private static let problem =

@@ -6,7 +6,8 @@ import PodContract
 import TestSupport
 
 @testable import HookStatus
-@testable import HookWebhook
+@testable import HookController
+@testable import HookFacts
 
 /// One key of one or both hooks, among models of the API server, a quota, the Job controller, the scheduler,
 /// an autoscaler, the kubelets and the sidecars. Times are in seconds.

@@ -8,7 +8,8 @@ import TestSupport
 
 @testable import HookStatus
 @testable import HookTestSupport
-@testable import HookWebhook
+@testable import HookController
+@testable import HookFacts
 
 /// One webhook of a ``ModelCluster``: its real cache and rules, and a real store in memory.
 final class ModelHook {

@@ -6,7 +6,8 @@ import PodContract
 import TestSupport
 
 @testable import HookStatus
-@testable import HookWebhook
+@testable import HookController
+@testable import HookFacts
 
 /// Applies the queue's rules to a ``ModelCluster``, as `KeyReconciler` does to a real one.
 struct ModelLeader {

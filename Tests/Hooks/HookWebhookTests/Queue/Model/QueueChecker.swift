@@ -1,6 +1,7 @@
 import PodContract
 
-@testable import HookWebhook
+@testable import HookController
+@testable import HookFacts
 
 /// Checks what docs/concepts/queue.md promises, from what really happens in a ``ModelCluster``.
 ///

@@ -1,5 +1,7 @@
 import Coordination
 import Core
+@testable import HookAdmission
+@testable import HookController
 @testable import HookWebhook
 import Kubernetes
 import PodContract
@@ -77,7 +79,8 @@ struct WebhookReplica: Sendable {
     if store.directAccess == nil { template.issuer = control.issuer }
     var admission = PodAdmission(
       identity: identity, template: template, claims: claims,
-      claimCollector: control.claimCollector, controller: control.controller,
+      claimCollector: control.claimCollector,
+      didDecide: { control.controller.record($0, for: $1, of: $2) },
       queuedCount: { control.cache.waitingCount(in: $0) },
       isRequeued: control.cache.isRequeued,
       time: process)

@@ -1,7 +1,8 @@
 import Core
 import FoundationEssentials
 import HTTPClient
-@testable import HookWebhook
+@testable import HookFacts
+@testable import HookAdmission
 import JSON
 import JSONPatchSupport
 import Kubernetes

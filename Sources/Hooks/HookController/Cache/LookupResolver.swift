@@ -1,0 +1,86 @@
+import Core
+import HookFacts
+import Kubernetes
+import Logging
+import PodContract
+import PodInjection
+
+/// Sends the request of a ``Lookup`` to the API server.
+struct LookupResolver: Sendable {
+  /// The time for all requests of one lookup.
+  private static let timeout = Duration.seconds(10)
+
+  let client: KubernetesClient
+  let identity: HookIdentity
+  /// Whether a sidecar with these CAs accepts the webhook's certificate.
+  let isTrusted: @Sendable (_ trustBundle: String) -> Bool
+  let time: any TimeSource
+  let logger: Logger
+
+  /// Logs a failure, and returns ``Lookup/Answer/unknown`` for it.
+  func answer(_ lookup: Lookup, for key: NamespacedKey) async -> Lookup.Answer {
+    do {
+      return try await time.withDeadline(time.now + Self.timeout) { try await send(lookup) }
+    } catch {
+      if Task.isCancelled { return .unknown }
+      logger.warning("Pods could not be read", metadata: ["key": "\(key)", "reason": "\(error)"])
+      return .unknown
+    }
+  }
+
+  /// Answers the lookups of a namespace's Events with one list. Logs a failure, and returns no answer for it.
+  @Sendable func warnings(_ lookups: Set<Lookup>, in namespace: String) async
+    -> [Lookup: Lookup.Answer]
+  {
+    do {
+      return try await time.withDeadline(time.now + Self.timeout) {
+        var search = WarningSearch(lookups)
+        try await WarningEvent.list(in: namespace, about: search.onlyUID, with: client) {
+          search.add($0)
+        }
+        return search.answers
+      }
+    } catch {
+      if Task.isCancelled { return [:] }
+      logger.warning(
+        "Events could not be read", metadata: ["namespace": "\(namespace)", "reason": "\(error)"])
+      return [:]
+    }
+  }
+
+  private func send(_ lookup: Lookup) async throws -> Lookup.Answer {
+    switch lookup {
+    case .isGone(let pod):
+      return try await client.pod(pod) == nil ? .yes : .no
+    case .hasObsoleteCA(let pod):
+      let bundle = try await client.pod(pod)?
+        .variable(StoreRoute.trustBundleVariable, ofContainer: identity.containerName)
+      return bundle.map(isTrusted) == false ? .yes : .no
+    case .isServing(let pod):
+      return try await isServing(pod) ? .yes : .no
+    case .unguardedPods(let workload):
+      return .pods(try await unguardedPods(of: workload))
+    case .volumeNode(let pod):
+      return try await WorkloadClient(client).volumeNode(of: pod).map(Lookup.Answer.message) ?? .no
+    case .unsafeVolume(let pod):
+      return try await VolumeClient(client).unsafeVolume(of: pod).map(Lookup.Answer.message) ?? .no
+    case .warning(let object, _, _):
+      return await warnings([lookup], in: object.namespace)[lookup] ?? .unknown
+    }
+  }
+
+  private func unguardedPods(of workload: WorkloadReference) async throws -> UnguardedPods {
+    let search = WorkloadSearch(client: client, identity: identity)
+    let found = try await search.unguardedPods(of: workload)
+    var pods = found.pods
+    for reference in found.first where !pods.isServing {
+      pods.isServing = (try? await isServing(reference)) == true
+    }
+    return pods
+  }
+
+  private func isServing(_ reference: ObjectReference) async throws -> Bool {
+    guard let pod = try await client.pod(reference), !pod.isBeingDeleted else { return false }
+    return pod.containers.contains { !$0.isInit && $0.state == .running }
+  }
+}

@@ -1,0 +1,71 @@
+import HookFacts
+import Kubernetes
+
+/// A question for the API server that no informer answers.
+///
+/// A rule asks with ``KeyAction/lookUp(_:)``, and goes on. ``LookupResolver`` sends the request beside the
+/// key's rules, and the next view after the response has it in ``KeyView/answers``.
+enum Lookup: Sendable, Hashable {
+  /// Whether a Pod does not exist. That cannot change back, because the reference has a UID.
+  case isGone(ObjectReference)
+  /// Whether a Pod's sidecar trusts none of the webhook's present CAs.
+  case hasObsoleteCA(ObjectReference)
+  /// Whether a Pod without the sidecar runs its application.
+  case isServing(ObjectReference)
+  case unguardedPods(WorkloadReference)
+  /// The name of the node that has a Pod's `ReadWriteOnce` volume, or ``Answer/no``.
+  case volumeNode(ObjectReference)
+  /// What is wrong with a volume of a Pod that a second node must not mount, or ``Answer/no``.
+  case unsafeVolume(ObjectReference)
+  /// The message of the last Warning Event about an object, or ``Answer/no``.
+  ///
+  /// - Parameter since: Earlier Events are left out. In Unix milliseconds.
+  case warning(ObjectReference, WarningKind, since: Int = 0)
+
+  /// The step of a Pod's start that an Event is about.
+  enum WarningKind: Sendable {
+    /// A controller could not create a Pod.
+    case creation
+    case scheduling
+    /// Anything on the Pod's node.
+    case startup
+
+    /// The hook's own Events about a Pod, and the probe of its sidecar, which fails whenever that waits.
+    private static let ignoredReasons: Set<String> = [
+      "CannotStart", "HolderNeverEnds", "Requeued", "LockGivenUp", "PermitGivenUp", "LockLost",
+      "PermitLost", "Unhealthy",
+    ]
+
+    func includes(reason: String) -> Bool {
+      switch self {
+      case .creation: reason == "FailedCreate"
+      case .scheduling: reason == "FailedScheduling"
+      case .startup: reason != "FailedScheduling" && !Self.ignoredReasons.contains(reason)
+      }
+    }
+  }
+
+  enum Answer: Sendable, Equatable {
+    case yes
+    case no
+    case pods(UnguardedPods)
+    case message(String)
+    /// The request has failed.
+    case unknown
+
+    var message: String? { if case .message(let text) = self { text } else { nil } }
+  }
+
+  /// Whether only an Event or a gauge waits for the answer.
+  var onlyExplains: Bool {
+    switch self {
+    case .warning, .hasObsoleteCA, .isServing: true
+    case .isGone, .unguardedPods, .volumeNode, .unsafeVolume: false
+    }
+  }
+
+  /// What the scheduler or, once the Pod has a node, Kubernetes has last said against starting it.
+  static func warning(about pod: ManagedPod) -> Lookup {
+    .warning(pod.reference, pod.node == nil ? .scheduling : .startup)
+  }
+}

@@ -1,0 +1,46 @@
+import HookFacts
+
+/// What is wrong with a workload, a Pod or a key. ``Wording`` turns it into sentences.
+enum Problem: Sendable, Hashable {
+  case rollout(RolloutProblem)
+  case start(StartFailure)
+  case wait(WaitReason)
+
+  // MARK: Workloads
+
+  /// The workload lacks a Pod, and its Events have not been read yet.
+  case podAwaited
+  /// - Parameter warning: The message of Kubernetes' Event, if there is one.
+  case podMissing(warning: String?)
+  /// The workload has no Pod, and its controller would create none.
+  case noPod
+
+  // MARK: Pods
+
+  /// - Parameter reason: See ``Lookup/unsafeVolume(_:)``.
+  case unsafeVolume(node: String, reason: String)
+  case nodeNotReady(String)
+  case hiddenFromSidecar
+  /// The application runs.
+  case notReady(crashedContainer: String?)
+  /// The application is down.
+  ///
+  /// - Parameter othersRun: Whether other guarded containers still run.
+  case crashed(container: String, othersRun: Bool)
+  case waitsForOtherHook
+  case waitsForUnguardedHolders(UnguardedHolders)
+  /// What Kubernetes has against starting the Pod, from an Event or the Pod's status.
+  case cannotStart(warning: String)
+  case notScheduled
+  case holderNotStarted
+  case holderTerminating
+  case holderGone
+
+  // MARK: Keys
+
+  case noHolder
+  case storeUnreadable
+  case guardOff
+  case podWithoutSidecar
+  case failoverDelayed
+}

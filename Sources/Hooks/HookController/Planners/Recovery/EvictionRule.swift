@@ -1,0 +1,94 @@
+import Coordination
+import HookFacts
+import Kubernetes
+import PodContract
+
+/// Makes controllers replace the Pods of failed nodes, once the store shows that those cannot run.
+///
+/// Kubernetes waits five minutes, because the Pods may still be running. An expired lock shows that the
+/// supervisor has stopped the application. A Pod that still renews its lock, or its place in the wait
+/// queue, has lost only its kubelet, and stays. So does one whose volumes ``VolumeRule`` has not found safe.
+///
+/// An eviction counts as a failure of a Job, and a healthy node can count as unreachable after an outage
+/// of the API server. So a Pod that can complete is evicted only if its application may have been
+/// interrupted: its kubelet has seen it, and has had time to report a success.
+struct EvictionRule: KeyRule {
+  /// How long sidecars and kubelets get to report back. A new leader evicts nothing for this time,
+  /// because all locks in Leases have expired after an outage of the control plane.
+  static let settlingTime = Duration.seconds(15)
+  private static let interval = Duration.seconds(2)
+  private static let retryInterval = Duration.seconds(5)
+  /// A Deployment does not watch for an orphan, so it is woken once its cache has the change.
+  private static let wakeDelay = Duration.seconds(1)
+
+  private var dueAt = Duration.zero
+  /// Since when the store has not known each candidate, by UID.
+  private var absentSince: [String: Duration] = [:]
+  /// When each Pod was last evicted or orphaned, by UID.
+  private var triedAt: [String: Duration] = [:]
+  /// The controller of the last such Pod.
+  private var lastOwner: WorkloadReference?
+  private var wakes: [WorkloadReference: Duration] = [:]
+
+  mutating func decide(_ view: KeyView) throws(KeyView.Query) -> Decision {
+    var decision = Decision()
+    for (owner, instant) in wakes where decision.hasReached(instant, now: view.now) {
+      decision.actions.append(.wake(owner))
+      wakes[owner] = nil
+    }
+    let candidates = view.pods.filter {
+      view.mayEnd($0) && (isEvictable($0, view) || isOrphanable($0, view))
+    }
+    if candidates.isEmpty { absentSince = [:] }
+    guard !candidates.isEmpty, decision.hasReached(dueAt, now: view.now) else { return decision }
+    dueAt = view.now + Self.interval
+    decision.decideAgain(at: dueAt)
+    guard let record = try view.record(allowsCached: false) else {
+      return decision
+    }
+    let absent = candidates.filter { record.role(of: $0) == .absent }
+    let known = exchange(&absentSince, with: [:])
+    for uid in absent.map(\.reference.uid) { absentSince[uid] = known[uid] ?? view.now }
+    triedAt = triedAt.filter { view.now - $1 < Self.retryInterval }
+    let due = absent.first {
+      triedAt[$0.reference.uid] == nil && (isSettled($0, view) || !isEvictable($0, view))
+    }
+    guard let pod = due else { return decision }
+    // Each Pod gets a read of its own.
+    triedAt[pod.reference.uid] = view.now
+    dueAt = view.now
+    decision.decideAgain(at: dueAt)
+    lastOwner = pod.controller
+    let eviction: PodDirective.DeletionReason =
+      pod.eviction == .forced ? .deadNodeForced : .deadNode
+    decision.actions.append(
+      .direct(pod.reference, .delete(isEvictable(pod, view) ? eviction : .stuckTerminating)))
+    return decision
+  }
+
+  mutating func didPerform(_ action: KeyAction, now: Duration) {
+    guard case .direct(_, .delete(.stuckTerminating)) = action, let lastOwner else { return }
+    wakes[lastOwner] = now + Self.wakeDelay
+  }
+
+  private func isSettled(_ pod: ManagedPod, _ view: KeyView) -> Bool {
+    let since = pod.canComplete ? absentSince[pod.reference.uid] : view.leaderSince
+    return since.map { view.now - $0 >= Self.settlingTime } ?? false
+  }
+
+  /// A permit does not stop its application when it expires. An eviction that fails halfway would erase
+  /// the condition of a deferred Pod.
+  private func isEvictable(_ pod: ManagedPod, _ view: KeyView) -> Bool {
+    view.resource == .lock && view.isOnDeadNode(pod) && pod.eviction != .never
+      && pod.stage != .stopped && pod.condition != .deferred
+      && (!pod.canComplete || pod.hasStatus && pod.application != .succeeded)
+  }
+
+  /// A Deployment with the strategy `Recreate` waits for its old Pods, and one on a dead node never
+  /// ends. Unlike a forced deletion, leaving the ReplicaSet keeps the Pod's volumes attached. A forced
+  /// eviction needs the owner.
+  private func isOrphanable(_ pod: ManagedPod, _ view: KeyView) -> Bool {
+    pod.isBeingDeleted && view.isStranded(pod) && pod.controller?.kind == "ReplicaSet"
+      && pod.stage != .stopped && (view.resource == .permit || pod.eviction != .forced)
+  }
+}

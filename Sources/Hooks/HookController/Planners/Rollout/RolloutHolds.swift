@@ -1,0 +1,28 @@
+import HookFacts
+import Kubernetes
+
+/// What keeps the Pods of a key's Deployments from going on.
+struct RolloutHolds: Sendable {
+  /// The UIDs of the Pods that stay gated and deferred.
+  var pods: Set<String> = []
+  /// The ReplicaSets for whose Pods no old Pod may end.
+  var revisions: Set<WorkloadReference> = []
+  /// The Deployments whose older revisions want Pods without the key, even if those do not exist.
+  var adoptions: Set<WorkloadReference> = []
+  /// Why a Deployment's rollout cannot go on.
+  var reasons: [WorkloadReference: RolloutProblem] = [:]
+  /// The nodes of successors that have not taken their key, and may be dead.
+  var silentNodes: Set<String> = []
+
+  mutating func add(_ held: some Sequence<ManagedPod>) {
+    pods.formUnion(held.map(\.reference.uid))
+  }
+
+  mutating func formUnion(_ other: RolloutHolds) {
+    pods.formUnion(other.pods)
+    revisions.formUnion(other.revisions)
+    adoptions.formUnion(other.adoptions)
+    reasons.merge(other.reasons) { $1 }
+    silentNodes.formUnion(other.silentNodes)
+  }
+}

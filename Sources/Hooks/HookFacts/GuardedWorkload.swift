@@ -1,0 +1,133 @@
+import HookStatus
+package import JSON
+package import Kubernetes
+package import PodContract
+package import PodInjection
+
+/// What the leader keeps about a workload that wants guarded Pods. Its size is bounded, whatever the object's.
+package struct GuardedWorkload: Sendable, Equatable {
+  /// A Deployment, or one of ``BuiltInKind/podOwners``.
+  package let kind: BuiltInKind
+  package let reference: ObjectReference
+  /// The key in its own namespace. The name is empty if admission would refuse it.
+  package let key: NamespacedKey
+  /// Nil if admission would refuse the annotations of its Pods.
+  package let policy: PodAnnotations.Policy?
+  /// How many Pods it wants now; at least 1.
+  package let replicas: Int
+  /// How many Pods its status shows.
+  package let podCount: Int
+  /// How many of its Pods have been Ready for `minReadySeconds`.
+  package let availableCount: Int
+  /// Whether it is a Job with a failed Pod, after which it pauses by itself.
+  package let hasFailedPods: Bool
+  /// The Deployment of a ReplicaSet.
+  package let owner: WorkloadReference?
+  /// The current revision has the highest number, also after an undo
+  /// (https://kubernetes.io/docs/concepts/workloads/controllers/deployment/).
+  package let revision: Int?
+  /// Whether it is a Deployment whose controller waits for new Pods to be Ready before it ends the old ones.
+  package let isRolling: Bool
+  /// Whether it has Pods of an earlier template.
+  package let hasOldPods: Bool
+  /// How many new Pods of a Deployment must be available before Kubernetes ends the last old one.
+  package private(set) var requiredCount = 0
+  /// Whether its Pods are Ready without the key.
+  package let hasStandbys: Bool
+  /// Whether it is a Deployment that has made no progress for `progressDeadlineSeconds`.
+  package let isPastDeadline: Bool
+  /// Whether its controller has seen the last change of its spec.
+  package let isObserved: Bool
+  /// Whether it is a StatefulSet that creates a Pod only once those before it are Ready.
+  private let isOrdered: Bool
+
+  package var workload: WorkloadReference { WorkloadReference(kind, reference) }
+  /// Names one try of a ReplicaSet. An undo gives it a new revision number.
+  package var revisionID: String { "\(reference.uid)/\(revision ?? 0)" }
+
+  /// Returns nil if the workload has not opted in, wants no Pod, or is being deleted.
+  ///
+  /// - Throws: `JSONError` if a field that it reads appears twice.
+  package init?(
+    _ object: JSONNode, kind: BuiltInKind, of identity: HookIdentity, by rules: PodAnnotations.Rules
+  ) throws(JSONError) {
+    guard let annotations = try object.field("spec", "template", "metadata", "annotations"),
+      let name = identity.guardedKey(in: annotations),
+      let metadata = try object.field("metadata"), try metadata.field("deletionTimestamp") == nil
+    else { return nil }
+    func text(_ name: String) throws(JSONError) -> String { try metadata.field(name)?.string ?? "" }
+    func count(_ name: String) throws(JSONError) -> Int {
+      try object.field("status", name)?.integer ?? 0
+    }
+    switch kind {
+    case .daemonSet:
+      replicas = try count("desiredNumberScheduled")
+      podCount = try count("currentNumberScheduled")
+    case .job:
+      replicas = try Self.demand(ofJob: object, identity)
+      podCount = try count("active")
+    default:
+      replicas = try object.field("spec", "replicas")?.integer ?? 1
+      podCount = try count("replicas")
+    }
+    guard replicas > 0 else { return nil }
+    self.kind = kind
+    reference = ObjectReference(
+      namespace: try text("namespace"), name: try text("name"), uid: try text("uid"))
+    key = NamespacedKey(namespace: reference.namespace, key: name)
+    let valid = try? PodAnnotations(
+      reading: annotations, in: key.namespace, of: identity, by: rules)
+    policy = valid?.policy
+    let management = try object.field("spec", "podManagementPolicy")?.string
+    isOrdered = kind == .statefulSet && management != "Parallel"
+    availableCount = try count("availableReplicas")
+    hasFailedPods = try count("failed") > 0
+    owner = try WorkloadReference(ownerIn: metadata)
+    revision = try Self.revision(in: metadata)
+    isObserved =
+      try object.field("status", "observedGeneration")?.integer
+      == metadata.field("generation")?.integer
+    let isPaused = try object.field("spec", "paused")?.bool == true
+    hasOldPods = try podCount > count("updatedReplicas")
+    isRolling = try object.field("spec", "strategy", "type")?.string == "RollingUpdate" && !isPaused
+    hasStandbys = valid?.standby == .ready
+    isPastDeadline =
+      try object.field("status", "conditions")?.containsElement {
+        (try? $0.field("reason"))?.isString("ProgressDeadlineExceeded") == true
+      } == true
+    guard kind == .deployment, let spec = try object.field("spec") else { return }
+    let check = RolloutCheck(kind: .deployment, spec: spec, capacity: replicas)
+    requiredCount = replicas - min(max(check.unavailableCount, 0), replicas)
+  }
+
+  /// Reads ``revision`` from the `metadata` of a Deployment or a ReplicaSet.
+  package static func revision(in metadata: JSONNode?) throws(JSONError) -> Int? {
+    try metadata?.field("annotations", "deployment.kubernetes.io/revision")?.string.flatMap {
+      Int($0)
+    }
+  }
+
+  /// Whether its controller would create a Pod now.
+  ///
+  /// - Parameter pods: Those of its key.
+  package func isMissingPods(beside pods: [ManagedPod]) -> Bool {
+    guard kind != .deployment, podCount < replicas else { return false }
+    guard isOrdered else { return true }
+    let own = pods.filter { $0.controller == workload }
+    let readiness = Dictionary(own.map { ($0.reference.name, $0.isReady) }) { $1 }
+    let next = (0...own.count).map { "\(reference.name)-\($0)" }.first { readiness[$0] != true }
+    return next.map { readiness[$0] == nil } ?? true
+  }
+
+  /// How many Pods a Job would run at once now.
+  private static func demand(ofJob job: JSONNode, _ identity: HookIdentity) throws(JSONError) -> Int
+  {
+    // Each condition of a Job means that it is suspended, ending or over.
+    for condition in try job.field("status", "conditions")?.elements ?? []
+    where try condition.field("status")?.string == "True" {
+      return 0
+    }
+    let queued = try QueuedJob(job, isQueued: false, of: identity)
+    return min(queued.parallelism, queued.remainingCount())
+  }
+}
