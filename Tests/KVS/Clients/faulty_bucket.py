@@ -6,7 +6,8 @@ import threading
 
 from testbed import free_port
 
-FAULTS = ["hang", "close", "lose the response", "fail", "fail after applying", "apply late"]
+FAULTS = ["hang", "close", "lose the response", "fail", "fail after applying", "apply late", "fail and apply late"]
+LATE = "apply late", "fail and apply late"
 SERVER_ERROR = b"<Error><Code>InternalError</Code></Error>"
 
 
@@ -32,7 +33,7 @@ class FaultyBucket(http.server.ThreadingHTTPServer):
     def plan(self, index=None, fault=None, meanwhile=lambda: None):
         """Fails the request with this index, and calls `meanwhile` before its client notices.
 
-        With "apply late", `deliver` then sends it to the server, and returns the status.
+        With a fault in LATE, `deliver` then sends it to the server, and returns the status.
         """
         self.index, self.fault, self.requests, self.deliver, self.meanwhile = index, fault, [], None, meanwhile
 
@@ -68,13 +69,13 @@ class Handler(http.server.BaseHTTPRequestHandler):
         fault = self.server.fault_of(method, target)
         if fault == "hang":
             self.rfile.read()
-        elif fault == "apply late":
+        elif fault in LATE:
             self.server.deliver = lambda: forward()[0].status
         elif fault not in ("close", "fail"):
             response, content = forward()
         if fault and fault != "hang":
             self.server.meanwhile()
-        if fault in ("fail", "fail after applying"):
+        if fault and fault.startswith("fail"):
             self.wfile.write(b"HTTP/1.1 500 Error\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%s" % (
                 len(SERVER_ERROR), b"" if method == "HEAD" else SERVER_ERROR))
         if fault:

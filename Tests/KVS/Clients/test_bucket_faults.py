@@ -9,8 +9,9 @@ import itertools
 import queue
 import threading
 import time
+import urllib.parse
 
-from faulty_bucket import FAULTS, FaultyBucket
+from faulty_bucket import FAULTS, LATE, FaultyBucket
 from register import Register
 from s3_server import MinIO
 from servers import ServerTest
@@ -125,6 +126,10 @@ class OnEveryBucket:
         self.assertLess(time.monotonic() - start, DEADLINE, request[:2])
         return response
 
+    def deliver(self, bucket, _method, _target):
+        """Lets the late attempt arrive, and returns whether it had an effect."""
+        return bucket.deliver() < 300
+
     def run_case(self, operation, index=None, fault=None, variant=None):
         """Returns the requests that the operation has sent to the bucket."""
         key, before = f"/key-{next(self.numbers)}", GONE if operation in CREATIONS else b"old"
@@ -164,9 +169,9 @@ class OnEveryBucket:
             requests, bucket.index, succeeded = list(bucket.requests), None, response.status != 503
             self.assertEqual(is_overtaken.is_set(), variant == "overtaken")
             is_change = fault and changes_a_value(*requests[index])
-            is_unanswered = is_change and fault in ("hang", "close", "apply late")
+            is_unanswered = is_change and fault in ("hang", "close", "fail", *LATE)
             # Without a lock, the bucket cannot always show whether an attempt has been applied.
-            may_fail = fault == "hang" or is_unanswered or (is_change and not self.has_locks)
+            may_fail = fault == "hang" or (is_change and not self.has_locks)
             self.assertIn(response.status, (200, 201, 206) + (503,) * bool(may_fail), response.body)
             for register, change in changes:
                 if succeeded:
@@ -178,15 +183,15 @@ class OnEveryBucket:
             if fault and variant != "at once":
                 for each in clients:
                     is_free = each.set_lock(False) and each.set_value(b"later")
-                    self.assertTrue(is_free or (self.has_locks and is_unanswered and not succeeded), requests[index])
+                    self.assertTrue(is_free or (self.has_locks and is_unanswered), requests[index])
                 read()
             if variant == "after a return":
                 for each, value in clients.items():
                     each.set_value(value)
                 client.set_lock(was_locked)
             if bucket.deliver:
-                status = bucket.deliver()
-                self.assertFalse(succeeded and is_change and status < 300, f"{requests[index]} took effect after its answer")
+                has_effect = self.deliver(bucket, *requests[index])
+                self.assertFalse(succeeded and is_change and has_effect, f"{requests[index]} took effect after its answer")
             if variant == "at once":
                 read_untouched()
             else:
@@ -197,8 +202,9 @@ class OnEveryBucket:
 
     def variants(self, operation, request, fault):
         if not changes_a_value(*request):
-            return [None]
-        if fault == "apply late":
+            # Only for a change does the error of a late attempt differ from a closed connection.
+            return [] if fault == "fail and apply late" else [None]
+        if fault in LATE:
             return ARRIVALS
         can_be_overtaken = not self.has_locks and fault != "hang" and operation not in COMPOUND
         return [None] + ["overtaken"] * can_be_overtaken
@@ -216,3 +222,21 @@ class OnEveryBucket:
 
 class WithLocks(OnEveryBucket, ServerTest):
     store_type, has_locks = MinIO, True
+
+    def deliver(self, bucket, method, target):
+        """The server may accept an attempt that was repeated under its lock, but the object must stay as it is."""
+        if not changes_a_value(method, target):
+            return super().deliver(bucket, method, target)
+        name = urllib.parse.unquote(target.partition("?")[0]).split("/", 2)[2]
+
+        def version():
+            try:
+                found = self.store.client.head_object(Bucket=self.store.bucket, Key=name)
+            except self.store.client.exceptions.ClientError as error:
+                self.assertEqual(error.response["Error"]["Code"], "404")
+                return None
+            return found["ETag"], found["Metadata"]
+
+        before = version()
+        bucket.deliver()
+        return version() != before

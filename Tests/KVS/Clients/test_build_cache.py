@@ -109,6 +109,13 @@ class Eviction(ServerTest):
         self.assertEqual(server.status("DELETE", "/state/b"), 200)
         self.put(server, "ccache/4")
 
+    def test_expired_values_outside_the_prefixes_make_room(self):
+        server = self.start("--store", self.folder(), "--max-store-bytes", "4MiB", "--build-cache-prefix", "ccache/")
+        for name in "abc":
+            self.assertEqual(server.status("PUT", f"/{name}", bytes(1 << 20), {"x-kvs-ttl": "1"}), 200)
+        server.wait_until(lambda: not server.keys(), "the values have expired")
+        self.assertEqual(server.status("PUT", "/ccache/a", bytes(2 << 20)), 200)
+
     def test_a_lock_is_never_evicted(self):
         server = self.start_cache()
         self.assertEqual(server.status("LOCK", "/state", b'{"ID": "1"}'), 200)

@@ -15,7 +15,18 @@ def flip(path, offset):
         os.pwrite(file.fileno(), bytes([byte ^ 1]), offset)
 
 
+def replace(make):
+    def damage(path):
+        path.unlink()
+        make(path)
+
+    return damage
+
+
 DAMAGES = {
+    "link": (replace(lambda path: path.symlink_to("gone")), "corrupt"),
+    "fifo": (replace(os.mkfifo), "corrupt"),
+    "directory": (replace(os.mkdir), "corrupt"),
     "truncated": (lambda path: os.truncate(path, 70), "corrupt"),
     "empty": (lambda path: os.truncate(path, 0), "corrupt"),
     "header": (lambda path: flip(path, 20), "corrupt"),
@@ -59,6 +70,13 @@ class Damage(ServerTest):
                 first = 500 if name == "content" else 404
                 self.assertEqual([self.server.status("GET", f"/gradle/{name}") for _ in range(2)], [first, 404])
                 self.assertEqual(self.server.keys("gradle/"), [])
+
+    def test_a_directory_that_is_a_link_without_a_target_fails_its_listing(self):
+        (self.store / "values/linked").mkdir()
+        (link := self.store / "values/linked/sub").symlink_to("unmounted")
+        self.addCleanup(link.unlink)
+        paths = "/?prefix=linked/", "/?prefix=linked/sub/a/", "/linked/sub/key"
+        self.assertEqual([self.server.status("GET", path) for path in paths], [500] * 3)
 
     def test_a_damaged_lock_keeps_its_key_locked_until_it_is_forced_open(self):
         self.assertEqual(self.server.status("LOCK", "/states/a", b'{"ID": "1"}'), 200)

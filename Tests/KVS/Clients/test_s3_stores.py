@@ -8,6 +8,7 @@ import functools
 import gzip
 import hashlib
 import http.client
+import pathlib
 import threading
 import urllib.parse
 
@@ -309,6 +310,15 @@ class OnMinIO(OnServersWithDirectories, ServerTest):
     race_rounds = 25
     # No listing of MinIO contains the lower key.
     nested_listing = ["users/1"]
+
+    def test_a_value_of_a_build_cache_that_is_damaged_on_the_servers_disk_is_a_miss(self):
+        server = self.replica("--build-cache-prefix", "gradle/")
+        for key, status in ("gradle/a", 404), ("other/a", 503):
+            self.assertEqual(server.status("PUT", f"/{key}", bytes(1 << 20)), 200)
+            (part,) = pathlib.Path(self.store.directory).glob(f"**/{self.bucket}/{key}/*/part.1")
+            part.unlink()
+            self.assertEqual(server.status("GET", f"/{key}"), status)
+        self.assertEqual(server.keys(), ["other/a"])
 
     def test_values_are_ordinary_objects(self):
         server = self.replica()

@@ -145,9 +145,12 @@ class Checksums(OnStandardBucket):
 
 
 class RefusedReads(OnStandardBucket):
-    """Amazon S3 answers 403 for an object with a policy of its own, and 400 for one with a customer's key (SSE-C)."""
+    """Amazon S3 answers 403 for an object with a policy of its own, and 400 for one with a customer's key (SSE-C).
 
-    REFUSALS = (403, "AccessDenied"), (400, "InvalidRequest")
+    A server with a damaged object answers 500.
+    """
+
+    REFUSALS = (403, "AccessDenied"), (400, "InvalidRequest"), (500, "InternalError")
 
     def put_unreadable(self, key, refusal):
         self.store.objects[key] = unreadable = Object(b"secret", {"etag": '"0"'})
@@ -172,8 +175,9 @@ class RefusedReads(OnStandardBucket):
             with self.subTest(refusal):
                 self.put_unreadable("dir/key", refusal)
                 self.assertEqual(server.keys(), ["dir/key"])
+                status = 503 if refusal[0] == 500 else 502
                 self.assertEqual([server.status(method, "/dir/key", headers={"Destination": "/copy"})
-                                  for method in ("GET", "HEAD", "MOVE", "PROPFIND")], [502, 502, 502, 207])
+                                  for method in ("GET", "HEAD", "MOVE", "PROPFIND")], [status] * 3 + [207])
                 self.assertEqual(server.status("PUT", "/dir/key", b"new", {"If-None-Match": "*"}), 412)
                 for value in b"new", LARGE:
                     self.put_unreadable("dir/key", refusal)

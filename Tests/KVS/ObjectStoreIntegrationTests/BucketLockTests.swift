@@ -130,9 +130,9 @@ struct BucketLockTests {
   }
 
   @Test(
-    "A change whose attempt may still arrive fails, and its lock stays",
-    arguments: [HTTPMethod.PUT, .DELETE])
-  func unconfirmedAttempt(_ method: HTTPMethod) async throws {
+    "A change whose attempt may still arrive is repeated, and its lock stays",
+    arguments: [HTTPMethod.PUT, .DELETE], [Fault.drop, .refuse(500, "InternalError")])
+  func unconfirmedAttempt(_ method: HTTPMethod, _ fault: Fault) async throws {
     let server = try await SharedS3Server.server()
     let bucket = try await server.newBucket()
     let capabilities = try await SharedS3Server.capabilities(.minio)
@@ -140,7 +140,7 @@ struct BucketLockTests {
     let hasDropped = Observed(false)
     try await FaultProxy.with(server.port) { request in
       guard request.method == method, request.target.hasSuffix("/key") else { return .none }
-      return hasDropped.update { exchange(&$0, with: true) } ? .none : .drop
+      return hasDropped.update { exchange(&$0, with: true) } ? .none : fault
     } _: { proxy in
       let store = try s3Store(proxy.endpoint, bucket: bucket) { $0.capabilities = capabilities }
       let outcome = try await failure {
@@ -150,13 +150,15 @@ struct BucketLockTests {
           try await store.remove("key")
         }
       }
-      #expect(outcome == .unavailable)
+      #expect(outcome == nil)
+      #expect(try await store.text("key") == (method == .PUT ? "new" : nil))
+      #expect(try await failure { try await store.put("key", "later") } == .busy)
       let request = ListRequest(prefix: S3Bucket.recordsDirectory)
       #expect(try await store.bucket.listPage(request, nil, limit: 100).entries.count == 1)
     }
   }
 
-  @Test("A lock is released after an error that the server itself has reported")
+  @Test("A lock is released after an error that rules out a late effect")
   func answeredAttempt() async throws {
     let server = try await SharedS3Server.server()
     let bucket = try await server.newBucket()
@@ -164,7 +166,7 @@ struct BucketLockTests {
     let hasFailed = Observed(false)
     try await FaultProxy.with(server.port) { request in
       guard request.method == .PUT, request.target.hasSuffix("/key") else { return .none }
-      return hasFailed.update { exchange(&$0, with: true) } ? .none : .refuse(500, "InternalError")
+      return hasFailed.update { exchange(&$0, with: true) } ? .none : .refuse(400, "RequestTimeout")
     } _: { proxy in
       let store = try s3Store(proxy.endpoint, bucket: bucket) { $0.capabilities = capabilities }
       try await store.put("key", "value")

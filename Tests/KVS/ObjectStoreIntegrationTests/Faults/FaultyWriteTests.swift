@@ -54,10 +54,12 @@ struct FaultyWriteTests {
     }
   }
 
-  @Test("After an error of the server, a write is retried only if the value is untouched")
+  @Test(
+    "After an error that rules out a late effect, a write is retried only if the value is untouched"
+  )
   func serverError() async throws {
     for hasValue in [true, false] {
-      try await withFaultyStore(Self.first(.refuse(500, "InternalError"))) { store, direct, _ in
+      try await withFaultyStore(Self.first(.refuse(400, "RequestTimeout"))) { store, direct, _ in
         if hasValue { try await direct.put("key", "old") }
         let outcome = try await failure { try await store.put("key", "new") }
         #expect(outcome == (hasValue ? nil : .unavailable))
@@ -68,7 +70,9 @@ struct FaultyWriteTests {
 
   @Test(
     "An attempt that may still arrive is not repeated",
-    arguments: [Fault.drop, .refuse(503, ""), .refuse(504, "GatewayTimeout")])
+    arguments: [
+      Fault.drop, .refuse(500, "InternalError"), .refuse(503, ""), .refuse(504, "GatewayTimeout"),
+    ])
   func unanswered(_ fault: Fault) async throws {
     try await withFaultyStore(Self.first(fault)) { store, direct, proxy in
       try await direct.put("key", "old")

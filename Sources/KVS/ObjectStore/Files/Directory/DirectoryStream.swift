@@ -50,8 +50,9 @@ final class DirectoryStream {
     do throws(FileError) {
       names = try DirectoryStream(parent, path.isEmpty ? "." : path)
     } catch {
-      if error.isMissing { return }
-      throw error.storeError("cannot list a directory")
+      guard error.isMissing else { throw error.storeError("cannot list a directory") }
+      guard parent.hasBrokenLink(at: path) else { return }
+      throw ObjectStoreError(.corrupt, "cannot list \(path): a symbolic link has lost its target")
     }
     while true {
       let name = try withStoreError("cannot list a directory") { () throws(FileError) in

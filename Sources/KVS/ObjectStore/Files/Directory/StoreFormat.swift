@@ -35,7 +35,8 @@ enum StoreFormat {
     let name = "\(path)/\(fileName)"
     let bytes: ByteBuffer?
     do throws(FileError) {
-      bytes = try FileReader(Descriptor(name, O_RDONLY)).read(at: 0, count: 16, blocking: true)
+      bytes = try FileReader(Descriptor(name, O_RDONLY | O_NONBLOCK)).read(
+        at: 0, count: 16, blocking: true)
     } catch {
       if error.isMissing { return nil }
       throw error.storeError("cannot read \(name)")

@@ -32,7 +32,9 @@ struct ValueFileTree: Sendable {
         try retryingInterrupts { renameat(directory.rawValue, name, root.rawValue, path.text) }
         return
       } catch {
-        if error.code != ENOENT || attempt == Self.maximumAttempts { throw error }
+        if attempt == Self.maximumAttempts { throw error }
+        if error.code == EISDIR { try removeEmptyDirectory(at: path) }
+        if error.code != ENOENT, error.code != EISDIR { throw error }
       }
       // Give up if the source file is what is missing.
       try retryingInterrupts { faccessat(directory.rawValue, name, F_OK, 0) }
@@ -45,9 +47,18 @@ struct ValueFileTree: Sendable {
     do throws(FileError) {
       try retryingInterrupts { unlinkat(root.rawValue, path.text, 0) }
     } catch {
-      if !error.isMissing { throw error }
+      if error.code == EISDIR {
+        try removeEmptyDirectory(at: path)
+      } else if !error.isMissing {
+        throw error
+      }
     }
     prune(path.directories)
+  }
+
+  /// Removes a directory that another tool has put in the place of a value's file.
+  private func removeEmptyDirectory(at path: ValuePath) throws(FileError) {
+    try retryingInterrupts { unlinkat(root.rawValue, path.text, AT_REMOVEDIR) }
   }
 
   /// Removes directories, given deepest first, up to the first that is not empty.

@@ -122,7 +122,7 @@ final class LRUEvictor: Sendable {
   /// - Returns: Nil if no more than `bytes` are in use, because another process has made room.
   private func evict(_ file: FileUsage, above bytes: Int) throws(ObjectStoreError) -> Bool? {
     // Freeing the blocks of a large file is slow. This defers it until the ledger is unlocked.
-    let descriptor = try? Descriptor(in: tree.root.rawValue, file.path, O_RDONLY)
+    let descriptor = try? Descriptor(in: tree.root.rawValue, file.path, O_RDONLY | O_NONBLOCK)
     defer { withExtendedLifetime(descriptor) {} }
     return try ledger.update { (totals) throws(ObjectStoreError) -> Bool? in
       guard totals.used > bytes else { return nil }

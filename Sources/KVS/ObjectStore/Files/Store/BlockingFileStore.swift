@@ -157,7 +157,7 @@ final class BlockingFileStore: Sendable {
   ) throws(ObjectStoreError) -> Bool {
     let path = ValuePath(key)
     // Keeping the old file open defers the slow freeing of its blocks until the lock is released.
-    let previous = try? Descriptor(in: directory.values.rawValue, path.text, O_RDONLY)
+    let previous = try? Descriptor(in: directory.values.rawValue, path.text, O_RDONLY | O_NONBLOCK)
     if (try? previous?.status().st_size) ?? 0 >= 8 << 20 { previous?.closeLater(on: .deletions) }
     defer { withExtendedLifetime(previous) {} }
     let done = try locks.tryWithLock(key) { () throws(ObjectStoreError) in

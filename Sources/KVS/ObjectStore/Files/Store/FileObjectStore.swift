@@ -2,6 +2,7 @@ package import Core
 package import Logging
 import NIOCore
 import ServiceLifecycle
+import Synchronization
 
 /// A storage backend that keeps each value as a file. Processes on one machine can share it.
 ///
@@ -39,6 +40,8 @@ package final class FileObjectStore: ObjectStore {
   private let clock: any TimeSource
   private let logger: Logger
   private let files: BlockingFileStore
+  /// When a write that finds the store full may next start a sweep; nil while one runs.
+  private let nextSweepForRoom = Mutex<ContinuousClock.Instant?>(.now)
 
   var timeout: Duration { configuration.timeout }
 
@@ -186,13 +189,40 @@ package final class FileObjectStore: ObjectStore {
       () throws(ObjectStoreError) in
       try write.finish(header)
     }
-    try await retryWhileLocked { [files] (cancellation) throws(ObjectStoreError) in
+    let publish: @Sendable (CancellationFlag) throws(ObjectStoreError) -> Bool = {
+      [files] (cancellation) throws(ObjectStoreError) in
       try files.makingRoom { () throws(ObjectStoreError) in
         if header.info.expires != nil { try files.markExpiring() }
         return try files.publish(file, as: header.key, if: condition, cancellation)
       }
     }
+    do throws(ObjectStoreError) {
+      try await retryWhileLocked(publish)
+    } catch {
+      guard error.kind == .full, !error.mayHaveRun, await sweepForRoom() else { throw error }
+      try await retryWhileLocked(publish)
+    }
     await enforceSizeLimit()
+  }
+
+  /// Removes expired values ahead of the next sweep, and returns whether there were any.
+  ///
+  /// A store that stays full spends at most a tenth of its time on this.
+  private func sweepForRoom() async -> Bool {
+    let start = ContinuousClock.now
+    let isDue = nextSweepForRoom.withLock { next in
+      guard let time = next, time <= start else { return false }
+      next = nil
+      return true
+    }
+    guard isDue else { return false }
+    defer { nextSweepForRoom.withLock { $0 = start + (.now - start) * 10 } }
+    let removed = try? await FileThreadPool.scans.runCancellable(timeout: timeout) {
+      [files] (cancellation) throws(ObjectStoreError) -> Int in
+      guard files.mayExpire else { return 0 }
+      return try FileSweep(files: files, cancellation: cancellation).run().changed
+    }
+    return (removed ?? 0) > 0
   }
 
   /// Repeats `change` after short random delays while another process holds the key's lock.

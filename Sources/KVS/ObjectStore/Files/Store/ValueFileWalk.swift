@@ -89,7 +89,7 @@ struct ValueFileWalk {
     if error.kind == .cancelled { throw error }
     outcome.unreadable += 1
     outcome.firstError = outcome.firstError ?? error
-    if error.kind != .format, error.kind != .denied { outcome.hasTemporaryFailure = true }
+    if ![.format, .denied, .corrupt].contains(error.kind) { outcome.hasTemporaryFailure = true }
   }
 
   private mutating func visit(_ bytes: [UInt8]) throws(ObjectStoreError) {

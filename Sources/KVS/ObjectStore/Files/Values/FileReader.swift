@@ -38,7 +38,8 @@ final class FileReader: Sendable {
     throws(FileError)
   {
     if blocking || access == .direct {
-      self.init(try Descriptor(in: root.rawValue, path, O_RDONLY), access: access)
+      // Opening a FIFO would wait for a writer.
+      self.init(try Descriptor(in: root.rawValue, path, O_RDONLY | O_NONBLOCK), access: access)
     } else {
       guard access == .nonblocking else { throw FileError(code: EAGAIN) }
       self.init(
@@ -87,7 +88,8 @@ final class FileReader: Sendable {
         }
       }
     } catch {
-      if !blocking, error.code == EAGAIN { return nil }
+      // Only regular files support the call that does not wait.
+      if !blocking, error.code == EAGAIN || error.code == EOPNOTSUPP { return nil }
       throw error
     }
     box?.buffer = buffer

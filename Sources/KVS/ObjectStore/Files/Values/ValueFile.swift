@@ -66,8 +66,10 @@ final class ValueFile: Sendable {
       result = try open(key, reader, blocking: blocking)
     } catch {
       if error.code == EAGAIN, !blocking { return .wouldBlock }
-      if error.isMissing { return .missing }
-      throw error.readError(of: key)
+      guard error.isMissing else { throw error.readError(of: key) }
+      // The failed call has just looked these names up, so this does not wait for the disk.
+      guard root.hasBrokenLink(at: ValuePath(key).text) else { return .missing }
+      throw FileError.brokenLink.readError(of: key)
     }
     return try result.get()
   }

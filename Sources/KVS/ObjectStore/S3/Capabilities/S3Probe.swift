@@ -157,7 +157,8 @@ struct S3Probe {
 
   /// Some servers respond with status 500 to a request that they do not support.
   private static func isServerError(_ error: ObjectStoreError) -> Bool {
-    error.kind == .unavailable && error.cause == nil
+    guard error.kind == .unavailable else { return false }
+    return error.cause == nil || error.cause is S3PossibleDamage
   }
 
   private func probeNames(_ capabilities: inout S3Capabilities) async throws(ObjectStoreError) {

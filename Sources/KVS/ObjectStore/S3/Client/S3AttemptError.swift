@@ -9,11 +9,13 @@ struct S3AttemptError: Error {
   var isTemporary = false
   /// Whether the server may have executed the request.
   var mayHaveRun = false
-  /// Whether the server itself has answered, so that the request cannot arrive later.
+  /// Whether the answer shows that the request cannot take effect later.
   var isAnswered = false
   var needsNewCredentials = false
   /// Whether the server has refused the request because of its rate.
   var isThrottled = false
+  /// Whether the response is one that a server also sends for a single damaged object.
+  var mayBeDamage = false
   var cause: (any Error)?
 
   init(_ kind: ObjectStoreError.Kind, _ message: String, cause: (any Error)? = nil) {
@@ -89,7 +91,12 @@ struct S3AttemptError: Error {
       self.init(.unavailable, "the bucket does not exist (\(text))")
     default: return nil
     }
-    // A gateway that has given up does not know what the server behind it will do.
-    isAnswered = !code.isEmpty && response.status != 502 && response.status != 504
+    // A gateway or a front end that has given up does not know what the server behind it will do.
+    isAnswered = !code.isEmpty && (response.status < 500 || response.status == 503)
+    // MinIO sends `SlowDownRead` if too few of an object's copies are intact.
+    mayBeDamage = response.status == 500 || code == "SlowDownRead"
   }
 }
+
+/// The cause of a failed read whose last attempt had ``S3AttemptError/mayBeDamage``.
+struct S3PossibleDamage: Error {}

@@ -48,7 +48,7 @@ struct S3Call: Sendable {
 /// An attempt at a change that has failed, although the server may have executed it.
 struct S3UnclearAttempt: Error {
   let error: ObjectStoreError
-  /// Whether the server itself has answered, so that the attempt cannot arrive later.
+  /// Whether the answer shows that the attempt cannot take effect later.
   let isAnswered: Bool
 }
 

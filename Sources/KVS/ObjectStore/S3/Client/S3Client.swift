@@ -110,9 +110,10 @@ final class S3Client: Sendable {
       mayHaveRun = mayHaveRun || failure.mayHaveRun
       // This message is for the client, so it does not name the server.
       if failure.kind == .invalidKey { throw ObjectStoreError(.invalidKey, failure.message) }
+      let cause = call.isRead && failure.mayBeDamage ? S3PossibleDamage() : failure.cause
       let error = ObjectStoreError(
         failure.kind, "\(call.name) at \(endpoint.origin): \(failure.message)",
-        mayHaveRun: mayHaveRun && !call.isRead, cause: failure.cause)
+        mayHaveRun: mayHaveRun && !call.isRead, cause: cause)
       if stopsIfUnclear, mayHaveRun {
         return .failure(S3UnclearAttempt(error: error, isAnswered: failure.isAnswered))
       }

@@ -119,6 +119,7 @@ final class S3BucketLocks: Sendable {
       if error.mayHaveRun { abandoned.withLock { $0[record] = change } }
       // A full server must accept deletes, and refuses the records of the writes that would conflict.
       guard error.kind == .full, isDelete else { return .failure(error.withoutEffect) }
+      change.isInBucket = false
     }
     var outcome = Result<Value?, ObjectStoreError>.success(nil)
     do throws(ObjectStoreError) {

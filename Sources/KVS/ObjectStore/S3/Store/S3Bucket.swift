@@ -83,7 +83,13 @@ final class S3Bucket: Sendable {
   {
     var call = S3Call(.HEAD, key)
     call.attempts = attempts
-    let response = try await client.perform(call)
+    let response: S3Response
+    do throws(ObjectStoreError) {
+      response = try await client.perform(call)
+    } catch {
+      guard attempts == nil, let refusal = S3Refusal(error) else { throw error }
+      return .refused(refusal)
+    }
     if response.isSuccess {
       let record = try S3ObjectRecord(response)
       return record.info.etag.text.isEmpty ? .directory(nil) : .found(record)

@@ -5,10 +5,13 @@ import NIOHTTP1
 ///
 /// An attempt without an answer may reach the server at any later time. A precondition does not stop
 /// it, because an ETag depends only on the content, and the key may have that content again by then.
-/// Such an attempt is therefore never repeated. The change succeeds if the bucket shows that the
-/// attempt has been applied, and otherwise fails with an unknown outcome.
+/// Without a lock, such an attempt is therefore never repeated. The change succeeds if the bucket shows
+/// that the attempt has been applied, and otherwise fails with an unknown outcome.
 ///
-/// `CompleteMultipartUpload` is the exception: an upload is completed only once, by whichever attempt.
+/// Under a lock that all changes of the key take, the attempt is repeated, and the lock then stays
+/// until it expires. The late attempt can only find the key as the repeat has left it, and change nothing.
+///
+/// `CompleteMultipartUpload` needs no lock for that: an upload is completed only once, by whichever attempt.
 ///
 /// `Applied` is what the bucket shows of an applied change: the written object, or nothing.
 struct S3Change<Applied: Sendable>: Sendable {
@@ -22,17 +25,19 @@ struct S3Change<Applied: Sendable>: Sendable {
   private let key: ObjectKey
   private let replaced: S3ObjectRecord?
   private let metadata: S3MetadataReader
-  /// Whether a lock keeps all others from changing the key.
+  /// Whether a lock keeps the key from any other change.
   private let isExclusive: Bool
   /// Returns nil unless a lookup proves that an attempt has been applied.
   private let effect: @Sendable (S3Lookup) -> Applied?
 
-  /// - Parameter replaced: The object that the key had when it was last looked up.
+  /// - Parameters:
+  ///   - replaced: The object that the key had when it was last looked up.
+  ///   - isLast: False if the holder of the lock will itself change the key again.
   init(
     _ call: S3Call, of key: ObjectKey, writing id: String, replacing replaced: S3ObjectRecord?,
-    _ metadata: S3MetadataReader, _ capabilities: S3Capabilities
+    isLast: Bool = true, _ metadata: S3MetadataReader, _ capabilities: S3Capabilities
   ) where Applied == S3ObjectRecord {
-    let isExclusive = OnDemandLock.isHeld && capabilities.needsLocks
+    let isExclusive = OnDemandLock.isHeld && capabilities.needsLocks && isLast
     self.init(call, key, replaced, metadata, isExclusive: isExclusive) {
       $0.record?.info.writeID == id ? $0.record : nil
     }
@@ -77,6 +82,7 @@ struct S3Change<Applied: Sendable>: Sendable {
     case .failure(let attempt): unclear = attempt
     }
     noteIfUnanswered(unclear)
+    var mayArriveLate = !unclear.isAnswered
     for retry in 0..<max(0, (call.attempts ?? retries.attempts) - 1) {
       guard (try? await Task.sleep(for: retries.backoff.delay(forRetry: retry))) != nil else {
         break
@@ -86,14 +92,24 @@ struct S3Change<Applied: Sendable>: Sendable {
         UnansweredChange.current?.end()
         return .applied(applied)
       }
-      guard mayRepeat(after: unclear, lookup) else { continue }
-      switch try? await client.performUntilUnclear(call) {
+      guard mayRepeat(mayArriveLate: mayArriveLate, lookup) else { continue }
+      let outcome = try? await client.performUntilUnclear(call)
+      if mayArriveLate, !call.completesUpload {
+        switch outcome {
+        // The late attempt may have overtaken this one, which the next lookup shows.
+        case .success(let response)? where !response.isSuccess: continue
+        case nil: throw unclear.error
+        default: UnansweredChange.current?.noteRepeat()
+        }
+      }
+      switch outcome {
       case .success(var response)?:
         if response.isSuccess { UnansweredChange.current?.end() }
         response.mayHaveRunBefore = call.completesUpload
         return .response(response)
       case .failure(let attempt)?:
         unclear = attempt
+        mayArriveLate = mayArriveLate || !attempt.isAnswered
         noteIfUnanswered(attempt)
       case nil: throw unclear.error
       }
@@ -107,10 +123,10 @@ struct S3Change<Applied: Sendable>: Sendable {
     UnansweredChange.current?.begin { effect(try await metadata.lookUp(key, attempts: 1)) != nil }
   }
 
-  /// Whether an attempt that does not show in the bucket can be sent again without running twice.
-  private func mayRepeat(after attempt: S3UnclearAttempt, _ lookup: S3Lookup) -> Bool {
+  /// Whether an attempt that does not show in the bucket can be sent again without undoing another change.
+  private func mayRepeat(mayArriveLate: Bool, _ lookup: S3Lookup) -> Bool {
     if call.completesUpload { return true }
-    guard attempt.isAnswered else { return false }
+    if mayArriveLate { return isExclusive && UnansweredChange.current?.isInBucket == true }
     // Without a lock, others may have replaced or deleted what the attempt has written.
     let isUntouched = replaced != nil && lookup.record?.info == replaced?.info
     return isExclusive || isUntouched

@@ -233,7 +233,7 @@ struct S3Committer: Sendable {
     call.body = S3Body(marker.id)
     call.headers = marker.headers + S3Precondition.version(expired.info.etag).headers
     let change = S3Change(
-      call, of: key, writing: marker.id, replacing: expired, metadata, capabilities)
+      call, of: key, writing: marker.id, replacing: expired, isLast: false, metadata, capabilities)
     switch try await change.send() {
     case .applied(let record): return .version(record.info.etag)
     case .response(let response):

@@ -83,7 +83,7 @@ struct S3Deleter: Sendable {
       try await bucket.readRefusals.checkIsMissing(key, after: refusal, in: bucket)
       return true
     } catch {
-      guard error.kind == .denied else { throw error }
+      guard error.kind == .denied || error.isUnreadableValue else { throw error }
       return false
     }
   }

@@ -28,9 +28,10 @@ struct S3MetadataReader: Sendable {
     if key.text.utf8.last == UInt8(ascii: "/") {
       return lookup.record?.isCertainlyValue == true ? .missing : lookup
     }
-    guard case .missing = lookup, let name = try? ObjectKey(key.text + "/"),
-      let directory = try await bucket.headObject(name, attempts: attempts).record
-    else { return lookup }
+    guard case .missing = lookup, let name = try? ObjectKey(key.text + "/") else { return lookup }
+    let other = try await bucket.headObject(name, attempts: attempts)
+    if case .refused(let refusal) = other, !refusal.mayHideAbsence { throw refusal.error }
+    guard let directory = other.record else { return lookup }
     return .directory(directory.isCertainlyValue ? directory : nil)
   }
 

@@ -78,7 +78,7 @@ enum S3Lookup: Sendable {
   case missing
   /// The server has a directory of this name, which may hold the key's value.
   case directory(S3ObjectRecord?)
-  /// The server has denied the lookup, which does not reveal whether the object exists.
+  /// The server has denied or failed the lookup, which does not reveal whether the object exists.
   case refused(S3Refusal)
 
   var record: S3ObjectRecord? {

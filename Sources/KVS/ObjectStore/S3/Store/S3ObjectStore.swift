@@ -14,7 +14,7 @@ import ServiceLifecycle
 /// value over an expired one. The store then forces a different ETag: it uses a multipart upload
 /// with one part, or, for a large value, first replaces the expired object with a marker.
 ///
-/// No attempt of a change that has succeeded can take effect later; see `S3Change`. An expired value
+/// No attempt of a change that has succeeded can undo a later change; see `S3Change`. An expired value
 /// is removed under a lock, which all changes of that value take too; see `OnDemandLock`.
 package final class S3ObjectStore: ObjectStore {
   /// Keys that begin with this are for the store's own objects. Callers must not use them.

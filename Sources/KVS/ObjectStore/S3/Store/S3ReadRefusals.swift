@@ -20,7 +20,7 @@ final class S3ReadRefusals: Sendable {
 
   /// Returns if the refusal means that the key is missing.
   ///
-  /// - Throws: `denied`, with ``ObjectStoreError/isUnreadableValue`` if only this object is affected.
+  /// - Throws: The refusal's error, with ``ObjectStoreError/isUnreadableValue`` if only this object is affected.
   func checkIsMissing(
     _ key: ObjectKey, after refusal: S3Refusal, in bucket: S3Bucket
   ) async throws(ObjectStoreError) {
@@ -60,7 +60,7 @@ final class S3ReadRefusals: Sendable {
   }
 }
 
-/// A response that denies the read of an object.
+/// A response that denies the read of an object, or a lasting error of the server for it.
 struct S3Refusal: Sendable {
   let error: ObjectStoreError
   /// Whether S3 sends the same response for a missing key, to credentials that may not list.
@@ -72,5 +72,13 @@ struct S3Refusal: Sendable {
     guard error.kind == .denied else { return nil }
     self.error = error
     mayHideAbsence = response.status == 403 && ["", "AccessDenied"].contains(response.error.code)
+  }
+
+  /// - Parameter error: The error of a read that has used up its attempts.
+  /// - Returns: Nil if the error cannot be the object's.
+  init?(_ error: ObjectStoreError) {
+    guard error.cause is S3PossibleDamage else { return nil }
+    self.error = error
+    mayHideAbsence = false
   }
 }

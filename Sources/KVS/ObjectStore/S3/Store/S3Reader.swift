@@ -105,7 +105,15 @@ struct S3Reader: Sendable {
     if let range { call.headers.append(("range", range)) }
     if asksForChecksum { call.headers.append(S3Checksum.readHeader) }
     if let precondition { call.headers.append(("if-match", precondition.description)) }
-    var response = try await bucket.client.perform(call)
+    var response: S3Response
+    do throws(ObjectStoreError) {
+      response = try await bucket.client.perform(call)
+    } catch {
+      if let refusal = S3Refusal(error) {
+        try await bucket.readRefusals.checkIsMissing(key, after: refusal, in: bucket)
+      }
+      throw error
+    }
     // Some servers ignore `If-Match`.
     if response.isSuccess, let precondition, response.etag != precondition {
       response.stream.take()?.close()
