@@ -43,7 +43,7 @@ import Testing
     "&amp; &nbsp; &#039; &#169; R&D a && b `&[u8]` `2>&1`",
     "**Done!** Yes!! No!; “Wow!” 🎉! a!1 !@ Hi!<br>",
     "#!/bin/sh\na != !b", "Hi! [a](x) Set<Int> <stdio.h> 1 < 2 <é x> Map<K, V>",
-    "Use `<hook>`, `i<n` and $a<b$; a << b <ann@example.org>", "文本[1]文本 {{user}} <!-- note -->",
+    "Use `<hook>`, `i<n`, x<y. and $a<b$; a << b <ann@example.org>", "文本[1]文本 {{user}} <!-- note -->",
     "`Vec<Vec<u8>>`, `List<ObjectId>` and `Set<TableRow>`",
     "`List<Object>`, `Vec<AudioFile>`, \\(a<b\\)",
     "[z](https://a.b/?a=1&exclude=b!&c)",

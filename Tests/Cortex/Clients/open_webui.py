@@ -164,7 +164,8 @@ class OpenWebUI(test_browser.BrowserCase):
             if "web_search" not in str(request.json.get("tools")):
                 return self.respond(request)
             has_result = b"Open from nine." in request.body
-            return (shapes.chat("Done.") if has_result else shapes.chat(None, tools=[("web_search", '{"query": "bakery"}')]))(request)
+            calls = [] if has_result else [("web_search", '{"query": "bakery"}')]
+            return shapes.chat("Done.", tools=calls)(request)
 
         def attach():
             with ada.expect_response("**/process/status*"):
@@ -184,7 +185,8 @@ class OpenWebUI(test_browser.BrowserCase):
         expect(ada.get_by_text(ANSWER)).to_have_count(2)
 
         bodies = [request.body.decode() for request in self.provider.requests if b"Today is" in request.body]
-        self.assertEqual(["web_search" in str(json.loads(body).get("tools")) for body in bodies], [True, True, False, True, False])
+        can_search = ["web_search" in str(json.loads(body).get("tools")) for body in bodies]
+        self.assertEqual(can_search, [True, True, False, True, False])
         for text in "Be brief.", "rye bread", "Gertrude":
             self.assertEqual([text in body for body in bodies], [False, False, True, False, True], text)
         self.assertEqual([ANSWER in body for body in bodies], [False, False, False, False, True])
@@ -195,7 +197,7 @@ class OpenWebUI(test_browser.BrowserCase):
     def test_the_content_security_policy_stops_what_an_unfiltered_answer_embeds(self):
         self.provider.script_model("gpt-4.1", shapes.chat(f"![a]({self.site.url}/image)\n\n{ANSWER}"))
         ada, _ = self.start_all(1)
-        with ada.expect_console_message(lambda message: f"{self.site.url}/image" in message.text and "Content Security Policy" in message.text):
+        with ada.expect_console_message(lambda message: re.search("/image.*Content Security Policy", message.text)):
             self.ask(ada, "gpt-4.1")
         expect(ada.get_by_text(ANSWER).first).to_be_visible()
         self.assertEqual(self.site.requests, [])
@@ -221,7 +223,8 @@ class OpenWebUI(test_browser.BrowserCase):
         self.keys("team", "staff", "--tools=web,github")
         # Without the front end's own protection, so that the gateway's is tested.
         ada, _ = self.start_all(
-            1, "--agent-hosts=localhost", without=["IFRAME_CSP", "CONTENT_SECURITY_POLICY"], GITHUB_TOKEN=GITHUB_TOKEN, GITHUB_URL=github.url,
+            1, "--agent-hosts=localhost", without=["IFRAME_CSP", "CONTENT_SECURITY_POLICY"],
+            GITHUB_TOKEN=GITHUB_TOKEN, GITHUB_URL=github.url,
             CHROME_DEVTOOLS_PROTOCOL_URL=self.enterContext(Browsers("--allow-private-networks")).url)
         requested = []
         ada.on("request", lambda request: requested.append(request.url))

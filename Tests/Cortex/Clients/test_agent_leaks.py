@@ -8,7 +8,6 @@ import re
 import subprocess
 
 import markdown_it
-
 import shapes
 from agents import AgentCase, Site
 from testbed import ROOT, size
@@ -178,7 +177,8 @@ class ObedientModel(AgentCase):
                          [(True, False), (False, True)])
 
     def test_a_search_whose_engines_have_failed_is_an_error(self):
-        for query, failed, expected in ("a", [["brave", "timeout"]], "Failed: The search is unavailable"), ("b", [], "Nothing was found"):
+        for query, failed, expected in (("a", [["brave", "timeout"]], "Failed: The search is unavailable"),
+                                        ("b", [], "Nothing was found")):
             self.search.pages[f"/search?q={query}&format=json&pageno=1"] = "application/json", json.dumps(
                 {"results": [], "answers": [], "unresponsive_engines": failed})
             self.provider.reset()

@@ -140,9 +140,11 @@ class Characters(AgentCase):
     WORDS = {
         "привет": "ibm866 cyrillic:iso8859_5 koi:koi8_r x-cp1251:cp1251 x-mac-ukrainian:mac_cyrillic",
         "їжак": "koi8-ru:koi8_u",
-        "žluťoučký": "l2:iso8859_2 x-cp1250:cp1250", "ĉapelo": "l3:iso8859_3", "ķēniņš": "l4:iso8859_4 l6:iso8859_10 iso885913:iso8859_13 cp1257",
+        "žluťoučký": "l2:iso8859_2 x-cp1250:cp1250", "ĉapelo": "l3:iso8859_3",
+        "ķēniņš": "l4:iso8859_4 l6:iso8859_10 iso885913:iso8859_13 cp1257",
         "سلام": "arabic:iso8859_6 cp1256", "γειά": "greek:iso8859_7 cp1253", "שלום": "visual:iso8859_8 logical:iso8859_8 cp1255",
-        "ŵyr": "iso885914:iso8859_14", "œuf€": "l9:iso8859_15 latin1:cp1252 mac:mac_roman x-user-defined:cp1252", "țară": "iso-8859-16",
+        "ŵyr": "iso885914:iso8859_14", "œuf€": "l9:iso8859_15 latin1:cp1252 mac:mac_roman x-user-defined:cp1252",
+        "țară": "iso-8859-16",
         "สวัสดี": "tis-620:cp874", "ışık": "l5:cp1254", "đưa": "cp1258", "한국어똠": "korean:cp949",
         "中文字": "chinese:gbk gb18030 cn-big5:big5", "日本語": "x-euc-jp:euc_jp csiso2022jp:iso2022_jp ms932:cp932",
         "a😀é": "unicode11utf8:utf_8 ucs-2:utf_16_le unicodefffe:utf_16_be"}

@@ -304,7 +304,8 @@ class AccountAgent(GrantCase):
         history = [prompt, message.to_dict(), {"role": "tool", "tool_call_id": message.tool_calls[0].id, "content": "ok"}]
         for caller, model, is_restored in ("all", ACCOUNTS, True), ("all", MODEL, False), ("member", ACCOUNTS, False):
             self.ask("Go on.", history=history, tools=tools, caller=caller, model=model)
-            self.assertEqual(any(SECRET.encode() in request.body for request in self.provider.requests), is_restored, (caller, model))
+            has_secret = any(SECRET.encode() in request.body for request in self.provider.requests)
+            self.assertEqual(has_secret, is_restored, (caller, model))
 
     def test_signed_reasoning_stays_on_the_server_and_returns_to_the_model(self):
         tools, signature = [{"type": "function", "function": {"name": "note"}}], {"google": {"thought_signature": SECRET}}

@@ -61,7 +61,7 @@ enum Markup {
     let attributes = text.drop { $0 > " " && $0.isASCII && !"/><[{".unicodeScalars.contains($0) }
     if attributes.first(where: "><=[{◁".unicodeScalars.contains) == ">" { return false }
     let afterName = text.first { !$0.isInName && $0 != "-" } ?? " "
-    return isRaw || !#",;)]}$`'"+*=|&<\"#.unicodeScalars.contains(afterName)
+    return isRaw || !#".,;()]}^$`'"+*=|&<\"#.unicodeScalars.contains(afterName)
   }
 
   /// Whether the text after a `<` is a URL and its `>`, in which no browser would find an attribute.

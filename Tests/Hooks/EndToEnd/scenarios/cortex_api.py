@@ -66,11 +66,11 @@ class Gateway:
         overlay.mkdir()
         url = f"http://workload.{case.namespace}.svc.cluster.local/cgi-bin/provider"
         redis_name, redis_tag = images.REDIS.split(":")
+        manifests = self.cluster.hooks.checkout / "cluster/manifests" / NAME
         (overlay / "kustomization.yaml").write_text(json.dumps({
             "namespace": NAME,
-            "resources": [os.path.relpath(self.cluster.hooks.checkout / "cluster/manifests" / NAME / folder, overlay)],
-            "components": [os.path.relpath(self.cluster.hooks.checkout / "cluster/manifests" / NAME / "components" / name, overlay)
-                           for name in components],
+            "resources": [os.path.relpath(manifests / folder, overlay)],
+            "components": [os.path.relpath(manifests / "components" / name, overlay) for name in components],
             "images": [{"name": "docker.io/library/redis", "newName": redis_name, "newTag": redis_tag}],
             "patches": [{"target": {"kind": "Deployment"}, "patch": json.dumps([
                 {"op": "add", "path": "/spec/template/spec/containers/0/env/-", "value": {"name": name, "value": value}}
@@ -142,7 +142,8 @@ class Gateway:
 
     def browser_errors(self):
         """Returns the lines that each Pod's browser server has logged as errors or warnings."""
-        logs = (self.kubectl("logs", pod["metadata"]["name"], "--container=chrome-devtools-protocol-server") for pod in self.pods())
+        logs = (self.kubectl("logs", pod["metadata"]["name"], "--container=chrome-devtools-protocol-server")
+                for pod in self.pods())
         return [re.findall(r'(?m)^.*"level":"(?:error|warning)".*$', log) for log in logs]
 
     def check(self, page):
