@@ -27,6 +27,8 @@ enum Problem: Sendable, Hashable {
   ///
   /// - Parameter othersRun: Whether other guarded containers still run.
   case crashed(container: String, othersRun: Bool)
+  /// A holder whose main container is down without a crash, as for a missing image.
+  case onlyOthersRun
   case waitsForOtherHook
   case waitsForUnguardedHolders(UnguardedHolders)
   /// What Kubernetes has against starting the Pod, from an Event or the Pod's status.
@@ -38,6 +40,7 @@ enum Problem: Sendable, Hashable {
 
   // MARK: Keys
 
+  case heldByOtherNamespaces
   case noHolder
   case storeUnreadable
   case guardOff

@@ -131,6 +131,9 @@ struct KeyDiagnosis {
       isStalled($0) && volumeProblem(of: $0) == nil && controllers.insert($0.controller).inserted
     }
     for pod in stalled.prefix(Self.limits.problems) {
+      if pod.activity == .mainFailed, pod.crashedContainer == nil, facts.holds(pod) {
+        found.append((Self.name(of: pod), .onlyOthersRun))
+      }
       if let problem = problem(of: pod, explain) { found.append((Self.name(of: pod), problem)) }
     }
     controllers = []
@@ -227,6 +230,7 @@ struct KeyDiagnosis {
       guard let pod = facts.pod(of: holder) else { return (Self.name(of: holder), .holderGone) }
       return (Self.name(of: pod), pod.isBeingDeleted ? .holderTerminating : .holderNotStarted)
     }
+    if !facts.allHolders.isEmpty { return ("Key", .heldByOtherNamespaces) }
     guard let creator = creators.first else { return ("Key", .noHolder) }
     return (Self.name(of: creator.workload), .podAwaited)
   }

@@ -56,10 +56,12 @@ struct Wording {
     case .waitsForOtherHook: "It waits for the key of the other hook."
     case .waitsForUnguardedHolders(let holders): "It waits. \(holders.explanation(for: namespace))"
     case .cannotStart(let warning): quote(warning)
+    case .onlyOthersRun: "Its main container does not run. Other guarded containers still run."
     case .notScheduled: "It has no node. See its schedulingGates."
     case .holderNotStarted: "It has the key, and its application does not run yet."
     case .holderTerminating: "It still has the key, and is terminating."
-    case .holderGone: "It has ended, and its hold on the key has not expired yet."
+    case .holderGone: "Its Pod is gone, but may still run until its hold on the key expires."
+    case .heldByOtherNamespaces: "Pods of other namespaces have the key."
     case .noHolder: "No Pod has taken the key yet."
     case .storeUnreadable: "The store cannot be read, so the holders are unknown."
     case .guardOff: "The guard is off, so one unguarded Pod has the key."

@@ -142,6 +142,22 @@ import Testing
     }
   }
 
+  @Test func aHolderWhoseMainContainerCannotStartSaysThatOthersRun() throws {
+    let pod = try ManagedPod.ofRevision(1, "a", condition: nil) { pod in
+      let command: JSONValue = [.string(WatchedPods.identity.supervisorPath)]
+      pod["spec"]?["containers"] = .array(
+        ["app", "exporter"].map { ["name": .string($0), "command": command] })
+      pod["status"]?["containerStatuses"] = [
+        WatchedPods.Report.waiting("ImagePullBackOff").status("app"),
+        WatchedPods.Report.running.status("exporter"),
+      ]
+    }
+    var runner = runner([pod])
+    runner.record = Self.held
+    _ = runner.decide()
+    #expect(runner.reports["demo"]?.problems.first?.message.contains("still run") == true)
+  }
+
   @Test(arguments: [(true, KeyStatus.State.unguarded), (false, .down)])
   func aKeyIsNotDownWhileABarePodRunsWithoutTheSidecar(isServing: Bool, state: KeyStatus.State)
     throws
