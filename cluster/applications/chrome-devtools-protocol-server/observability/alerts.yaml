@@ -26,7 +26,7 @@ groups:
           sum by (namespace) (increase(chromium_start_seconds_count[5m])) > 0
           unless
           (
-            count by (namespace) (cortex_request_body_bytes)
+            count by (namespace) (hippocampus_build_info{component="cortex-api"})
             unless
             max by (namespace) (max_over_time(chromium_start_seconds_count[1d])) > 0
           )
@@ -90,7 +90,7 @@ groups:
           min by (namespace, pod) (process_ready and on (instance, merger_url) hippocampus_build_info{component="chrome-devtools-protocol-server"}) == 0
           unless
           (
-            count by (namespace, pod) (cortex_request_body_bytes)
+            count by (namespace, pod) (hippocampus_build_info{component="cortex-api"})
             unless
             max by (namespace, pod) (chromium_start_seconds_count) > 0
           )

@@ -57,8 +57,8 @@ tests:
         values: 0+2x30
       - series: chromium_start_seconds_count{namespace="default",pod="cortex-1"}
         values: "0x30"
-      - series: cortex_request_body_bytes{namespace="default",pod="cortex-1"}
-        values: "0x30"
+      - series: hippocampus_build_info{namespace="default",pod="cortex-1",instance="a",component="cortex-api"}
+        values: "1x30"
       - series: process_ready{namespace="default",pod="cortex-1",instance="a"}
         values: "0x30"
       - series: hippocampus_build_info{namespace="default",pod="cortex-1",instance="a",component="chrome-devtools-protocol-server"}
@@ -67,8 +67,8 @@ tests:
         values: 0+2x30
       - series: chromium_start_seconds_count{namespace="shop",pod="cortex-1"}
         values: "7x30"
-      - series: cortex_request_body_bytes{namespace="shop",pod="cortex-1"}
-        values: "0x30"
+      - series: hippocampus_build_info{namespace="shop",pod="cortex-1",instance="a",component="cortex-api"}
+        values: "1x30"
     promql_expr_test:
       - expr: ALERTS
         eval_time: 10m
