@@ -15,6 +15,8 @@ from testbed import TIMEOUT
 SHORT, LONG = {"type": "ephemeral"}, {"type": "ephemeral", "ttl": "1h"}
 PROMPT = [{"role": "system", "content": "Be brief."}, {"role": "user", "content": "Hello."}]
 REPLY = Reply([("text", "Hi.")])
+# The model calls for each value of Cortex-Mode. The agent keeps the system message from its first.
+CALLS = {"false": 1, "true": 2}
 
 
 class PromptCaching(Case):
@@ -47,7 +49,7 @@ class PromptCaching(Case):
             with self.subTest(api=send.__name__, stream=stream, agent=agent):
                 details = send(stream, extra_headers={"Cortex-Mode": agent})
                 self.assertEqual(self.markers(), [SHORT, SHORT])
-                self.assertEqual((details.cached_tokens, details.cache_write_tokens), (60, 10))
+                self.assertEqual((details.cached_tokens, details.cache_write_tokens), (60 * CALLS[agent], 10 * CALLS[agent]))
 
     def test_a_marker_of_the_client_is_forwarded(self):
         system = {"role": "system", "content": [{"type": "text", "text": "Be brief.", "cache_control": LONG}]}
@@ -80,6 +82,8 @@ class PromptCaching(Case):
         self.sdk = self.sdk.with_options(base_url=gateway.url)
         cost = (30 * 1000 + 60 * 100 + 6 * 1250 + 4 * 2000) / 1e6
         routes = itertools.product((self.chat, self.responses), (False, True), ("false", "true"))
-        for count, (send, stream, agent) in enumerate(routes, 1):
+        count = 0
+        for send, stream, agent in routes:
+            count += CALLS[agent]
             send(stream, extra_headers={"Cortex-Mode": agent})
             self.assertAlmostEqual(self.sdk.get("/spend", cast_to=object)["cost"], count * cost)

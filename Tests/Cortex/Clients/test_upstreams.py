@@ -139,12 +139,13 @@ class Balancing(UpstreamsCase):
     variables = AGENTS
 
     def route(self, gateway, path, body, **headers):
-        """Returns the provider and the key that got a request."""
+        """Returns the provider and the key that got all model calls of a request."""
         self.provider.reset()
         self.second.reset()
         self.assertEqual(self.wire(gateway).post(path, body, **headers).response()[0], 200)
-        [request] = self.provider.requests + self.second.requests
-        return request.value("host"), request.value("authorization")
+        [route] = {(request.value("host"), request.value("authorization"))
+                   for request in self.provider.requests + self.second.requests}
+        return route
 
     def test_replicas_keep_a_conversation_on_one_upstream_and_key(self):
         one, other = (self.behind(*self.entries(weight=1, keys=BOTH_KEYS)) for _ in range(2))
