@@ -52,8 +52,6 @@ package struct GuardedApplication {
     let policy: RestartPolicy
   }
 
-  private static let defaultContainerAnnotation = "kubectl.kubernetes.io/default-container"
-
   /// Whether the Pod runs until it is deleted, because it or a guarded container restarts after a success.
   let neverEnds: Bool
   private let pod: KubernetesPod
@@ -84,13 +82,12 @@ package struct GuardedApplication {
       }
     }
     let unknown = Spec(policy: try RestartPolicy(of: nil, podPolicy: pod.restartPolicy))
-    let preferred = try pod.annotation(Self.defaultContainerAnnotation)
     let containers = pod.containers.filter { !$0.isEphemeral }.map {
       (status: $0, spec: specs[$0.name] ?? unknown)
     }
     self.pod = pod
     self.containers = containers
-    mainName = regular.first { $0 == preferred } ?? regular.first
+    mainName = try MainContainer.name(of: pod, among: regular)
     neverEnds =
       pod.restartPolicy == "Always"
       || regular.contains { specs[$0]?.policy.restarts(after: 0) == true }

@@ -81,6 +81,6 @@ struct LookupResolver: Sendable {
 
   private func isServing(_ reference: ObjectReference) async throws -> Bool {
     guard let pod = try await client.pod(reference), !pod.isBeingDeleted else { return false }
-    return pod.containers.contains { !$0.isInit && $0.state == .running }
+    return try MainContainer.runs(in: pod)
   }
 }
