@@ -14,6 +14,7 @@ FIGURES = {
     "overtaken": "out of order, %", "lost": "lost locks", "remaining": "least time left, s",
     "added": "added p99, ms", "growth": "memory per stream, KiB", "conversion": "× the CPU of text",
     "writes": "writes/s", "failed": "failed renewals", "started": "locks started",
+    "reports": "writes of Lock objects",
 }
 HIGHER_IS_BETTER = ("rate", "throughput")
 HEAD = """\
