@@ -68,6 +68,8 @@ struct ActionPerformer: Sendable {
     case .direct(let pod, let directive):
       try await writer.write(directive, to: pod)
       if case .delete(let reason) = directive { didDelete(pod, because: reason, key) }
+    case .markAvailable(let replicaSet, let revision):
+      try await writer.markAvailable(replicaSet, revision: revision)
     case .wake(let workload): waker.add(workload)
     case .lookUp(let lookup): cache.begin(lookup, for: key)
     case .join(let waiter, let holder):
@@ -126,7 +128,7 @@ struct ActionPerformer: Sendable {
       metrics.evicted.increment()
       logger.notice("evicted a Pod from an unreachable node", metadata: Self.metadata(key, pod))
       events.report(.evicted, pod, key: key)
-    case .outdated, .handover, .adoption, .misplaced:
+    case .outdated, .handover, .adoption, .misplaced, .freshStart, .trialEnded:
       logger.notice(
         "deleted a Pod", metadata: Self.metadata(key, pod).merging(["cause": "\(reason)"]) { $1 })
     case .stuckTerminating, .outdatedInJob: break
@@ -148,6 +150,7 @@ struct ActionPerformer: Sendable {
         ("could not release the lock or permit of a stopped Pod", pod.name)
       case .revokeCredentials(let pod): ("could not revoke the tokens of a deleted Pod", pod.name)
       case .setHolderLabel(let pod, _): ("could not update the holder label", pod.name)
+      case .markAvailable(let replicaSet, _): ("could not label a ReplicaSet", replicaSet.name)
       case .direct(let pod, let directive): (Self.failure(of: directive), pod.name)
       case .setState(let entry, _, _), .clearStartTime(let entry), .dequeue(let entry):
         ("could not change an entry of the queue", entry.holder.displayName)

@@ -41,8 +41,26 @@ package struct GuardedApplication {
     package let isInitializing: Bool
     /// Whether a regular container waits, although the init containers are done.
     package let lacksContainer: Bool
-    /// Whether the last run of the main container, or of an init container, ended in a crash.
-    package let hasMainCrashed: Bool
+    /// Set if the last run of the main container, or of an init container, ended in a crash.
+    package let crash: Crash?
+    /// Whether the main container runs. Its supervisor may still hold it back.
+    package let isMainRunning: Bool
+    /// Whether any guarded container runs, here including native sidecars.
+    package let isAnyRunning: Bool
+  }
+
+  /// A run that has ended in a failure of its own.
+  package struct Crash: Sendable, Hashable {
+    package let container: String
+    /// In Unix milliseconds by the node's clock, in whole seconds.
+    package let endedAt: Int?
+  }
+
+  /// A running container for which the Pod's start waits.
+  package enum SlowContainer: Sendable, Hashable {
+    /// An init container.
+    case unfinished(String)
+    case unready(String)
   }
 
   private struct Spec {
@@ -133,7 +151,19 @@ package struct GuardedApplication {
   }
 
   /// The name of a guarded container whose last run ended in a crash.
-  var crashedContainer: String? { guarded.last(where: hasCrashed)?.status.name }
+  var crashedContainer: String? { (mainCrash ?? guarded.last(where: hasCrashed))?.status.name }
+
+  /// The container, guarded or not, that runs and keeps the Pod from being Ready.
+  var slowContainer: SlowContainer? {
+    let running = containers.filter {
+      $0.status.state == .running && !HookIdentity.isSidecarName($0.status.name)
+    }
+    if let first = running.first(where: { $0.status.isInit && !$0.spec.isNativeSidecar }) {
+      return .unfinished(first.status.name)
+    }
+    let names = running.filter { !$0.status.isReady }.map(\.status.name)
+    return ContainerRoles.main(among: names, default: mainName).map(SlowContainer.unready)
+  }
 
   /// The name of a container, guarded or not, that has crashed and has not become ready since.
   var unrecoveredContainer: String? {
@@ -152,9 +182,10 @@ package struct GuardedApplication {
       isInitializing: statuses.allSatisfy {
         $0.isInit ? $0.latestTermination?.exitCode ?? 0 == 0 : $0.state == .waiting(hasRun: false)
       }, lacksContainer: pod.isInitialized && isWaiting,
-      hasMainCrashed: own.contains {
-        ($0.status.name == mainName || $0.status.isInit) && hasCrashed($0)
-      })
+      crash: mainCrash.map {
+        Crash(container: $0.status.name, endedAt: $0.status.latestTermination?.endedAt)
+      }, isMainRunning: statuses.contains { $0.name == mainName && $0.state == .running },
+      isAnyRunning: guarded.contains { $0.status.state == .running })
   }
 
   /// Whether the kubelet has come as far as it can without a lock or permit: it has created all containers,
@@ -173,6 +204,13 @@ package struct GuardedApplication {
 
   private var guarded: [(status: ContainerStatus, spec: Spec)] {
     containers.filter(\.spec.isGuarded)
+  }
+
+  private var mainCrash: (status: ContainerStatus, spec: Spec)? {
+    guarded.last { status, spec in
+      let isDecisive = status.name == mainName || (status.isInit && !spec.isNativeSidecar)
+      return isDecisive && hasCrashed((status, spec))
+    }
   }
 
   private var hasFailed: Bool {

@@ -26,6 +26,10 @@ package struct GuardedWorkload: Sendable, Equatable {
   /// The current revision has the highest number, also after an undo
   /// (https://kubernetes.io/docs/concepts/workloads/controllers/deployment/).
   package let revision: Int?
+  /// The ``revision`` under which a ReplicaSet was last available with the key. Nil if it never was.
+  package var availableRevision: Int?
+  /// Whether an undo has made a ReplicaSet the current one again.
+  package let isRestored: Bool
   /// Whether it is a Deployment whose controller waits for new Pods to be Ready before it ends the old ones.
   package let isRolling: Bool
   /// Whether it has Pods of an earlier template.
@@ -44,6 +48,18 @@ package struct GuardedWorkload: Sendable, Equatable {
   package var workload: WorkloadReference { WorkloadReference(kind, reference) }
   /// Names one try of a ReplicaSet. An undo gives it a new revision number.
   package var revisionID: String { "\(reference.uid)/\(revision ?? 0)" }
+
+  /// Whether a ReplicaSet has been available in its present try.
+  package var wasAvailable: Bool { availableRevision != nil && availableRevision == revision }
+
+  /// Whether a ReplicaSet is known to work: it has been available in its present try, or was the last to be.
+  ///
+  /// - Parameter workloads: Includes the other ReplicaSets of its Deployment.
+  package func isProven(among workloads: [GuardedWorkload]) -> Bool {
+    guard let availableRevision else { return false }
+    return wasAvailable
+      || !workloads.contains { $0.owner == owner && $0.availableRevision ?? 0 > availableRevision }
+  }
 
   /// Returns nil if the workload has not opted in, wants no Pod, or is being deleted.
   ///
@@ -84,6 +100,10 @@ package struct GuardedWorkload: Sendable, Equatable {
     hasFailedPods = try count("failed") > 0
     owner = try WorkloadReference(ownerIn: metadata)
     revision = try Self.revision(in: metadata)
+    availableRevision = try metadata.field("labels", HookIdentity.availableRevisionLabel)?.string
+      .flatMap { Int($0) }
+    isRestored =
+      try metadata.field("annotations", "deployment.kubernetes.io/revision-history") != nil
     isObserved =
       try object.field("status", "observedGeneration")?.integer
       == metadata.field("generation")?.integer

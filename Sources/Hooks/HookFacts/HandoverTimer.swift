@@ -22,7 +22,9 @@ package enum HandoverTimer {
     let unready = pods.filter { !$0.hasEnded && $0.deployment == replicaSet.workload }
       .filter { !$0.isReady || $0.isBeingDeleted }
     let fresh = unready.filter { $0.controller == replicaSet && $0.isStaying }
-    if !fresh.isEmpty, fresh.allSatisfy({ $0.hasCrashed || $0.isFailing }) { return .seconds(-1) }
+    if !fresh.isEmpty, fresh.allSatisfy({ $0.runs.crash != nil || $0.isDown }) {
+      return .seconds(-1)
+    }
     let isFree = record.map { $0.usedCount < $0.length ?? 0 } == true
     var steps = fresh.map(\.startedAt)
     for pod in unready {
@@ -32,7 +34,7 @@ package enum HandoverTimer {
       if isLeaving || isNext { steps.append(now) }
       if let holder { steps.append(holder.since * 1000) }
       // Only the first crash counts, because that lets the fresh Pod start.
-      if pod.hasCrashed, fresh.contains(where: { $0.node == nil && !$0.isUnschedulable }) {
+      if pod.runs.crash != nil, fresh.contains(where: { $0.node == nil && !$0.isUnschedulable }) {
         steps.append(pod.runs.endedAt ?? 0)
       }
     }

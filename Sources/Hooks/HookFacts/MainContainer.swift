@@ -1,14 +1,15 @@
 package import JSON
 package import Kubernetes
+import PodInjection
 
 /// Finds the container that stands for a Pod's application, among helpers such as proxies and exporters.
 package enum MainContainer {
-  /// Returns the container that `kubectl` takes by default if it is one of `names`, or else the first of them.
+  /// Returns the main container among `names`.
   ///
   /// - Throws: `JSONError` if a field that it reads appears twice.
   static func name(of pod: KubernetesPod, among names: [String]) throws(JSONError) -> String? {
-    let preferred = try pod.annotation("kubectl.kubernetes.io/default-container")
-    return names.first { $0 == preferred } ?? names.first
+    ContainerRoles.main(
+      among: names, default: try pod.annotation(ContainerRoles.defaultContainerAnnotation))
   }
 
   /// Whether the main container of a Pod without the sidecar runs.

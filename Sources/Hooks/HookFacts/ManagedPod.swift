@@ -3,7 +3,7 @@ import GrantFile
 package import JSON
 package import Kubernetes
 package import PodContract
-import PodInjection
+package import PodInjection
 package import StoreAPI
 
 /// What the controller keeps about one Pod with the sidecar. Its size is bounded, whatever the Pod's.
@@ -56,6 +56,8 @@ package struct ManagedPod: Sendable, Hashable {
   package let stage: Stage
   /// Whether it has `standby: ready`.
   package let isStandbyReady: Bool
+  /// Whether it is Ready only as the holder although it has that. See `PodPlanner.Role.standbyOnTrial`.
+  package let isOnTrial: Bool
   package let hasHolderLabel: Bool
   package let isBeingDeleted: Bool
   /// See ``KubernetesPod/startedAt``.
@@ -90,6 +92,10 @@ package struct ManagedPod: Sendable, Hashable {
   package let crashedContainer: String?
   /// See ``GuardedApplication/unrecoveredContainer``.
   package let unrecoveredContainer: String?
+  package let slowContainer: GuardedApplication.SlowContainer?
+  /// Nil unless it is a ReplicaSet's, and has an application.
+  package let images: PinnedImages?
+  package let hasAntiAffinity: Bool
   /// Why a container cannot be created, such as `ImagePullBackOff`.
   package let waitingReason: String?
   /// Whether its sidecar has found that another Pod has had the lock since this one ran.
@@ -132,6 +138,7 @@ package struct ManagedPod: Sendable, Hashable {
     self.sidecar =
       arguments == nil ? nil : try AdmittedSidecar(pod, settings: settings, of: identity)
     isStandbyReady = try pod.annotation(identity.standbyAnnotation) == "ready"
+    isOnTrial = try pod.annotation(identity.onTrialAnnotation) == "true"
     hasHolderLabel = try pod.label(identity.holderLabel) == "true"
     isBeingDeleted = pod.isBeingDeleted
     startedAt = pod.startedAt
@@ -178,6 +185,8 @@ package struct ManagedPod: Sendable, Hashable {
     hasFinished = guarded.hasFinished
     crashedContainer = guarded.crashedContainer
     unrecoveredContainer = guarded.unrecoveredContainer
+    slowContainer = guarded.slowContainer
+    hasAntiAffinity = try pod.hasAntiAffinity()
     waitingReason = pod.containers.first { $0.hasFailed }?.waitingReason?.truncated(toBytes: 63)
     isOutdated = sidecar?.latestTermination?.exitCode == Int(RunRecord.outdatedExitCode)
     isHiddenFromSidecar = pod.containers.compactMap(\.latestTermination).contains {
@@ -191,6 +200,8 @@ package struct ManagedPod: Sendable, Hashable {
     isPlaceholder = try pod.annotation(identity.placeholderAnnotation) == "true"
     isGated = try pod.label(identity.queueLabel) == nil ? pod.hasGate(identity.queueLabel) : false
     lacksApplication = try pod.hasAnnotation(where: HookIdentity.isPlaceholderAnnotation)
+    let isReplica = controller?.kind == "ReplicaSet"
+    images = isReplica && !lacksApplication ? try PinnedImages(of: pod, identity) : nil
     hasVolumeClaim = try !pod.claimNames().isEmpty
     hasPersistentVolume = try pod.hasPersistentVolume()
     volumeNode = try pod.annotation(Placement.nodeAnnotation)?.truncated(toBytes: 253)
@@ -201,6 +212,14 @@ package struct ManagedPod: Sendable, Hashable {
 
   /// Whether its status shows that the application cannot run.
   package var isFailing: Bool { activity == .failed }
+  /// Whether its main container, or an init container before it, is down after a failure. Others may run.
+  package var isDown: Bool { activity == .failed || activity == .mainFailed }
+  /// Whether it has no node that fits, or a container that the kubelet cannot create.
+  package var cannotStart: Bool {
+    isUnschedulable || (waitingReason != nil && waitingReason != "CrashLoopBackOff")
+  }
+  /// Whether it is Ready because its application runs with the key, unlike a standby or a placeholder.
+  package var isReadyHolder: Bool { isReady && stage == .started && !lacksApplication }
   /// Whether a guarded container runs, apart from native sidecars. Its supervisor may still hold it back.
   package var hasRunningContainer: Bool { activity == .running || activity == .mainFailed }
   /// Whether a guarded process runs, provided that the Pod holds its key.

@@ -5,7 +5,7 @@ import PodContract
 
 /// Decides when a holder passes its lock or permit to a Pod that wants it.
 ///
-/// The supervisors show that nothing runs, but not why: an image may just be slow to arrive. The
+/// The supervisors show that only helper containers run, but not why: an image may just be slow to arrive. The
 /// webhook sees the reason in Kubernetes. It labels a Pod whose status shows a failure, and posts a
 /// `Notice` if the kubelet is down and could not pass a label on.
 struct FailureDetector: Sendable {
@@ -30,7 +30,7 @@ struct FailureDetector: Sendable {
     case ended
   }
 
-  /// How long no guarded container must have run. The kubelet's second restart delay is 10 s.
+  /// How long only helper containers must have run. The kubelet's second restart delay is 10 s.
   static let failureTimeout = Duration.seconds(15)
   /// How long a Pod that has given way stays out of the wait queue.
   static let backoff = Backoff(.seconds(30) ... .seconds(300))
@@ -63,8 +63,10 @@ struct FailureDetector: Sendable {
   /// The Pod's condition, as its kubelet shows it.
   var label: PodCondition? { effects.readPodInfo(.condition).flatMap(PodCondition.init) }
 
-  /// Whether the Pod has given way in the queue or has finished, and no application keeps it from releasing.
-  var mustWithdraw: Bool { label == .withdrawn && effects.supervisors.runsOnlyHelpers }
+  private var isStartForbidden: Bool { label?.forbidsStart == true }
+
+  /// Whether the Pod may start nothing, and no application keeps it from releasing.
+  var mustWithdraw: Bool { isStartForbidden && effects.supervisors.runsOnlyHelpers }
 
   /// Returns when the Pod should give way.
   func waitForFailure() async throws -> Failure {
@@ -77,7 +79,7 @@ struct FailureDetector: Sendable {
       let wasSteady = !isOverdue && time.now - steadySince >= Self.failureTimeout
       let untilRead = max(noticesReadAt + Self.noticeInterval - time.now, Self.interval)
       let grant = status.grant(at: time.now)
-      if grant != nil, label == .withdrawn, effects.supervisors.hasRunningApplication {
+      if grant != nil, isStartForbidden, effects.supervisors.hasRunningApplication {
         try await time.sleep(for: Self.lastRunInterval)
       } else if wasSteady, grant == nil || grant?.giveUpAt != nil {
         // A lock is renewed every few seconds, and the process is awake then anyway.
@@ -89,7 +91,7 @@ struct FailureDetector: Sendable {
       let now = time.now
       let isHeld = status.grant(at: now) != nil
       if !isHeld { heldSince = now }
-      let isRunning = effects.supervisors.hasRunningApplication
+      let isRunning = !effects.supervisors.runsOnlyHelpers
       if isRunning { wasStranded.update { $0 = false } }
       if !isOverdue, mustWithdraw { return .cannotRun(turn: now - heldSince) }
       if isHeld, !isRunning { steadySince = now }
@@ -114,7 +116,7 @@ struct FailureDetector: Sendable {
       if isOverdue, now >= status.grant(at: now)?.validUntil ?? now { return .overdue }
       guard isOverdue || cannotRun, await demand() == .awaited else { continue }
       if isOverdue { return .overdue }
-      if effects.supervisors.hasRunningApplication { continue }
+      guard effects.supervisors.runsOnlyHelpers else { continue }
       wasStranded.update { [isStranded] in $0 = isStranded }
       return .cannotRun(turn: now - heldSince)
     }
@@ -131,7 +133,7 @@ struct FailureDetector: Sendable {
       let isTerminating = supervisors.isTerminating
       let isIdle = supervisors.runsOnlyHelpers
       if isTerminating, !supervisors.hasRunningApplication { return .ended }
-      if isIdle, label == .withdrawn { return .cannotRun(turn: .zero) }
+      if isIdle, isStartForbidden { return .cannotRun(turn: .zero) }
       try await time.sleep(
         for: isIdle || isTerminating ? Self.endingInterval : Self.runningInterval)
     }
@@ -153,7 +155,7 @@ struct FailureDetector: Sendable {
       let next = time.now + Self.slowInterval
       try await time.sleep(until: time.now < end ? min(end, next) : next)
       let canStart = effects.supervisors.hasWaitingApplication
-      if label == .withdrawn { return }
+      if isStartForbidden { return }
       if label == .failing, !canStart { continue }
       // A kubelet that has returned may start the containers only after the gate has opened.
       if time.now >= end, canStart || !wasStranded.current { return }

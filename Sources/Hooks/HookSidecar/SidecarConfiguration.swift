@@ -21,7 +21,7 @@ struct SidecarConfiguration: Sendable {
   var prerequisiteDirectories: [String] = []
   /// Whether the webhook may bar the Pod from starting, to suspend its Job again.
   var isWithdrawable = false
-  /// The guarded native sidecars, which do not keep the Pod's turn in the queue.
+  /// The guarded containers that only serve the main one, and so do not keep the key.
   var helperContainers: [String] = []
   /// Whether the Pod has containers that can run on after the guarded ones have ended.
   var hasUnguardedContainers = false

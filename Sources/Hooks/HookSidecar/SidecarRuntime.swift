@@ -194,12 +194,12 @@ struct SidecarRuntime: Sendable {
         try await waitWhileWithdrawn()
         continue
       }
-      if effects.supervisors.hasRunningApplication { continue }
+      guard effects.supervisors.runsOnlyHelpers else { continue }
       if turn >= FailureDetector.backoffResetTime { backoff.reset() }
       let pause = backoff.next()
       timesGivenWay.increment()
       logger.warning("giving way to a waiting Pod, because the application cannot run")
-      await revokeAndRelease()
+      await stopAndRelease()
       reportWaiting(
         "in \(pause.text), after giving way", ahead: 0, metadata: ["pause": "\(pause.text)"])
       try await detector.pause(for: pause)
@@ -217,7 +217,7 @@ struct SidecarRuntime: Sendable {
   /// cannot tell, the application must not start either.
   private func isWithdrawn() async throws -> Bool {
     guard let label = effects.readPodInfo(.condition) else { return false }
-    if label == PodCondition.withdrawn.rawValue { return true }
+    if PodCondition(rawValue: label)?.forbidsStart == true { return true }
     guard configuration.isWithdrawable else { return false }
     let notice = Notice(.stranded, key: configuration.key, subject: configuration.podUID)
     let isPosted = try await retrier.retry(

@@ -8,7 +8,7 @@ import Logging
 struct SupervisorFiles: SupervisorLink {
   let directory: SupervisorDirectory
   var prerequisites: [SupervisorDirectory] = []
-  /// The names of the guarded native sidecars.
+  /// See ``SidecarConfiguration/helperContainers``.
   var helpers: [String] = []
   let time: any TimeSource
   let logger: Logger

@@ -11,7 +11,7 @@ protocol SupervisorLink: Sendable {
   var history: GrantHistory { get }
   /// Whether any application may be running.
   var hasRunningApplication: Bool { get }
-  /// Whether nothing runs, apart from guarded native sidecars.
+  /// Whether nothing runs, apart from helper containers such as an exporter.
   var runsOnlyHelpers: Bool { get }
   /// Whether any supervisor waits for a grant.
   var hasWaitingApplication: Bool { get }

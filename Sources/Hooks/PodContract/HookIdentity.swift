@@ -72,6 +72,12 @@ package final class HookIdentity: Sendable {
   package let startTimeoutAnnotation: String
   /// When the start timeout of a Job or a Pod began, in Unix milliseconds.
   package let idleSinceAnnotation: String
+  /// Is `true` on a Pod with `standby: ready` that is Ready only as the holder, because its revision is new.
+  package let onTrialAnnotation: String
+  /// On a ReplicaSet, the revision number under which it was last available. All hooks share it.
+  ///
+  /// It is no annotation, because `kubectl rollout undo` copies those to the Deployment and its later ReplicaSets.
+  package static let availableRevisionLabel = "hippocampus.kaidotio.github.io/available-revision"
   /// When a Job or a Pod gave way, in Unix milliseconds. All hooks share it.
   package static let requeuedAtAnnotation = "hippocampus.kaidotio.github.io/requeued-at"
 
@@ -104,6 +110,7 @@ package final class HookIdentity: Sendable {
     standbyAnnotation = prefix + "standby"
     forceDeleteAnnotation = prefix + "force-delete"
     placeholderAnnotation = prefix + "placeholder"
+    onTrialAnnotation = prefix + "on-trial"
     conditionLabel = prefix + "condition"
     holderLabel = prefix + "holder"
     managedLabel = prefix + "managed"
@@ -144,7 +151,7 @@ package final class HookIdentity: Sendable {
       guardAnnotation, keyAnnotation, expirationAnnotation, policyAnnotation, standbyAnnotation,
       unguardedContainersAnnotation, imageCommandsAnnotation, resolvedCommandsAnnotation,
       resolverAnnotation, bypassedProxiesAnnotation, queuedAtAnnotation, startTimeoutAnnotation,
-      idleSinceAnnotation, placeholderAnnotation,
+      idleSinceAnnotation, placeholderAnnotation, onTrialAnnotation,
     ]
     return common.union(
       isLock

@@ -12,4 +12,9 @@ package enum PodCondition: String, Sendable {
   /// The Pod or its Job has given way in the queue, its revision has failed, or its guarded containers have
   /// ended for good. So its application must not start, and its sidecar releases once that has stopped.
   case withdrawn
+  /// The Pod's revision is not available yet, and gets no restart. The sidecar acts as for ``withdrawn``.
+  case lastRun = "last-run"
+
+  /// Whether the sidecar starts nothing, and releases once only helper containers run.
+  package var forbidsStart: Bool { self == .withdrawn || self == .lastRun }
 }

@@ -27,6 +27,11 @@ package struct SidecarSettings: Sendable, Hashable {
     SidecarFlag.unguardedContainers.rawValue, "true",
   ]
 
+  /// Returns the words that add a container to ``helperContainers``.
+  package static func arguments(forHelper name: String) -> [String] {
+    [SidecarFlag.helperContainer.rawValue, name.escapingDollars]
+  }
+
   package var key: NamespacedKey
   /// Proves ownership of the lock or permit that the webhook acquired. If none was free and the Pod
   /// was created anyway (`policy: wait`), it is a random value that owns nothing.
@@ -45,7 +50,7 @@ package struct SidecarSettings: Sendable, Hashable {
   package var issuer: String?
   /// Whether the sidecar asks the store for a bar before the application starts, as that of a Job does.
   package var isWithdrawable = false
-  /// The guarded native sidecars of a Pod that can complete. They do not keep its turn in the queue.
+  /// The guarded containers that only serve the main one. The sidecar stops them when the Pod gives way.
   package var helperContainers: [String] = []
   /// Whether the Pod has containers that can run on after the guarded ones have ended.
   package var hasUnguardedContainers = false

@@ -87,6 +87,15 @@ class LabelPolicy(ChartCase):
                            {"metadata": {"labels": {"a": "b"}}}, {"metadata": {"finalizers": ["example.test/keep"]}}):
                 self.assertIn("may change only the annotation", patch(guarded, change).text, change)
 
+    def test_it_can_set_only_one_label_of_a_replica_set(self):
+        for hook in self.hooks.values():
+            content = workload("ReplicaSet", self.unique("web"), guards([hook.name], self.unique("key")), replicas=0)
+            target = path("replicasets", self.namespace_a, self.create(content)["metadata"]["name"])
+            for name, status in (("hippocampus.kaidotio.github.io/available-revision", 200), ("other", 403)):
+                response = self.api.send("PATCH", target, {"metadata": {"labels": {name: "1"}}},
+                                         self.cluster.token(hook.name, hook.name))
+                self.assertEqual(response.status, status, response.text)
+
     def test_it_cannot_scale_a_replica_set(self):
         for hook in self.hooks.values():
             content = workload("ReplicaSet", self.unique("web"), guards([hook.name], self.unique("key")), replicas=2)

@@ -39,12 +39,13 @@ struct EndingTests {
     }
   }
 
-  @Test func aGuardedNativeSidecarGetsItsStopSignalAndTimeToEnd() throws {
+  @Test(arguments: ["withdrawn", "last-run"])
+  func aHelperGetsItsStopSignalAndTimeToEnd(condition: String) throws {
     try SteppedSidecar.run(fixture) { sidecar in
       fixture.supervisors.hasRunningApplication = true
       try run(sidecar, for: 60)
       fixture.supervisors.runsOnlyHelpers = true
-      podInfo.update { $0[.condition] = "withdrawn" }
+      podInfo.update { $0[.condition] = condition }
       try run(sidecar, for: 3)
       let deadlines = try #require(fixture.supervisors.grant?.deadlines)
       #expect(deadlines.stop < fixture.time.now && fixture.time.now < deadlines.kill)

@@ -66,6 +66,25 @@ import Testing
     }
   }
 
+  @Test func helpersAreStoppedBeforeTheRelease() async throws {
+    let fixture = LockSidecarFixture(podInfo: podInfo)
+    try await fixture.whileRunning { () async throws in
+      try await fixture.sidecar.status.waitForGate()
+      fixture.supervisors.runsOnlyHelpers = true
+      fixture.supervisors.hasRunningApplication = true
+      try await expectHolding(fixture, for: 14)
+      try await tick(fixture)
+      try await waitUntil("the stop signal is due") {
+        fixture.supervisors.grant?.deadlines?.stop == fixture.time.now
+      }
+      #expect(try await fixture.owner() != nil)
+      await fixture.time.settle()
+      fixture.supervisors.hasRunningApplication = false
+      await fixture.time.step()
+      try await waitUntil("the lock is released") { fixture.store.calls.contains(.release) }
+    }
+  }
+
   @Test func theBackoffEndsIfTheWaiterIsDead() async throws {
     let fixture = LockSidecarFixture(podInfo: podInfo)
     try await fixture.whileRunning { () async throws in

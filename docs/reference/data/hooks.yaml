@@ -13,7 +13,7 @@ tables:
       lock-id: "The `ID` in the sidecar's probe paths."
       queue: "`waiting` on a Job that the webhook has suspended or a Pod that it has gated, and `admitted` afterwards. A Job that has begun has `started`, and the webhook never suspends it again. The scheduling gate has the same name, also in a rolling update."
       holder: "`\"true\"` on a holder with `standby: ready`. Use it only in Service selectors."
-      condition: "`deferred` while the Pod waits for its workload's unguarded Pods or for its turn in a rolling update, `failing` while the application cannot run, `withdrawn` while the Pod or its Job has given way in the queue, its revision has failed or its guarded containers have ended for good, or `unreachable` just before the Pod is evicted from a dead node."
+      condition: "`deferred` while the Pod waits for its workload's unguarded Pods or for its turn in a rolling update, `failing` while the application cannot run, `withdrawn` while the Pod or its Job has given way in the queue, its revision has failed or its guarded containers have ended for good, `last-run` while a new revision's Pod has had the key for 15 seconds and is not available, so that a crash falls back at once, or `unreachable` just before the Pod is evicted from a dead node."
   Endpoints:
     columns: [Path, Served by, Response]
     rows:

@@ -11,7 +11,7 @@ import PodInjection
 /// To make room for an update, the Deployment controller removes unavailable Pods, and begins with the oldest
 /// ReplicaSet (`cleanupUnhealthyReplicas` in Kubernetes). During a handover, that is the only one known to work.
 /// So this refuses that step until either revision is available. The controller then removes the other one.
-/// It does not retry by itself, so `FallbackRule` wakes it if neither succeeds in time.
+/// It does not retry by itself, so the leader wakes it if neither succeeds in time.
 struct ReplicaSetAdmission: Sendable {
   /// The Deployment controller changes these when the owner scales, or sets another strategy.
   private static let sizeAnnotations = (
@@ -28,7 +28,7 @@ struct ReplicaSetAdmission: Sendable {
     guard let old = request.oldObject, let new = request.object,
       let before = try? GuardedWorkload(
         old, kind: .replicaSet, of: pods.identity, by: pods.claims.hook.annotationRules),
-      let number = before.revision, let size = Self.size(in: old),
+      before.availableRevision != nil, let number = before.revision, let size = Self.size(in: old),
       Self.size(in: new) ?? (0, 0) == size,
       (try? new.field("spec", "replicas"))?.integer ?? 1 < before.replicas,
       let revisions = try? await pods.searches?.revisions(before.workload, old, deadline),

@@ -144,6 +144,11 @@ package final class ClusterCache: Service {
   /// The Pods that have the sidecar for a key.
   package func pods(of key: NamespacedKey) -> [ManagedPod] { state.withLock { $0.pods[key] } }
 
+  /// What is known about a ReplicaSet with this key.
+  package func history(of replicaSet: WorkloadReference, key: NamespacedKey) -> RevisionHistory {
+    state.withLock { $0.history(of: replicaSet, key: key) }
+  }
+
   /// What the sidecar of a Pod may do. Nil unless the watch has shown the Pod, and would show its deletion.
   package func sidecar(of pod: ObjectReference) -> AdmittedSidecar? {
     pods.isCurrent ? state.withLock { $0.pods[uid: pod.uid]?.sidecar } : nil

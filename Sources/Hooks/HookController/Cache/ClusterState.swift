@@ -2,6 +2,7 @@ import HookFacts
 import HookStatus
 import Kubernetes
 import PodContract
+import PodInjection
 
 /// What the informers have reported, sorted by key. It notes which keys each change concerns.
 struct ClusterState: Sendable {
@@ -31,6 +32,8 @@ struct ClusterState: Sendable {
   private var lostHolders = LostHolders()
   /// The workloads that have lately had a Pod which was let through, and until when that is remembered.
   private var formerWorkloads: [NamespacedKey: [WorkloadReference: Duration]] = [:]
+  /// What the last deleted Pod of each ReplicaSet ran, and until when that is remembered.
+  private var lastImages: [WorkloadReference: (images: PinnedImages, until: Duration)] = [:]
   /// The key of each Pod that has not ended, by its ``WorkloadReference/templateOwner`` and its UID.
   private var workloadKeys: [WorkloadReference: [String: NamespacedKey]] = [:]
   private var unreadyNodes: Set<String> = []
@@ -86,6 +89,13 @@ struct ClusterState: Sendable {
       }
     }
     return holders
+  }
+
+  func history(of replicaSet: WorkloadReference, key: NamespacedKey) -> RevisionHistory {
+    guard replicaSet.kind == "ReplicaSet" else { return RevisionHistory() }
+    return RevisionHistory(
+      of: replicaSet, among: workloads[key], pods: pods[key],
+      lastImages: lastImages[replicaSet]?.images)
   }
 
   /// A key, and what the namespaces that share it call it.
@@ -221,6 +231,9 @@ struct ClusterState: Sendable {
       if pod.isLetThrough, let workload = pod.controller.map(Self.workload) {
         formerWorkloads[pod.key, default: [:]][workload] = now + Self.successorTime
       }
+      if let controller = pod.controller, let images = old?.images ?? pod.images {
+        lastImages[controller] = (images, now + Self.successorTime)
+      }
       mark(pods.remove(uid))
       mark(pod.key)
       podsChangedAt[pod.key] = pods.byKey[pod.key] == nil ? nil : now
@@ -311,6 +324,7 @@ struct ClusterState: Sendable {
   mutating func removeExpired(now: Duration) {
     for key in lostHolders.removeExpired(now: now) { mark(key) }
     refusedUntil = refusedUntil.filter { $1 > now }
+    lastImages = lastImages.filter { $1.until > now }
     formerWorkloads = formerWorkloads.mapValues { $0.filter { $1 > now } }.filter { !$1.isEmpty }
   }
 

@@ -1,5 +1,6 @@
 import Core
 import HookFacts
+import JSON
 import Kubernetes
 import Logging
 import PodContract
@@ -9,6 +10,8 @@ import PodInjection
 struct LookupResolver: Sendable {
   /// The time for all requests of one lookup.
   private static let timeout = Duration.seconds(10)
+  /// The note of an Event has room for 1 KiB.
+  private static let maximumNames = 6
 
   let client: KubernetesClient
   let identity: HookIdentity
@@ -64,6 +67,9 @@ struct LookupResolver: Sendable {
       return try await WorkloadClient(client).volumeNode(of: pod).map(Lookup.Answer.message) ?? .no
     case .unsafeVolume(let pod):
       return try await VolumeClient(client).unsafeVolume(of: pod).map(Lookup.Answer.message) ?? .no
+    case .sharedSettings(let first, let second):
+      let shared = try await settings(of: first).intersection(settings(of: second))
+      return .names(shared.sorted().prefix(Self.maximumNames).map { $0.truncated(toBytes: 80) })
     case .warning(let object, _, _):
       return await warnings([lookup], in: object.namespace)[lookup] ?? .unknown
     }
@@ -77,6 +83,11 @@ struct LookupResolver: Sendable {
       pods.isServing = (try? await isServing(reference)) == true
     }
     return pods
+  }
+
+  private func settings(of workload: WorkloadReference) async throws -> Set<String> {
+    let object = try await WorkloadClient(client).object(workload)
+    return try SettingsObjects.names(in: object?.field("spec", "template", "spec"))
   }
 
   private func isServing(_ reference: ObjectReference) async throws -> Bool {

@@ -124,11 +124,6 @@ struct KeyView: Sendable {
   /// Whether any replica has lately refused a Pod that still wants the key.
   func wasRefused() throws(Query) -> Bool? { try require(reads.wasRefused, .wasRefused) }
 
-  /// Whether the store says that the revision with this `GuardedWorkload.revisionID` has had its try.
-  func hasFailed(_ id: String) throws(Query) -> Bool? {
-    try isPosted(Notice(.failed, key: key, subject: id))
-  }
-
   func isPosted(_ notice: Notice) throws(Query) -> Bool? {
     try require(reads.notices[notice], .isPosted(notice))
   }

@@ -17,6 +17,8 @@ enum Lookup: Sendable, Hashable {
   case volumeNode(ObjectReference)
   /// What is wrong with a volume of a Pod that a second node must not mount, or ``Answer/no``.
   case unsafeVolume(ObjectReference)
+  /// The ConfigMaps and Secrets that the templates of both ReplicaSets use.
+  case sharedSettings(WorkloadReference, WorkloadReference)
   /// The message of the last Warning Event about an object, or ``Answer/no``.
   ///
   /// - Parameter since: Earlier Events are left out. In Unix milliseconds.
@@ -50,6 +52,7 @@ enum Lookup: Sendable, Hashable {
     case no
     case pods(UnguardedPods)
     case message(String)
+    case names([String])
     /// The request has failed.
     case unknown
 
@@ -59,7 +62,7 @@ enum Lookup: Sendable, Hashable {
   /// Whether only an Event or a gauge waits for the answer.
   var onlyExplains: Bool {
     switch self {
-    case .warning, .hasObsoleteCA, .isServing: true
+    case .warning, .hasObsoleteCA, .isServing, .sharedSettings: true
     case .isGone, .unguardedPods, .volumeNode, .unsafeVolume: false
     }
   }

@@ -17,6 +17,30 @@ struct Rollout {
     return revisions.last.flatMap { $0.revision == deployment.revision ? $0 : nil }
   }
 
+  /// The older ReplicaSets that are known to work. The one that was available last comes last.
+  var fallbacks: [GuardedWorkload] {
+    revisions.dropLast().filter { $0.isProven(among: revisions) }
+      .sorted { $0.availableRevision ?? 0 < $1.availableRevision ?? 0 }
+  }
+
+  /// Whether a later template has replaced that of a ReplicaSet.
+  func isSuperseded(_ revision: GuardedWorkload) -> Bool {
+    revision != revisions.last || deployment?.revision ?? .max > revision.revision ?? 0
+  }
+
+  /// Whether a ReplicaSet has an available Pod whose application runs. Its status also counts standbys and
+  /// placeholders.
+  func isAvailable(_ revision: GuardedWorkload) -> Bool {
+    let ready = pods(of: revision.workload).filter(\.isReady)
+    let serving = ready.count(where: \.isReadyHolder)
+    return serving > 0 && revision.availableCount > ready.count - serving
+  }
+
+  /// Notes that a ReplicaSet has been available, before its label shows that.
+  mutating func setAvailableRevision(_ number: Int, ofRevisionAt index: Int) {
+    revisions[index].availableRevision = number
+  }
+
   /// The Pods of a ReplicaSet that are not terminating.
   func pods(of controller: WorkloadReference) -> [ManagedPod] {
     pods.filter { $0.controller == controller && !$0.isBeingDeleted }

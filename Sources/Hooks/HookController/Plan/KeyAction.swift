@@ -15,6 +15,8 @@ enum KeyAction: Sendable, Equatable {
   case revokeCredentials(ObjectReference)
   case setHolderLabel(ObjectReference, isHolder: Bool)
   case direct(ObjectReference, PodDirective)
+  /// Records on a ReplicaSet that it has been available under this revision number.
+  case markAvailable(ObjectReference, revision: Int)
   /// Makes a workload's controller try soon to create its Pods.
   case wake(WorkloadReference)
   /// Begins a lookup, unless it is in progress.
@@ -76,7 +78,7 @@ enum KeyAction: Sendable, Equatable {
   var server: Server? {
     switch self {
     case .release, .post, .revokeCredentials, .join, .leave, .setLength: .store
-    case .setHolderLabel, .direct, .setState, .clearStartTime, .dequeue:
+    case .setHolderLabel, .direct, .markAvailable, .setState, .clearStartTime, .dequeue:
       .apiServer
     case .collectClaims, .wake, .lookUp, .report, .publish, .reportStart, .reportRollout, .export,
       .setStatus:

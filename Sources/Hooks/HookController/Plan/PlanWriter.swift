@@ -21,13 +21,20 @@ struct PlanWriter: Sendable {
     case .delete(.deadNodeForced): try await evict(pod, isForced: true)
     case .delete(.stuckTerminating): try await client.orphan(pod)
     case .delete(.outdatedInJob): try await client.fail(pod)
-    case .delete(.outdated), .delete(.handover), .delete(.adoption), .delete(.misplaced):
+    case .delete(.outdated), .delete(.handover), .delete(.adoption), .delete(.misplaced),
+      .delete(.freshStart), .delete(.trialEnded):
       try await client.delete(pod, isForced: false)
     }
   }
 
   func setHolderLabel(of pod: ObjectReference, isHolder: Bool) async throws {
     try await client.setLabel(identity.holderLabel, to: isHolder ? "true" : nil, of: pod)
+  }
+
+  func markAvailable(_ replicaSet: ObjectReference, revision: Int) async throws {
+    let labels: JSONValue = [HookIdentity.availableRevisionLabel: .string(String(revision))]
+    let patch: JSONValue = ["metadata": ["uid": .string(replicaSet.uid), "labels": labels]]
+    try await client.merge(patch, into: .replicaSet, replicaSet)
   }
 
   /// - Parameter deadline: On the store's clock.

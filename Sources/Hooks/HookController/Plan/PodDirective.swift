@@ -24,8 +24,18 @@ enum PodDirective: Sendable, Equatable {
     case turnEnded
     /// The Pod's revision has crashed, or has failed.
     case revisionFailed
+    /// The Pod's revision was never available, and is no longer the current one.
+    case revisionSuperseded
+    /// The main container runs, and an older revision takes over if it crashes.
+    case lastRun
 
-    var condition: PodCondition { self == .failing ? .failing : .withdrawn }
+    var condition: PodCondition {
+      switch self {
+      case .failing: .failing
+      case .lastRun: .lastRun
+      case .finished, .turnEnded, .revisionFailed, .revisionSuperseded: .withdrawn
+      }
+    }
   }
 
   enum DeletionReason: String, Sendable {
@@ -45,5 +55,9 @@ enum PodDirective: Sendable, Equatable {
     case adoption
     /// The Pod has not requested its key, and cannot start on its node.
     case misplaced
+    /// Its revision gets another try, and a new Pod has no restart delay.
+    case freshStart
+    /// It is a standby on trial that no longer needs to be, and its replacement is Ready while it waits.
+    case trialEnded
   }
 }

@@ -23,6 +23,10 @@ enum Problem: Sendable, Hashable {
   case hiddenFromSidecar
   /// The application runs.
   case notReady(crashedContainer: String?)
+  /// The Pod has the key, and its start waits for a container that runs.
+  ///
+  /// - Parameter since: When it got the key, in Unix seconds.
+  case slow(GuardedApplication.SlowContainer, since: Int?)
   /// The application is down.
   ///
   /// - Parameter othersRun: Whether other guarded containers still run.

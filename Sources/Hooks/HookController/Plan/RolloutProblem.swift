@@ -9,15 +9,20 @@ enum RolloutProblem: Sendable, Hashable {
     case successor
     /// A successor that needs this node, because its `ReadWriteOnce` volume is there.
     case successorOnNode(String)
-    /// The Pod of this older revision.
-    case fallback(revision: Int)
   }
 
   /// What has made a revision fail.
   enum Failure: Sendable, Hashable {
     case crash(pod: String, container: String)
     case lacksOtherKey
-    case cannotStart
+    /// - Parameter warning: The message of Kubernetes' Event, if that is known.
+    case cannotStart(warning: String?)
+  }
+
+  /// A revision number, and what has made that revision fail.
+  struct FailedRevision: Sendable, Hashable {
+    let number: Int
+    var cause: Failure
   }
 
   case tooManyReplicas(Int, capacity: Int)
@@ -36,5 +41,7 @@ enum RolloutProblem: Sendable, Hashable {
   case successorNotReady(pod: String, crashedContainer: String?)
   /// - Parameter warning: The message of Kubernetes' Event.
   case cannotStart(Starter, warning: String)
-  case revisionFailed(Int, Failure, deployment: String, fallback: Int)
+  case revisionFailed(FailedRevision, deployment: String, fallback: Int)
+  /// - Parameter shared: The ConfigMaps and Secrets that both use. Nil if they could not be read.
+  case bothFail(FailedRevision, fallback: FailedRevision, shared: [String]?)
 }

@@ -69,7 +69,7 @@ struct EventRule: KeyRule {
       // A previous leader has reported anything that happened before the Pod was first seen.
       if last == nil { events = [] }
       if pod.stage == .starting, pod.isSidecarRunning, !pod.isBeingDeleted,
-        pod.condition != .deferred, pod.condition != .withdrawn, !pod.isOutdated
+        pod.condition != .deferred, pod.condition?.forbidsStart != true, !pod.isOutdated
       {
         let lookup = Lookup.hasObsoleteCA(pod.reference)
         if let answer = view.answers[lookup], answer != .unknown {
@@ -110,10 +110,12 @@ struct EventRule: KeyRule {
         stage: pod.stage, isSidecarRunning: pod.isSidecarRunning, since: now,
         hasCrashed: history.hasCrashed, fencedAt: history.fencedAt, loss: history.loss)
     }
+    // The sidecar stops the helpers of a main container that has crashed as if it had lost the key.
+    let stopsHelpers = pod.runs.crash != nil && (pod.isDown || pod.condition != nil)
+    let wasFenced = !pod.fencedRuns.isEmpty && !stopsHelpers
     if pod.stage == .started {
-      history.hasCrashed =
-        pod.fencedRuns.isEmpty && (pod.isFailing || history.hasCrashed && oldStage == .started)
-    } else if pod.isFailing, pod.application == .hasRun, pod.fencedRuns.isEmpty {
+      history.hasCrashed = !wasFenced && (pod.isDown || history.hasCrashed && oldStage == .started)
+    } else if pod.isDown, pod.application == .hasRun, !wasFenced {
       // The sidecar of a successor is not ready while the application crashes.
       history.hasCrashed = true
     }
@@ -129,11 +131,11 @@ struct EventRule: KeyRule {
       let holdsAgain = !isNewLoss && pod.stage == .started
       history.loss = holdsAgain ? .possible : .none
     }
-    let mayGiveWay = pod.isFailing || pod.condition == .withdrawn
+    let mayGiveWay = pod.isDown || pod.condition?.forbidsStart == true
     if mayGiveWay, history.loss == .possible { history.loss = .none }
     if hasAcquired, history.loss == .none { history.loss = .possible }
     // A Pod that has finished stops its guarded native sidecars in the same way.
-    return (isNewLoss && !pod.hasFinished ? [.lost] : [])
+    return (isNewLoss && !pod.hasFinished && !stopsHelpers ? [.lost] : [])
       + (hasAcquired && !pod.isPlaceholder ? [.acquired] : [])
   }
 

@@ -34,7 +34,7 @@ struct KeyDiagnosis {
   init(_ facts: NamespaceView, explain: Explain) {
     self.facts = facts
     let running = facts.pods.filter(facts.isRunning)
-    steadyCount = running.count { $0.isReady || !$0.runs.hasMainCrashed }
+    steadyCount = running.count { $0.isReady || $0.runs.crash == nil }
     let isRunning = !running.isEmpty || facts.holders.contains(where: view.isOfOtherCluster)
     var isUnguarded = steadyCount == 0 && facts.isServedUnguarded
     if !isRunning, !isUnguarded, facts.isWanted {
@@ -131,7 +131,7 @@ struct KeyDiagnosis {
       isStalled($0) && volumeProblem(of: $0) == nil && controllers.insert($0.controller).inserted
     }
     for pod in stalled.prefix(Self.limits.problems) {
-      if pod.activity == .mainFailed, pod.crashedContainer == nil, facts.holds(pod) {
+      if pod.activity == .mainFailed, pod.runs.crash == nil, facts.holds(pod) {
         found.append((Self.name(of: pod), .onlyOthersRun))
       }
       if let problem = problem(of: pod, explain) { found.append((Self.name(of: pod), problem)) }
@@ -177,6 +177,11 @@ struct KeyDiagnosis {
   private func problem(of pod: ManagedPod, _ explain: Explain) -> Problem? {
     if view.isStranded(pod) { return .nodeNotReady(pod.node ?? "") }
     if pod.isHiddenFromSidecar { return .hiddenFromSidecar }
+    if let container = pod.slowContainer, pod.unrecoveredContainer == nil, facts.holds(pod),
+      !pod.isDown, !pod.cannotStart, !pod.lacksOtherKey, !pod.lacksApplication
+    {
+      return .slow(container, since: facts.record?.grant(boundTo: pod.reference.uid)?.holder?.since)
+    }
     if facts.isRunning(pod) { return .notReady(crashedContainer: pod.unrecoveredContainer) }
     if let container = pod.crashedContainer {
       let othersRun = pod.activity == .mainFailed && facts.holds(pod)
@@ -196,7 +201,7 @@ struct KeyDiagnosis {
     if view.isStranded(pod) { return "NodeNotReady" }
     if pod.isBeingDeleted { return "Terminating" }
     if facts.isRunning(pod) { return pod.isReady ? "Running" : "NotReady" }
-    return pod.isFailing || pod.activity == .mainFailed ? "Failing" : "NotStarted"
+    return pod.isDown ? "Failing" : "NotStarted"
   }
 
   // MARK: The queue and the key

@@ -51,6 +51,7 @@ struct Wording {
     case .hiddenFromSidecar: "Its application cannot start: see the Event SupervisorNotVisible."
     case .notReady(let container):
       "Its application runs, but is not Ready.\(Self.describe(crashOf: container))"
+    case .slow(let container, let since): Self.describe(container, since: since)
     case .crashed(let container, let othersRun):
       "Its container \(container) has crashed.\(othersRun ? " Other guarded containers still run." : "")"
     case .waitsForOtherHook: "It waits for the key of the other hook."
@@ -139,9 +140,15 @@ struct Wording {
   /// Returns the Event about a Deployment whose rollout does not go on.
   func event(about deployment: GuardedWorkload, _ problem: RolloutProblem) -> PodEvent {
     let note = describe(rollout: problem)
-    if case .revisionFailed = problem {
+    let reason: String? =
+      switch problem {
+      case .revisionFailed: "RevisionFailed"
+      case .bothFail: "FallbackFailed"
+      default: nil
+      }
+    if let reason {
       return PodEvent(
-        deployment.reference, kind: .deployment, reason: "RevisionFailed", action: "FallBack",
+        deployment.reference, kind: .deployment, reason: reason, action: "FallBack",
         severity: .warning, note: note)
     }
     let state =
@@ -179,14 +186,18 @@ struct Wording {
     case .successorNotReady(let pod, let container):
       return
         "The new Pod \(pod) has the key, and is not Ready.\(Self.describe(crashOf: container)) "
-        + "The hook never stops a Pod in which a guarded container runs, because that may be "
+        + "The hook never stops a main or init container that runs, because that may be "
         + "migrating data: see its logs, and undo the release if it will not recover."
     case .cannotStart(let starter, let warning):
       return Self.describe(starter, because: Self.sentence(quote(warning)))
-    case .revisionFailed(let revision, let failure, let deployment, let fallback):
-      let (cause, logs) = describe(failure: failure)
-      return "Revision \(revision) \(cause), so the Deployment falls back to revision \(fallback). "
-        + "\(logs)Correct the release, try it again with kubectl rollout restart, or go back with: "
+    case .bothFail(let current, let fallback, let shared):
+      return "Revisions \(current.number) and \(fallback.number) both fail, so revision "
+        + "\(current.number) gets the key and keeps restarting. \(Self.describe(shared: shared))"
+        + "\(describe(cause: current)) \(describe(cause: fallback))"
+    case .revisionFailed(let revision, let deployment, let fallback):
+      let (cause, logs) = describe(failure: revision.cause)
+      return "Revision \(revision.number) \(cause), so the Deployment falls back to revision "
+        + "\(fallback). \(logs)Correct the release, try it again with kubectl rollout restart, or go back with: "
         + "kubectl rollout undo deployment/\(deployment) --to-revision=\(fallback) -n \(namespace). "
         + "With Helm, use helm rollback, which has its own numbers."
     }
@@ -196,12 +207,41 @@ struct Wording {
     switch failure {
     case .crash(let pod, let container):
       (
-        "kept crashing before it was available",
+        "crashed before it was available",
         "See why with: kubectl logs --previous \(pod) -c \(container) -n \(namespace). "
       )
     case .lacksOtherKey: ("could not get the other hook's key", "")
     case .cannotStart: ("could not start", "")
     }
+  }
+
+  private func describe(cause revision: RolloutProblem.FailedRevision) -> String {
+    let subject = "Revision \(revision.number)"
+    return switch revision.cause {
+    case .crash(let pod, let container):
+      "\(subject) has crashed: kubectl logs --previous \(pod) -c \(container) -n \(namespace)."
+    case .lacksOtherKey: "\(subject) cannot get the other hook's key."
+    case .cannotStart(nil): "\(subject) cannot start."
+    case .cannotStart(let warning?): "\(subject) cannot start: \(Self.sentence(quote(warning)))"
+    }
+  }
+
+  private static func describe(shared names: [String]?) -> String {
+    guard let names else { return "" }
+    if names.isEmpty { return "They share no ConfigMap or Secret. " }
+    return "They share \(names.joined(separator: ", ")). Undo a wrong setting there: helm rollback "
+      + "does, and kubectl rollout undo does not. "
+  }
+
+  private static func describe(_ container: GuardedApplication.SlowContainer, since: Int?) -> String
+  {
+    let state =
+      switch container {
+      case .unfinished(let name): "Its init container \(name) has not finished."
+      case .unready(let name): "Its container \(name) runs, but is not Ready."
+      }
+    guard let since else { return state }
+    return "\(state) The Pod has had the key since \(RFC3339Timestamp.text(seconds: since))."
   }
 
   private static func describe(_ starter: RolloutProblem.Starter, because reason: String) -> String
@@ -213,9 +253,6 @@ struct Wording {
     case .successorOnNode(let node):
       "The new Pod needs the node \(node), which has its ReadWriteOnce volume: \(reason) Make room "
         + "there, or \(recreate)."
-    case .fallback(let revision):
-      "Revision \(revision) cannot start again: \(reason) Correct the release, or restore what that "
-        + "revision needs."
     }
   }
 

@@ -39,7 +39,7 @@ struct SidecarOptions: ParsableArguments, Sendable {
   @Option(
     name: .customLong("helper-container"),
     help:
-      "A guarded native sidecar, which is stopped if the Pod gives way in the queue. Repeatable.")
+      "A guarded container beside the main one, which is stopped if the Pod gives way. Repeatable.")
   private var helperContainers: [String] = []
 
   @Option(

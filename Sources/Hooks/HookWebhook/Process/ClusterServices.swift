@@ -123,6 +123,7 @@ struct ClusterServices: Sendable {
     admission.queuedCount = { cache.waitingCount(in: $0) }
     admission.isRequeued = { cache.isRequeued($0) }
     admission.existingPods = { cache.pods(of: $0) }
+    admission.history = { cache.history(of: $0, key: $1) }
     admission.resourcePolicies = { resourcePolicies(in: $0) }
     admission.searches = searches
     admission.isFullyGuarded = { cache.isFullyGuarded($0, by: $1) }

@@ -26,9 +26,9 @@ struct ContainerPatch {
     if let probes = plan.probes {
       command = plan.command.chain.wrapped(
         in: wrapper("run", options: try runOptions(probes)), inside: outerPrograms)
-      if try node.field("image")?.string ?? "" != plan.command.image {
-        patch.add(plan.container.pointer(["image"])) { $0.string(plan.command.image) }
-      }
+    }
+    if try node.field("image")?.string ?? "" != plan.command.image {
+      patch.add(plan.container.pointer(["image"])) { $0.string(plan.command.image) }
     }
     set(["command"], from: try node.strings("command"), to: command, in: &patch)
     set(["args"], from: try node.strings("args"), to: arguments, in: &patch)

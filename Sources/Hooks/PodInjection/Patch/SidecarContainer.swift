@@ -17,7 +17,6 @@ struct SidecarContainer {
   /// The Pod's termination grace period in seconds.
   let gracePeriod: Int
   let isOfJob: Bool
-  let helperContainers: [String]
 
   /// The supervisor's path in the sidecar's image.
   static let supervisorProgram = "/" + SupervisorDirectory.programName
@@ -157,7 +156,7 @@ struct SidecarContainer {
     settings.prerequisiteDirectories = plan.prerequisiteDirectories
     settings.issuer = template.issuer
     settings.isWithdrawable = isOfJob
-    settings.helperContainers = helperContainers
+    settings.helperContainers = plan.helperContainers
     settings.hasUnguardedContainers = plan.hasUnguardedContainers
     settings.storeArguments = template.storeArguments + (template.storeRoute?.arguments ?? [])
     if template.secret != nil { settings.storeArguments += template.secretArguments }

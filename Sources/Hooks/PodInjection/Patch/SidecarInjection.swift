@@ -98,17 +98,10 @@ package struct SidecarInjection {
   }
 
   private func sidecar(_ grant: Grant, port: Int?) throws(JSONError) -> SidecarContainer {
-    let guarded = plan.containers.filter(\.isSupervised).map(\.container)
-    // In a Pod that runs on, a native sidecar can be the application.
-    let hasMain = try pod.restartPolicy() != "Always" || guarded.contains { $0.list == .containers }
-    var helpers: [String] = []
-    for each in guarded where hasMain && each.list == .initContainers {
-      if try !each.runsToCompletion() { helpers.append(each.name) }
-    }
-    return SidecarContainer(
+    SidecarContainer(
       identity: identity, template: template, plan: plan, grant: grant,
       lockID: grant.token.publicID, port: port, gracePeriod: try gracePeriod(),
-      isOfJob: try pod.owner()?.hasPrefix("Job/") == true, helperContainers: helpers)
+      isOfJob: try pod.owner()?.hasPrefix("Job/") == true)
   }
 
   /// Returns the patch for a Pod that this hook has just admitted and other webhooks have changed
@@ -160,6 +153,12 @@ package struct SidecarInjection {
         patch.add(sidecar.pointer(["args", "-"])) { $0.string(word) }
       }
     }
+    let helpers = sidecar.settings?.helperContainers ?? plan.helperContainers
+    for name in plan.helperContainers where !helpers.contains(name) {
+      for word in SidecarSettings.arguments(forHelper: name) {
+        patch.add(sidecar.pointer(["args", "-"])) { $0.string(word) }
+      }
+    }
     let mounts = try sidecar.node.field("volumeMounts")
     let index = mounts?.elements.firstIndex { (try? $0.field("name"))?.string == volumes.runsName }
     let isNeeded = plan.keptData != .none
@@ -196,6 +195,7 @@ package struct SidecarInjection {
       && prePullContainers.map { try? $0.node.field("image")?.string }
         == plan.prepared.map(\.command.image)
       && Set(prerequisites) == Set(plan.prerequisiteDirectories)
+      && Set(sidecar.settings?.helperContainers ?? []).isSubset(of: plan.helperContainers)
   }
 
   /// Whether an existing sidecar has a startup probe just if the plan requires one, and it can pass.
@@ -234,6 +234,7 @@ package struct SidecarInjection {
       to: &patch)
     try writeAnnotation(
       identity.placeholderAnnotation, plan.placeholder == nil ? nil : "true", to: &patch)
+    try writeAnnotation(identity.onTrialAnnotation, plan.isOnTrial ? "true" : nil, to: &patch)
     try writeAnnotation(identity.resolverAnnotation, plan.resolverConfiguration, to: &patch)
     if let probePort { try MeshBypass(pod: pod, port: probePort).write(to: &patch) }
     let proxies = ServiceMesh.all.filter { $0.includes(pod) }.map(\.proxy).joined(separator: ",")

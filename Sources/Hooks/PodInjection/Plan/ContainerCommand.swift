@@ -54,6 +54,14 @@ struct ContainerCommand {
     if !source.pinnedImage.isEmpty { image = source.pinnedImage }
   }
 
+  /// Gives the image the digest that an earlier Pod has run.
+  ///
+  /// - Parameter record: What a look-up has found for that Pod. It becomes ``earlierLookup``.
+  mutating func pin(to digest: Substring, record: ImageCommand?) {
+    image += "@\(digest)"
+    if needsResolution { source = record }
+  }
+
   /// The program that the container runs; `nil` if the command is empty.
   var program: String? { chain.words.first ?? arguments.first }
 

@@ -23,6 +23,10 @@ package struct PodPlan {
   package internal(set) var rolloutObstacle: String?
   /// Whether the Pod waits beside one of another revision, and requests its key once it is prepared.
   package internal(set) var isSuccessor = false
+  /// Whether the Pod asks for `standby: ready`, and is planned without it. See ``PodPlanner/Role/standbyOnTrial``.
+  var isOnTrial = false
+  /// See ``ContainerRoles/helpers(among:in:)``.
+  var helperContainers: [String] = []
   /// The containers whose applications must have outlasted their start before the sidecar is ready.
   var awaitedContainers: [String] = []
   /// Whether the sidecar of a standby is ready only once it has reached the store.

@@ -13,6 +13,9 @@ package struct PodPlanner {
     case ordinary
     /// Another revision has a Pod with the key.
     case successor
+    /// The same for a hot standby, whose revision has not been available as the holder. If it were Ready without
+    /// having run, Kubernetes would end the Pods that work.
+    case standbyOnTrial
     /// An older revision wants Pods without the key, and those leave room for this one.
     case adopter
     /// They leave none. See ``Placeholder``.
@@ -47,11 +50,14 @@ package struct PodPlanner {
   ///
   /// - Parameters:
   ///   - role: The Pod's part in a rollout.
+  ///   - pinned: What the Pod must run in place of its tags.
   ///   - lookUp: Called at most once, and only for containers whose command is in neither the Pod nor
   ///     its annotations.
   /// - Throws: ``PodRefusal`` if the Pod cannot be supervised, or `JSONError` if a field appears
   ///   twice.
-  package func plan(as role: Role = .ordinary, lookUp: LookUp) async throws -> PodPlan {
+  package func plan(as role: Role = .ordinary, pinned: PinnedImages? = nil, lookUp: LookUp)
+    async throws -> PodPlan
+  {
     if try pod.spec?.field("os", "name")?.string == "windows" {
       throw PodRefusal(.windows, "windows pods are not supported")
     }
@@ -73,7 +79,12 @@ package struct PodPlanner {
     }
     var plan = PodPlan(containers: try unsupervisedContainers(), standby: annotations.standby)
     try selectContainers(&plan)
+    pinned?.apply(to: &plan.containers)
+    plan.helperContainers = try ContainerRoles.helpers(
+      among: plan.containers.filter(\.isSupervised).map(\.container), in: pod)
     if plan.standby == .ready { try checkReadyStandby(plan) }
+    plan.isOnTrial = role == .standbyOnTrial
+    if plan.isOnTrial { plan.standby = .unready }
     if template.usesNativeSidecar {
       plan.startupGate = try startupGate(plan)
       // A native sidecar gets SIGTERM only after the other containers have stopped.

@@ -107,19 +107,19 @@ def second_release_during_the_handover(case):
     start(case, release(case))
     for delay in (0, 8, 17):
         old, = running(case)
-        count = len(failures(case))
         replace(case, release(case, container(command=["false", str(delay)])), "release")
         case.wait("the handover", lambda: old not in running(case), interval=0.1)
         case.sleep(delay)
         case.kubectl("rollout", "restart", "deployment/workload")
-        case.wait("both revisions to fail", lambda: len(failures(case)) == count + 2, timeout=120)
+        last = f"Revision {case.get('deployment', 'workload')['metadata']['annotations']['deployment.kubernetes.io/revision']} "
+        case.wait("the restart to fail", lambda: any(last in event["message"] for event in failures(case)), timeout=120)
         fresh = wait_for_fallback(case, {old})
         case.wait_for_pod(fresh, "to be Ready", lambda pod: has_condition(pod, "Ready"))
     require_it_stays(case, 30)
     case.history().require_no_overlap(pods=4)
     times = case.history().gaps()
     require(max(times) < 60, f"it was down for longer than a fallback: {times}")
-    return f"6 of 6 releases fell back, each within {max(times):.0f} s; overlap 0"
+    return f"3 of 3 pairs of releases fell back, each within {max(times):.0f} s; overlap 0"
 
 
 @scenario(limit=360)
@@ -174,12 +174,12 @@ def crash_before_a_probe_passes(case):
 
 @scenario(limit=420)
 def liveness_probe_fails(case):
-    """The kubelet restarts such a container at once, so it is never seen down."""
+    """The kubelet restarts such a container at once, so it is never seen down. Its first run outlasts 15 seconds."""
     never = probe({"httpGet": {"port": PORT}})
     bad = application(readinessProbe=never, livenessProbe=never | {"periodSeconds": 8})
     figures, failed = fall_back(case, release(case), release(case, bad))
     runs = [run for run in case.history().of(failed) if run.seconds > 1]
-    require(len(runs) == 2, f"it did not fall back at its second failure: {runs}")
+    require(len(runs) == 1, f"it did not fall back at its first failure: {runs}")
     return figures
 
 

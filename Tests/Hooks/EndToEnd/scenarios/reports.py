@@ -139,7 +139,7 @@ def bad_releases(case):
     replace(case, release(case, EXITS), "release a crash")
     expect(case, view, "State: Down")
     fresh = wait_for_fallback(case, {old})
-    seconds = expect(case, view, "State: Running", f"Name: {fresh}", "Revision 3 kept crashing", "kubectl logs --previous",
+    seconds = expect(case, view, "State: Running", f"Name: {fresh}", "Revision 3 crashed", "kubectl logs --previous",
                      "Waiting: 0")
     require_no_write(case, 30)
     case.kubectl("rollout", "undo", "deployment/workload", "--to-revision=1")

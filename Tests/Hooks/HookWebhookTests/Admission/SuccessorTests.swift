@@ -60,11 +60,34 @@ struct SuccessorTests {
     #expect(pod["spec"]?["schedulingGates"]?.array?.count == (node == nil ? 1 : nil))
   }
 
+  /// The Pod that exists, whether the new Pod's revision has been available, and whether that Pod is on trial.
+  static let standbys: [(@Sendable () throws -> ManagedPod, Bool, Bool)] = [
+    ({ try .standby(1, "old", holds: true) }, false, true),
+    ({ try .standby(1, "old", holds: true) }, true, false),
+    ({ try .standby(1, "old") }, false, false),
+    ({ try .standby(2, "first", holds: true) }, false, false),
+  ]
+
+  @Test(arguments: standbys.indices)
+  func aStandbyIsOnTrialWhileItsDeploymentHasTheKeyAndItsRevisionIsNew(index: Int) async throws {
+    let (existing, wasAvailable, isOnTrial) = Self.standbys[index]
+    var fixture = try fixture(beside: existing())
+    fixture.hook.history = { _, _ in
+      var history = RevisionHistory()
+      history.wasAvailable = wasAvailable
+      return history
+    }
+    let admitted = try await fixture.admit(successor(annotations: ["standby": "ready"]))
+    #expect(isDeferred(admitted.pod) == isOnTrial)
+    #expect((admitted.sidecar["readinessProbe"] != nil) == isOnTrial)
+    #expect(
+      (admitted.pod["metadata"]?["annotations"]?[Pods.domain + "/on-trial"] != nil) == isOnTrial)
+  }
+
   @Test func otherPodsAreNoSuccessors() async throws {
     let pods = [
       successor(owner: "web-1"), successor(owner: "api-2"),
       successor(annotations: ["policy": "deny"]),
-      successor(annotations: ["standby": "ready"]),
       Pods.pod(owner: "web-2"),
     ]
     for pod in pods { #expect(try await fixture().admit(pod).verdict.outcome == .granted) }

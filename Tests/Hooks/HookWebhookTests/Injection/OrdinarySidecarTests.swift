@@ -116,7 +116,10 @@ import Testing
     #expect(try await fixture.create(pod).response.patch == nil)
     pod.insertContainer(Pods.container("agent"), in: "containers")
     let second = try await fixture.admit(pod)
-    #expect(second.verdict.outcome == .reinvoked && second.sidecar == first.sidecar)
+    var sidecar = first.sidecar
+    sidecar["args"] = .words((sidecar["args"]?.words ?? []) + ["--helper-container", "agent"])
+    #expect(second.verdict.outcome == .reinvoked)
+    #expect(second.sidecar == sidecar)
     #expect(second.pod.container(Self.installer) == pod.container(Self.installer))
     #expect(second.pod.command(of: "agent") == Pods.wrapper(container: "agent") + ["/agent"])
   }

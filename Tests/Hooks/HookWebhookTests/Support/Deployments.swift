@@ -12,6 +12,10 @@ enum Deployments {
     let number: Int
     let replicas: Int
     var available = 0
+    /// Its label. By default, the first revision and those with an available Pod have their own number.
+    var availableAs: Int??
+    /// The number in its name, if an undo has given it a new one.
+    var restores: Int?
   }
 
   /// Returns the Deployment and its ReplicaSets.
@@ -19,7 +23,8 @@ enum Deployments {
   /// - Parameter current: The Deployment's revision; by default the last one.
   static func rollout(
     replicas: Int, pods: Int, _ revisions: [Revision] = [], current: Int? = nil,
-    isPaused: Bool = false, name: String = "web", edit: (inout JSONValue) -> Void = { _ in }
+    isPaused: Bool = false, hasStandbys: Bool = false, name: String = "web",
+    edit: (inout JSONValue) -> Void = { _ in }
   ) throws -> [GuardedWorkload] {
     func number(_ revision: Int) -> JSONValue {
       ["deployment.kubernetes.io/revision": .string(String(revision))]
@@ -31,8 +36,23 @@ enum Deployments {
       edit(&$0)
     }
     let replicaSets = try revisions.map { revision in
-      try workload(.replicaSet, "\(name)-\(revision.number)", replicas: revision.replicas) {
+      try workload(
+        .replicaSet, "\(name)-\(revision.restores ?? revision.number)", replicas: revision.replicas
+      ) {
         $0["metadata"]?["annotations"] = number(revision.number)
+        $0["metadata"]?["annotations"]?["deployment.kubernetes.io/revision-history"] =
+          revision.restores.map { .string(String($0)) }
+        let isProven = revision.number == 1 || revision.available > 0
+        if let label = revision.availableAs ?? (isProven ? revision.number : nil) {
+          $0["metadata"]?["labels"] = [HookIdentity.availableRevisionLabel: .string(String(label))]
+        }
+        $0["spec"]?["template"]?["metadata"]?["annotations"]?[
+          WatchedPods.identity.standbyAnnotation] =
+          hasStandbys ? "ready" : nil
+        if hasStandbys {
+          $0["spec"]?["template"]?["metadata"]?["annotations"]?[
+            WatchedPods.identity.policyAnnotation] = "wait"
+        }
         $0["metadata"]?["ownerReferences"] = [
           ["kind": "Deployment", "name": .string(name), "controller": true]
         ]

@@ -118,6 +118,7 @@ struct RuleRunner<Rule: KeyRule> {
     case .isServing: isServing ? .yes : .no
     case .volumeNode: volumeNode
     case .unsafeVolume: unsafeVolume
+    case .sharedSettings: .names(["ConfigMap settings"])
     case .warning: warning.map(Lookup.Answer.message) ?? .no
     }
   }
@@ -127,10 +128,10 @@ extension KeyRecord {
   /// Creates a record from the names of Pods. A claim's token is the name of its Pod.
   init(
     held: [String], claimed: [String] = [], waiting: [String] = [], length: Int = 1,
-    issuer: String? = nil, expiresAt: Duration? = nil
+    issuer: String? = nil, expiresAt: Duration? = nil, since: Int = 0
   ) {
     func holder(_ name: String, isBound: Bool = true) -> Holder {
-      var holder = Holder(pod: name, podUID: isBound ? "uid-\(name)" : nil, since: 0)
+      var holder = Holder(pod: name, podUID: isBound ? "uid-\(name)" : nil, since: since)
       holder.issuer = issuer
       return holder
     }
@@ -225,6 +226,7 @@ extension KeyAction {
     case .direct(let pod, .delete(.outdatedInJob)): "fail \(pod.name)"
     case .direct(let pod, .delete(.stuckTerminating)): "orphan \(pod.name)"
     case .direct(let pod, .delete): "delete \(pod.name)"
+    case .markAvailable(let replicaSet, let revision): "mark \(replicaSet.name) as \(revision)"
     case .wake(let controller): "wake \(controller.name)"
     case .lookUp: "look up"
     case .report(let pod, let kind): "\(pod.name) \("\(kind)".prefix { $0 != "(" })"

@@ -37,7 +37,7 @@ rules:
   - apiGroups: [""]
     resources: [nodes]
     verbs: [get, list, watch]
-  # Wakes workloads that are missing Pods. A policy limits `patch` to one annotation of guarded ones.
+  # Wakes workloads that are missing Pods. A policy limits `patch` to one annotation and one label of guarded ones.
   - apiGroups: [apps]
     resources: [daemonsets, replicasets, statefulsets]
     verbs: [get, list, watch, patch]

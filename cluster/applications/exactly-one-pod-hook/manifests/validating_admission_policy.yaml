@@ -947,6 +947,13 @@ spec:
         variables.specs.all(fields, fields.all(name, name == 'suspend' ||
         (name in variables.specs[0] && name in variables.specs[1] &&
         variables.specs[0][name] == variables.specs[1][name])))
+    # The label says which revision a Deployment can fall back to.
+    - name: marksAvailable
+      expression: >-
+        request.resource.resource == 'replicasets' &&
+        variables.labels.all(fields, fields.all(name, name == 'hippocampus.kaidotio.github.io/available-revision' ||
+        (name in variables.labels[0] && name in variables.labels[1] &&
+        variables.labels[0][name] == variables.labels[1][name])))
     - name: ownAnnotations
       expression: >-
         ['hippocampus.kaidotio.github.io/woken-at'] + (request.resource.resource == 'jobs' && variables.oldState != ''
@@ -959,15 +966,16 @@ spec:
     - expression: >-
         (object.spec == oldObject.spec || variables.movesJob) &&
         variables.metadata.all(fields, fields.all(name, name in ['annotations', 'managedFields'] ||
-        (name in ['generation', 'labels'] && variables.movesJob) ||
+        (name in ['generation', 'labels'] && variables.movesJob) || (name == 'labels' && variables.marksAvailable) ||
         (name in variables.metadata[0] && name in variables.metadata[1] &&
         variables.metadata[0][name] == variables.metadata[1][name]))) &&
         variables.annotations.all(fields, fields.all(name, name in variables.ownAnnotations ||
         (name in variables.annotations[0] && name in variables.annotations[1] &&
         variables.annotations[0][name] == variables.annotations[1][name])))
       message: >-
-        exactly-one-pod-hook may change only the annotation hippocampus.kaidotio.github.io/woken-at, resume the Jobs that it has
-        queued, note their times, leave them to Kueue, and suspend them again until it has marked them as started
+        exactly-one-pod-hook may change only the annotation hippocampus.kaidotio.github.io/woken-at, label a ReplicaSet as
+        available, resume the Jobs that it has queued,
+        note their times, leave them to Kueue, and suspend them again until it has marked them as started
       reason: Forbidden
     - expression: >-
         !variables.isStatus ||

@@ -10,11 +10,13 @@ struct ConditionRule: KeyRule {
   private static let delay = Duration.seconds(1)
 
   private var dueAt: Duration?
+  private var streak = FailureStreak()
   /// When the label of each finished Pod was last requested, by UID.
   private var withdrawn: [String: Duration] = [:]
 
   mutating func decide(_ view: KeyView) -> Decision {
     var decision = Decision()
+    streak.observe(view)
     // The next Pod waits for this label.
     let finished = view.pods.filter {
       $0.withdrawnBy == .recovery && $0.condition != .withdrawn && !$0.isBeingDeleted
@@ -29,22 +31,25 @@ struct ConditionRule: KeyRule {
     // On a dead node, the status is outdated, and `EvictionRule` needs the label.
     let mislabeled = view.pods.filter {
       ($0.stage == .starting || $0.stage == .started) && !$0.isBeingDeleted && !$0.hasFinished
-        && ![.deferred, .withdrawn, Self.condition(of: $0, view)].contains($0.condition)
+        && ![.deferred, .withdrawn, .lastRun, condition(of: $0, view)].contains($0.condition)
         && !view.isOnDeadNode($0)
     }
     dueAt = mislabeled.isEmpty ? nil : dueAt ?? view.now + Self.delay
     guard let due = dueAt, decision.hasReached(due, now: view.now) else { return decision }
     decision.actions += mislabeled.map {
-      .direct($0.reference, Self.condition(of: $0, view) == nil ? .run : .yield(.failing))
+      .direct($0.reference, condition(of: $0, view) == nil ? .run : .yield(.failing))
     }
     dueAt = view.now + Self.delay
     decision.decideAgain(at: dueAt)
     return decision
   }
 
-  private static func condition(of pod: ManagedPod, _ view: KeyView) -> PodCondition? {
+  private func condition(of pod: ManagedPod, _ view: KeyView) -> PodCondition? {
     // The queue decides when its own Pods give way, as long as they can run again.
     let isExempt = view.queue?.entries[pod.reference.uid] != nil && pod.application < .failed
-    return pod.isFailing && !isExempt ? .failing : nil
+    // In a Pod that can complete, the other containers may have work of their own to finish.
+    let hasFailed = pod.canComplete ? pod.isFailing : pod.isDown
+    guard hasFailed, !isExempt else { return nil }
+    return pod.runs.isAnyRunning && streak.hasOnlyFailedRivals(pod, view) ? nil : .failing
   }
 }

@@ -21,10 +21,12 @@ struct GateRule: KeyRule {
   /// By UID.
   private var pods: [String: Progress] = [:]
   private var nextDeletionAt = Duration.zero
+  private var prepared = PreparedNodes()
 
   mutating func decide(_ view: KeyView) -> Decision {
     var decision = Decision()
     let known = exchange(&pods, with: [:])
+    prepared.observe(view)
     let replicas = view.pods.filter { !$0.hasEnded && $0.controller?.kind == "ReplicaSet" }
     let due = nextToSchedule(among: replicas, view)
     // A replacement that has gone to the same node would do so again.
@@ -35,10 +37,15 @@ struct GateRule: KeyRule {
       let uid = pod.reference.uid
       // Such a Pod holds nothing, and its node may have been dead when the scheduler chose it.
       let isStranded =
-        pod.condition == .deferred && !pod.isStandbyReady && view.isStranded(pod)
+        pod.condition == .deferred && (!pod.isStandbyReady || pod.isOnTrial) && view.isStranded(pod)
         && !returned.contains(pod.controller)
       let lacksRoom = pod.isUnschedulable && pod.volumeNode != nil
       guard due.contains(uid) || isStranded || lacksRoom else { continue }
+      if pod.isGated, let end = prepared.waitEnd(of: pod, view),
+        !decision.hasReached(end, now: view.now)
+      {
+        continue
+      }
       var progress = known[uid] ?? Progress(since: view.now)
       let lookup = Lookup.volumeNode(pod.reference)
       if let answer = view.answers[lookup] {
@@ -90,8 +97,12 @@ struct GateRule: KeyRule {
     }
     let silent = holds.silentNodes
     let placement: Placement =
-      if let node { .on(node: node) } else if silent.isEmpty { .anywhere } else {
+      if let node {
+        .on(node: node)
+      } else if !silent.isEmpty {
         .avoiding(nodes: silent)
+      } else {
+        prepared.node(for: pod, view).map(Placement.preferring) ?? .anywhere
       }
     return [.direct(pod.reference, .schedule(placement))]
   }

@@ -5,8 +5,6 @@ import Kubernetes
 struct RolloutHolds: Sendable {
   /// The UIDs of the Pods that stay gated and deferred.
   var pods: Set<String> = []
-  /// The ReplicaSets for whose Pods no old Pod may end.
-  var revisions: Set<WorkloadReference> = []
   /// The Deployments whose older revisions want Pods without the key, even if those do not exist.
   var adoptions: Set<WorkloadReference> = []
   /// Why a Deployment's rollout cannot go on.
@@ -16,13 +14,5 @@ struct RolloutHolds: Sendable {
 
   mutating func add(_ held: some Sequence<ManagedPod>) {
     pods.formUnion(held.map(\.reference.uid))
-  }
-
-  mutating func formUnion(_ other: RolloutHolds) {
-    pods.formUnion(other.pods)
-    revisions.formUnion(other.revisions)
-    adoptions.formUnion(other.adoptions)
-    reasons.merge(other.reasons) { $1 }
-    silentNodes.formUnion(other.silentNodes)
   }
 }

@@ -1,196 +1,49 @@
-import Coordination
 import HookFacts
-import HookStatus
 import Kubernetes
 import PodContract
 
-/// Ends an old Pod of a Deployment when a new one lacks nothing but its lock or permit.
-///
-/// The Deployment controller waits for the new Pod to be Ready, and that waits for the old Pod's key. So this
-/// deletes the old Pod, and leaves its ReplicaSet alone: see ``FallbackRule``. It always chooses the same Pod, and
-/// the next only once the last successor is available, so neither a repeat nor a new leader ends a second one.
+/// Takes each Deployment of a key one step through its release. A ``RolloutMachine`` decides that step.
 struct RolloutRule: KeyRule {
-  private enum Step {
-    case delete(ManagedPod)
-    case blocked(RolloutProblem)
-    /// A successor has the key, and is not Ready.
-    case unready(ManagedPod)
-    /// A Pod is not prepared, and Kubernetes may know why.
-    case explain(Lookup, RolloutProblem.Starter)
-    case wait
-  }
-
-  private struct Progress {
-    var deployment: GuardedWorkload
-    /// When the Deployment last changed.
-    var changedAt: Duration
-    var checkedAt: Duration?
-    /// The problems that were reported since the Deployment last changed, and when.
-    var reports: [RolloutProblem: Duration] = [:]
-    /// What the last check has asked for.
-    var question: (lookup: Lookup, starter: RolloutProblem.Starter)?
-  }
-
-  /// A rollout that makes no progress is checked less and less often.
-  private static let intervals = Duration.milliseconds(500)...Duration.seconds(15)
-  /// How long a new Pod must stay Ready before the next old one ends. Without a readiness probe, an
-  /// application that crashes is Ready for a moment at each start.
-  private static let settlingTime = Duration.seconds(5)
-  /// How long a rollout may stand still without an Event.
-  private static let reportDelay = Duration.seconds(15)
-
-  /// Its planner sets this before each decision.
-  var holds = RolloutHolds()
-  /// By UID, here and below.
-  private var progress: [String: Progress] = [:]
-  private var readySince: [String: Duration] = [:]
+  /// What adoptions hold back. Its planner sets this before each decision.
+  var adoptionHolds = RolloutHolds()
+  /// Includes ``adoptionHolds``.
+  private(set) var holds = RolloutHolds()
+  private var availability = AvailabilityLabels()
+  private var machines: [WorkloadReference: RolloutMachine] = [:]
 
   mutating func decide(_ view: KeyView) throws(KeyView.Query) -> Decision {
-    var decision = Decision()
-    let known = exchange(&progress, with: [:])
-    for deployment in view.workloads where deployment.isRolling && !view.isGuardOff {
-      guard deployment.hasOldPods || holds.adoptions.contains(deployment.workload) else {
-        continue
+    var step = RolloutStep(holds: adoptionHolds)
+    // Until the lists are complete, `AdoptionRule` holds all Pods back.
+    if view.hasAllPods, view.hasAllWorkloads {
+      let known = exchange(&machines, with: [:])
+      for rollout in availability.update(Rollout.all(in: view), now: view.now, &step.decision) {
+        let isActive =
+          Self.isInProgress(rollout) || adoptionHolds.adoptions.contains(rollout.workload)
+        // The last step sees a rollback that has removed the other revision at once.
+        guard var machine = known[rollout.workload] ?? (isActive ? RolloutMachine() : nil) else {
+          continue
+        }
+        try machine.advance(rollout, view, &step)
+        if isActive || machine.hasPodsToReplace { machines[rollout.workload] = machine }
       }
-      var next =
-        known[deployment.reference.uid] ?? .init(deployment: deployment, changedAt: view.now)
-      if exchange(&next.deployment, with: deployment) != deployment { next.changedAt = view.now }
-      if let question = next.question, let warning = view.answers[question.lookup]?.message {
-        let problem = RolloutProblem.cannotStart(question.starter, warning: warning)
-        decision.actions += Self.report(problem, &next, view)
-      }
-      progress[deployment.reference.uid] = next
     }
-    let ready = progress.isEmpty ? [] : view.pods.filter(\.isReady).map(\.reference.uid)
-    readySince = Dictionary(ready.map { ($0, readySince[$0] ?? view.now) }) { $1 }
-    for rollout in progress.isEmpty ? [] : Rollout.all(in: view) {
-      guard let uid = rollout.deployment?.reference.uid, var next = progress[uid],
-        Self.dueAt(next, view) <= view.now
-      else { continue }
-      next.checkedAt = view.now
-      next.question = nil
-      let isOverdue = view.now - next.changedAt >= Self.reportDelay
-      switch try step(of: rollout, view) {
-      case .delete(let pod):
-        // The Deployment's status shows this only later.
-        next.changedAt = view.now
-        decision.actions.append(.direct(pod.reference, .delete(.handover)))
-      case .blocked(let problem) where isOverdue:
-        decision.actions += Self.report(problem, &next, view)
-      case .unready(let pod) where next.deployment.isPastDeadline || isOverdue && pod.hasCrashed:
-        let problem = RolloutProblem.successorNotReady(
-          pod: pod.reference.name, crashedContainer: pod.crashedContainer)
-        if !pod.isFailing { decision.actions += Self.report(problem, &next, view) }
-      case .explain(let lookup, let starter) where isOverdue:
-        next.question = (lookup, starter)
-        decision.actions.append(.lookUp(lookup))
-      case .blocked, .unready, .explain, .wait: break
-      }
-      progress[uid] = next
-    }
-    decision.decideAgain(at: progress.values.map { Self.dueAt($0, view) }.min())
-    return decision
+    holds = step.holds
+    return step.decision
   }
 
-  private static func dueAt(_ progress: Progress, _ view: KeyView) -> Duration {
-    guard let checkedAt = progress.checkedAt else { return .zero }
-    let quietTime = checkedAt - max(progress.changedAt, view.podsChangedAt ?? .zero)
-    return checkedAt + min(max(quietTime / 10, intervals.lowerBound), intervals.upperBound)
+  mutating func didPerform(_ action: KeyAction, now: Duration) {
+    guard case .post(let notice) = action else { return }
+    for workload in machines.keys { machines[workload]?.didPost(notice, now: now) }
   }
 
-  private static func report(_ problem: RolloutProblem, _ progress: inout Progress, _ view: KeyView)
-    -> [KeyAction]
-  {
-    progress.reports = progress.reports.filter { [changedAt = progress.changedAt] in
-      $1 >= changedAt && view.now - $1 < PodReport.repeatInterval
-    }
-    // Some causes have another text each time.
-    let pause = reportDelay * (1 << min(progress.reports.count, 8) / 2)
-    guard progress.reports[problem] == nil,
-      progress.reports.values.allSatisfy({ view.now >= $0 + pause })
-    else { return [] }
-    progress.reports[problem] = view.now
-    return [.reportRollout(progress.deployment, problem)]
+  private static func isInProgress(_ rollout: Rollout) -> Bool {
+    rollout.revisions.count > 1 || rollout.deployment?.hasOldPods == true
+      || rollout.pods.contains { $0.condition?.forbidsStart == true || $0.isOnTrial && !$0.isReady }
   }
+}
 
-  private func step(of rollout: Rollout, _ view: KeyView) throws(KeyView.Query) -> Step {
-    if let reason = holds.reasons[rollout.workload] { return .blocked(reason) }
-    guard view.hasAllPods, view.hasAllWorkloads, let current = rollout.current else { return .wait }
-    if holds.revisions.contains(current.workload) { return Self.stepOfFallback(rollout) }
-    let new = rollout.pods(of: current.workload)
-    let unready = new.filter { !$0.isReady }
-    if unready.isEmpty { return Self.explain(nil, of: current) }
-    guard let first = unready.first(where: { !$0.isGated }) else { return .wait }
-    let prepared = unready.filter { ($0.isPrepared || $0.hasCrashed) && !view.isStranded($0) }
-    if prepared.isEmpty { return Self.explain(first, of: current) }
-    if current.hasStandbys {
-      guard let pod = prepared.first(where: { $0.condition == .deferred }) else { return .wait }
-      return .blocked(.standbyNotReady(pod: pod.reference.name))
-    }
-    guard let record = try view.record(allowsCached: false) else { return .wait }
-    let holders = new.filter { [.holder, .claimant].contains(record.role(of: $0)) }
-    if let pod = holders.first(where: { !$0.isReady }) { return .unready(pod) }
-    let waiting = prepared.filter { $0.isPrepared && record.hasWaiter($0.reference.uid) }
-    guard let successor = waiting.first else { return Self.explain(prepared[0], of: current) }
-    if successor.isPlaceholder { return .blocked(.successorWaits(behind: record.holders)) }
-    let isSettled = holders.allSatisfy {
-      readySince[$0.reference.uid].map { view.now - $0 >= Self.settlingTime } ?? false
-    }
-    let isHandingOver = rollout.pods.contains {
-      $0.isBeingDeleted && record.role(of: $0) == .holder
-    }
-    guard isSettled, current.availableCount >= holders.count, !isHandingOver,
-      record.usedCount == record.length
-    else { return .wait }
-    return handOver(to: waiting, from: rollout, record, view)
-  }
-
-  /// Asks why a new Pod cannot start or, without one, cannot be created.
-  private static func explain(_ pod: ManagedPod?, of revision: GuardedWorkload) -> Step {
-    if let pod, pod.isUnschedulable, let node = pod.volumeNode {
-      return .explain(.warning(about: pod), .successorOnNode(node))
-    }
-    return .explain(
-      pod.map(Lookup.warning) ?? .warning(revision.reference, .creation),
-      .successor)
-  }
-
-  /// Asks why an old revision does not run in place of one that has failed.
-  private static func stepOfFallback(_ rollout: Rollout) -> Step {
-    guard rollout.deployment?.availableCount == 0, let old = rollout.revisions.dropLast().first
-    else { return .wait }
-    let pod = rollout.pods(of: old.workload).first
-    if pod?.isPrepared == true { return .wait }
-    return .explain(
-      pod.map(Lookup.warning) ?? .warning(old.reference, .creation),
-      .fallback(revision: old.revision ?? 0))
-  }
-
-  /// Chooses the old Pod whose end brings the key to one of `successors`.
-  private func handOver(
-    to successors: [ManagedPod], from rollout: Rollout, _ record: KeyRecord, _ view: KeyView
-  ) -> Step {
-    let uids = Set(successors.map(\.reference.uid))
-    let ahead = record.waiters.prefix { !uids.contains($0.podUID ?? "") }
-    let pods = Dictionary(view.pods.map { ($0.reference.uid, $0) }) { $1 }
-    // A sidecar that has ended during an outage is still in the wait queue, until a liveness check finds that out.
-    let hasRival = ahead.contains { waiter in
-      // The queue lets a successor go first.
-      if view.queue?.entries[waiter.podUID ?? ""] != nil { return false }
-      guard let pod = pods[waiter.podUID ?? ""] else {
-        return view.issuer != nil && waiter.issuer != view.issuer
-      }
-      return pod.deployment != rollout.workload && pod.isStaying
-    }
-    if hasRival { return .blocked(.rivalWaits) }
-    let old = rollout.revisions.dropLast().flatMap { rollout.pods(of: $0.workload) }
-    // An old Pod that waits ahead would get the key. Its replacement comes last.
-    let waiter = old.first { pod in ahead.contains { $0.podUID == pod.reference.uid } }
-    let holders = old.filter { record.role(of: $0) == .holder }
-    // As the Deployment controller does, this begins with Pods that are not Ready.
-    guard let pod = waiter ?? holders.first(where: { !$0.isReady }) ?? holders.first else {
-      return .blocked(.successorWaits(behind: record.holders))
-    }
-    return .delete(pod)
-  }
+/// What the machines of a key's Deployments want in one pass.
+struct RolloutStep {
+  var decision = Decision()
+  var holds: RolloutHolds
 }

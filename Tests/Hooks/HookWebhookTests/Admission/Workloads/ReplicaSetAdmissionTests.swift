@@ -34,7 +34,8 @@ struct ReplicaSetAdmissionTests {
 
   /// Whether revision 1 may go to zero.
   private func isAllowed(
-    _ revisions: [Revision] = handover, age: Int = 5, desired: String = "1", maximum: String = "2"
+    _ revisions: [Revision] = handover, age: Int = 5, desired: String = "1", maximum: String = "2",
+    wasAvailable: Bool = true
   ) async throws -> Bool {
     func object(replicas: JSONValue, desired: String, maximum: String) -> JSONValue {
       let annotations: JSONValue = [
@@ -42,8 +43,11 @@ struct ReplicaSetAdmissionTests {
         "deployment.kubernetes.io/desired-replicas": .string(desired),
         "deployment.kubernetes.io/max-replicas": .string(maximum),
       ]
+      let labels: JSONValue = wasAvailable ? [HookIdentity.availableRevisionLabel: "1"] : [:]
       return [
-        "metadata": ["namespace": "demo", "name": "web-1", "annotations": annotations],
+        "metadata": [
+          "namespace": "demo", "name": "web-1", "annotations": annotations, "labels": labels,
+        ],
         "spec": ["replicas": replicas, "template": Pods.pod()],
       ]
     }
@@ -78,6 +82,10 @@ struct ReplicaSetAdmissionTests {
     revisions[index].replicas = 1
     revisions[index].availableCount = 1
     #expect(try await isAllowed(revisions))
+  }
+
+  @Test func aRevisionThatWasNeverAvailableIsNotKept() async throws {
+    #expect(try await isAllowed(wasAvailable: false))
   }
 
   @Test func itGoesWithoutAFurtherUpdate() async throws {

@@ -30,6 +30,35 @@ import Testing
     #expect(runner.run(until: 1.5) == expected)
   }
 
+  @Test(arguments: [("app", ["1: a is failing"]), ("exporter", [])])
+  func onlyTheMainContainerFailsAPod(crashed: String, expected: [String]) throws {
+    var runner = RuleRunner(
+      ConditionRule(),
+      try [.withExporter(1, "a", crashed: crashed, isDown: true), .withExporter(1, "b")])
+    #expect(runner.run(until: 1.5) == expected)
+  }
+
+  /// `a` has given way to `b`, which crashes too. The third Pod is an untried standby.
+  @Test(arguments: [("a", false), ("replacement", false), ("a", true)])
+  func podsThatFailAlikeDoNotStopEachOthersContainers(waiter: String, hasThird: Bool) throws {
+    let third = hasThird ? [try ManagedPod.withExporter(1, "c")] : []
+    var runner = RuleRunner(
+      ConditionRule(),
+      try [.withExporter(1, "a", crashed: "app", isDown: true), .withExporter(1, "b")] + third)
+    _ = runner.run(until: 20)
+    runner.view.pods =
+      try [.withExporter(1, waiter), .withExporter(1, "b", crashed: "app", isDown: true)] + third
+    #expect(runner.run(until: 21.5).contains("21: b is failing") == hasThird)
+  }
+
+  @Test func podsInWhichNothingRunsTakeTurns() throws {
+    let crashing = WatchedPods.Report.crashing
+    var runner = RuleRunner(
+      ConditionRule(),
+      try ["a", "b"].map { try .ofRevision(1, $0, application: crashing, hasCrashed: true) })
+    #expect(runner.run(until: 1.5) == ["1: a is failing", "1: b is failing"])
+  }
+
   /// The restart policy, the application's exit code, the other container, whether there is a guarded native
   /// sidecar, and whether the key is free.
   static let endings: [(String, Int?, String?, Bool, Bool)] = [

@@ -34,6 +34,20 @@ import Testing
       runner.decide() == [isReady ? #"schedule new on(node: "node-2")"# : "schedule new anywhere"])
   }
 
+  @Test(arguments: [true, false])
+  func theRealPodOfAnAdoptionPrefersItsPlaceholdersNode(hasAntiAffinity: Bool) throws {
+    let real = try ManagedPod.ofRevision(2, "real", isGated: true) {
+      if hasAntiAffinity { $0["spec"]?["affinity"] = ["podAntiAffinity": ["preferred": []]] }
+    }
+    let placeholder = try ManagedPod.ofRevision(
+      2, "first", isPlaceholder: true, isBeingDeleted: true)
+    var runner = RuleRunner(GateRule(), [real, placeholder])
+    let expected = [#"schedule real preferring(node: "node-1")"#]
+    #expect(runner.decide() == (hasAntiAffinity ? [] : expected))
+    runner.view.pods = [real]
+    #expect(runner.decide(at: 2) == expected)
+  }
+
   @Test func podsWithAVolumeAreScheduledOneAfterTheOther() throws {
     var runner = try withVolume()
     runner.view.pods.append(

@@ -119,6 +119,16 @@ import Testing
     }
   }
 
+  @Test func aContainerThatIsSlowIsNamed() throws {
+    var runner = runner([try .withExporter(1, "a")])
+    runner.record = KeyRecord(held: ["a"], since: 60)
+    runner.decide()
+    #expect(
+      runner.reports["demo"]?.problems.map(\.message) == [
+        "Its container app runs, but is not Ready. The Pod has had the key since 1970-01-01T00:01:00Z."
+      ])
+  }
+
   /// The container that has crashed, whether it is down now, the default container, the series and the state.
   static let crashes: [(String, Bool, String?, String, KeyStatus.State)] = [
     ("exporter", true, nil, "k 1", .running), ("exporter", false, nil, "k 1", .running),

@@ -7,15 +7,15 @@ import Testing
 @testable import HookController
 @testable import HookFacts
 
-@Suite struct FallbackRuleTests {
+@Suite struct FallbackTests {
   private typealias Revision = Deployments.Revision
 
   /// `new` has taken the lock from a Pod of the first revision, whose replacement is `fresh`.
   private func afterHandover(_ new: ManagedPod, capacity: Int = 1) throws -> RuleRunner<
-    FallbackRule
+    RolloutRule
   > {
     var runner = RuleRunner(
-      FallbackRule(), [try .ofRevision(1, "fresh", capacity: capacity, isGated: true), new])
+      RolloutRule(), [try .ofRevision(1, "fresh", capacity: capacity, isGated: true), new])
     runner.view.workloads = try Deployments.rollout(
       replicas: 1, pods: 2, [Revision(number: 1, replicas: 1), Revision(number: 2, replicas: 1)])
     runner.record = KeyRecord(held: ["new"], length: capacity)
@@ -29,76 +29,136 @@ import Testing
 
   @Test func theReplacementStaysGatedWhileTheNewPodRuns() throws {
     var runner = try afterHandover(.ofRevision(2, "new"))
-    #expect(runner.run(until: 3600) == [])
+    #expect(runner.steps(until: 15) == ["15: new is last-run"])
+    runner.view.pods[1] = try .ofRevision(2, "new", condition: .lastRun)
+    #expect(runner.steps(until: 3600) == [])
     #expect(runner.rule.holds.pods == ["uid-fresh"])
   }
 
   @Test func aFurtherUpdateIsExplainedWhileItWaitsAndWokenEverLessOftenAfterThat() throws {
-    var runner = try afterHandover(.ofRevision(2, "new"))
-    runner.view.workloads = try Deployments.rollout(
-      replicas: 1, pods: 2, [Revision(number: 1, replicas: 1), Revision(number: 2, replicas: 1)],
-      current: 3)
+    var runner = try afterHandover(.ofRevision(2, "new", condition: .lastRun))
+    try runner.deploy(
+      Revision(number: 1, replicas: 1), Revision(number: 2, replicas: 1), current: 3)
     runner.view.unixMilliseconds = 59_000
     #expect(runner.decide() == [])
     #expect(runner.rule.holds.reasons.values.first == .updateWaits(forRevision: 1))
     runner.view.unixMilliseconds = 60_000
-    #expect(runner.run(until: 7) == ["1: wake web-1", "2: wake web-1", "4: wake web-1"])
+    #expect(runner.steps(until: 7) == ["1: wake web-1", "2: wake web-1", "4: wake web-1"])
     #expect(runner.rule.holds.reasons.isEmpty)
   }
 
-  @Test func aSupersededRevisionFailsAsSoonAsItHasGivenWay() throws {
+  @Test func aSupersededRevisionGetsNoRestart() throws {
     var runner = try afterHandover(crashing())
-    runner.view.workloads = try Deployments.rollout(
-      replicas: 1, pods: 2, [Revision(number: 1, replicas: 1), Revision(number: 2, replicas: 1)],
-      current: 3)
-    #expect(runner.run(until: 10) == [])
+    try runner.deploy(
+      Revision(number: 1, replicas: 1), Revision(number: 2, replicas: 1), current: 3)
+    #expect(runner.steps(until: 0) == ["0: new is withdrawn"])
+    runner.view.pods[1] = try crashing(condition: .withdrawn)
     runner.record = KeyRecord(held: ["fresh"])
-    #expect(runner.decide() == ["post failed", "web RevisionFailed", "new is withdrawn"])
+    #expect(runner.steps(until: 0) == ["0: web RevisionFailed"])
   }
 
   @Test func theFirstCrashLetsTheReplacementPrepareAndALastingOneFailsTheRevision() throws {
     var runner = try afterHandover(crashing())
-    #expect(runner.run(until: 14) == [])
+    #expect(runner.steps(until: 14) == [])
     #expect(runner.rule.holds.pods == [])
-    #expect(
-      runner.run(until: 15) == [
-        "15: post failed", "15: web RevisionFailed", "15: new is withdrawn",
-      ])
+    #expect(runner.steps(until: 15) == ["15: web RevisionFailed", "15: new is withdrawn"])
+    #expect(runner.failures.contains("web-2/2"))
+  }
+
+  @Test func aSecondContainerThatRunsChangesNothing() throws {
+    var runner = try afterHandover(.withExporter(2, "new", crashed: "app", isDown: true))
+    #expect(runner.steps(until: 15) == ["15: web RevisionFailed", "15: new is withdrawn"])
+    #expect(runner.problem.contains("new -c app"))
+  }
+
+  @Test func aSecondContainerThatCrashesFailsNothing() throws {
+    var runner = try afterHandover(
+      .withExporter(2, "new", crashed: "exporter", isDown: true, condition: .lastRun))
+    runner.record = KeyRecord(held: ["new"], since: -60)
+    #expect(runner.steps(until: 600) == [])
+    #expect(runner.rule.holds.pods == ["uid-fresh"])
+  }
+
+  @Test func theTimeCountsFromWhenThePodGotTheKey() throws {
+    var runner = try afterHandover(
+      .withExporter(2, "new", crashed: "app", crashedAt: 1009, isDown: true))
+    runner.record = KeyRecord(held: ["new"], since: 1000)
+    runner.view.unixMilliseconds = 1_015_000
+    #expect(runner.steps(until: 0) == ["0: web RevisionFailed", "0: new is withdrawn"])
+  }
+
+  @Test func aCrashFromBeforeThePodGotTheKeyDoesNotCount() throws {
+    var runner = try afterHandover(
+      .withExporter(2, "new", crashed: "app", crashedAt: 999, isDown: true))
+    runner.record = KeyRecord(held: ["new"], since: 1000)
+    runner.view.unixMilliseconds = 1_015_000
+    #expect(runner.steps(until: 0) == [])
+  }
+
+  @Test func aSlowCrashIsPaidForOnce() throws {
+    var runner = try afterHandover(.ofRevision(2, "new", condition: .lastRun))
+    runner.record = KeyRecord(held: [])
+    #expect(runner.steps(until: 2) == [])
+    #expect(runner.rule.holds.pods == [])
+    #expect(runner.rule.holds.silentNodes == [])
+    runner.view.pods[1] = try .ofRevision(2, "new", condition: .lastRun, hasCrashed: true)
+    #expect(runner.steps(until: 2) == ["2: web RevisionFailed", "2: new is withdrawn"])
+  }
+
+  @Test func aLastRunThatEndsWithoutACrashIsNoFailure() throws {
+    var runner = try afterHandover(.ofRevision(2, "new", condition: .lastRun))
+    runner.record = KeyRecord(held: [])
+    #expect(runner.steps(until: 10) == ["10: new is normal"])
+  }
+
+  @Test func anInitContainerThatRunsGetsNoLabel() throws {
+    var runner = try afterHandover(
+      .ofRevision(2, "new", application: .unstarted) { pod in
+        let command: JSONValue = [.string(WatchedPods.identity.supervisorPath)]
+        let specs = pod["spec"]?["initContainers"]?.array ?? []
+        let statuses = pod["status"]?["initContainerStatuses"]?.array ?? []
+        pod["spec"]?["initContainers"] = .array(specs + [["name": "migrate", "command": command]])
+        pod["status"]?["initContainerStatuses"] = .array(
+          statuses + [WatchedPods.Report.running.status("migrate")])
+        pod["status"]?["conditions"] = []
+      })
+    #expect(runner.steps(until: 3600) == [])
   }
 
   @Test func aPodThatRunsAgainAfterACrashHasNotFailedButGetsNoFurtherRun() throws {
     var runner = try afterHandover(.ofRevision(2, "new", hasCrashed: true))
-    #expect(runner.run(until: 15) == ["15: new is withdrawn"])
-    runner.view.pods[1] = try .ofRevision(2, "new", condition: .withdrawn, hasCrashed: true)
-    #expect(runner.run(until: 3600) == [])
+    #expect(runner.steps(until: 15) == ["15: new is last-run"])
+    runner.view.pods[1] = try .ofRevision(2, "new", condition: .lastRun, hasCrashed: true)
+    #expect(runner.steps(until: 3600) == [])
     runner.view.pods[1] = try .ofRevision(
-      2, "new", isReady: true, condition: .withdrawn, hasCrashed: true)
-    runner.view.workloads = try Deployments.rollout(
-      replicas: 1, pods: 2,
-      [Revision(number: 1, replicas: 1), Revision(number: 2, replicas: 1, available: 1)])
-    #expect(runner.decide() == ["new is normal"])
+      2, "new", isReady: true, condition: .lastRun, hasCrashed: true)
+    try runner.deploy(
+      Revision(number: 1, replicas: 1),
+      Revision(number: 2, replicas: 1, available: 1, availableAs: .some(nil)))
+    #expect(runner.decide() == ["mark web-2 as 2", "new is normal"])
   }
 
   @Test func theFirstCrashTakesTheRevisionsOtherPodsOutOfTheWaitQueue() throws {
     var runner = try afterHandover(crashing())
     runner.view.pods.append(try .ofRevision(2, "next"))
     runner.record = KeyRecord(held: ["new"], waiting: ["next"])
-    #expect(runner.decide() == ["next is withdrawn"])
+    #expect(runner.steps(until: 0) == ["0: next is withdrawn"])
   }
 
-  @Test func aPodThatHasGivenWayByItselfHasFailed() throws {
+  @Test(arguments: [true, false])
+  func aPodThatHasGivenWayByItselfHasFailed(isLeaderNew: Bool) throws {
     var runner = try afterHandover(.ofRevision(2, "new", hasCrashed: true))
     runner.decide()
+    if isLeaderNew { runner.rule = RolloutRule() }
+    runner.view.pods[0] = try .ofRevision(1, "fresh", isReady: true)
     runner.record = KeyRecord(held: ["fresh"], waiting: ["new"])
-    #expect(runner.run(until: 1) == [])
-    #expect(runner.rule.holds.revisions.map(\.name) == ["web-2"])
-    #expect(runner.run(until: 15).last == "15: new is withdrawn")
+    #expect(runner.steps(until: 0) == ["0: web RevisionFailed", "0: new is withdrawn"])
   }
 
   @Test func aContainerThatEndedWhileItWaitedIsNoFailure() throws {
     var runner = try afterHandover(crashing())
     runner.record = KeyRecord(held: ["fresh"], waiting: ["new"])
-    #expect(runner.run(until: 600) == [])
+    #expect(runner.steps(until: 600) == [])
   }
 
   @Test(arguments: [("Unknown", false), ("ContainerStatusUnknown", false), ("OOMKilled", true)])
@@ -116,9 +176,9 @@ import Testing
       [Revision(number: 1, replicas: 1), Revision(number: 2, replicas: 1, available: 1)])
     runner.decide()
     runner.view.pods[1] = try crashing()
-    #expect(runner.run(until: 600) == [])
+    #expect(runner.steps(until: 600) == [])
     runner.record = KeyRecord(held: ["fresh"], waiting: ["new"])
-    #expect(runner.run(until: 1200) == [])
+    #expect(runner.steps(until: 1200) == [])
   }
 
   @Test func theOtherHooksPlaceholderCannotKeepTheKey() throws {
@@ -126,12 +186,12 @@ import Testing
     var runner = try afterHandover(
       .ofRevision(2, "new") { $0["metadata"]?["annotations"]?[name] = "true" })
     #expect(
-      runner.run(until: 15) == ["15: post failed", "15: web RevisionFailed", "15: delete new"])
+      runner.steps(until: 15) == ["15: web RevisionFailed", "15: delete new"])
   }
 
   @Test func aPodWithASparePermitKeepsRestarting() throws {
     var runner = try afterHandover(crashing(capacity: 2), capacity: 2)
-    #expect(runner.run(until: 600) == [])
+    #expect(runner.steps(until: 600) == [])
   }
 
   @Test func aNewLeaderKeepsANewPodOfAFailedRevisionGated() throws {
@@ -153,7 +213,7 @@ import Testing
   @Test func aNewRevisionNumberIsANewTry() throws {
     var runner = try afterHandover(crashing(condition: .withdrawn))
     runner.failures = ["web-2/1"]
-    #expect(runner.decide() == ["new is normal"])
+    #expect(runner.steps(until: 0) == ["0: new is normal"])
   }
 
   @Test func aFailedPodMayRunOnceNoOlderRevisionWantsPods() throws {
@@ -166,15 +226,15 @@ import Testing
   @Test func anUnavailableStoreChangesNoLabel() throws {
     var runner = try afterHandover(crashing(condition: .withdrawn))
     runner.record = nil
-    #expect(runner.run(until: 600) == [])
-    #expect(runner.rule.holds.revisions.map(\.name) == ["web-2"])
+    #expect(runner.steps(until: 600) == [])
+    #expect(runner.rule.holds.pods.contains("uid-new"))
   }
 
   @Test(arguments: [KeyRecord(held: [], waiting: ["new"]), KeyRecord(held: ["other"])])
   func theReplacementAvoidsTheNodeOfASuccessorThatDoesNotTakeTheKey(record: KeyRecord) throws {
     var runner = try afterHandover(.ofRevision(2, "new"))
     runner.record = record
-    #expect(runner.run(until: 3) == [])
+    #expect(runner.steps(until: 3) == [])
     #expect(runner.rule.holds.pods == [])
     #expect(runner.rule.holds.silentNodes == ["node-1"])
   }
@@ -189,7 +249,7 @@ import Testing
 
   @Test func onlyOneReplacementIsHeldForEachSuccessor() throws {
     var runner = RuleRunner(
-      FallbackRule(),
+      RolloutRule(),
       try [
         .ofRevision(1, "a", isReady: true, capacity: 3), .ofRevision(2, "new", capacity: 3),
         .ofRevision(1, "b", capacity: 3, isGated: true),
@@ -198,7 +258,7 @@ import Testing
     runner.view.workloads = try Deployments.rollout(
       replicas: 3, pods: 4, [Revision(number: 1, replicas: 3), Revision(number: 2, replicas: 1)])
     runner.record = KeyRecord(held: ["a", "new"], length: 3)
-    #expect(runner.run(until: 60) == [])
+    #expect(runner.steps(until: 14) == [])
     #expect(runner.rule.holds.pods == ["uid-c"])
   }
 }

@@ -7,7 +7,7 @@ import Testing
 @testable import HookController
 @testable import HookFacts
 
-@Suite struct RolloutRuleTests {
+@Suite struct HandoverTests {
   private typealias Revision = Deployments.Revision
 
   /// The Pod `old` holds the lock, and `new` waits for it.
@@ -114,7 +114,7 @@ import Testing
     ] {
       var runner = try single()
       runner.view.workloads = rollout
-      #expect(runner.run(until: 60) == [])
+      #expect(!runner.run(until: 60).contains { $0.contains("delete") })
     }
   }
 
@@ -147,23 +147,15 @@ import Testing
 
   @Test func noPodEndsForAFailedRevision() throws {
     var held = try single()
-    held.rule.holds.revisions = [WorkloadReference("ReplicaSet/web-2", in: "demo")]
-    #expect(held.run(until: 60) == [])
-  }
-
-  @Test func anOldRevisionThatCannotStartAgainIsReported() throws {
-    var runner = try single()
-    runner.view.pods[0] = try .ofRevision(
-      1, "old", application: .waiting("CreateContainerConfigError"))
-    runner.rule.holds.revisions = [WorkloadReference("ReplicaSet/web-2", in: "demo")]
-    runner.warning = "configmap not found"
-    #expect(runner.run(until: 60).map { $0.drop { $0 != " " } } == [" web RolloutBlocked"])
+    held.failures = ["web-2/2"]
+    #expect(!held.run(until: 60).contains { $0.hasSuffix("delete old") })
   }
 
   @Test func aCrashBesideAContainerThatRunsIsReportedSoon() throws {
     var runner = try single()
-    runner.view.pods[1] = try .ofRevision(2, "new", hasCrashed: true)
-    runner.record = KeyRecord(held: ["new"])
+    runner.view.pods[1] = try .withExporter(
+      2, "new", crashed: "exporter", isDown: true, condition: .lastRun)
+    runner.record = KeyRecord(held: ["new"], since: -60)
     #expect(runner.run(until: 20).map { $0.drop { $0 != " " } } == [" web RolloutBlocked"])
   }
 
@@ -177,7 +169,8 @@ import Testing
   func aHolderThatIsNotReadyIsReportedAfterTheProgressDeadline(isPast: Bool) throws {
     var runner = try single()
     runner.view.pods[0] = try .ofRevision(1, "old", isGated: true)
-    runner.record = KeyRecord(held: ["new"])
+    runner.view.pods[1] = try .ofRevision(2, "new", condition: .lastRun)
+    runner.record = KeyRecord(held: ["new"], since: -60)
     runner.view.workloads = try Deployments.rollout(
       replicas: 1, pods: 2, [Revision(number: 1, replicas: 1), Revision(number: 2, replicas: 1)]
     ) { $0["status"]?["conditions"] = [["reason": isPast ? "ProgressDeadlineExceeded" : ""]] }
@@ -186,7 +179,7 @@ import Testing
 
   @Test func noSecondPodEndsWhileTheFirstSuccessorIsNotReady() throws {
     var runner = try triple(isFirstReady: false)
-    #expect(runner.run(until: 600) == [])
+    #expect(!runner.run(until: 600).contains { $0.contains("delete") })
   }
 
   @Test func theNextPodEndsOnceTheLastSuccessorHasStayedReady() throws {
@@ -198,6 +191,45 @@ import Testing
     runner.view.pods = ready
     #expect(runner.run(until: 8.9) == [])
     #expect(runner.run(until: 10).first == "9: delete a")
+  }
+
+  private func standbys(_ pods: [ManagedPod], available: Int = 0) throws -> RuleRunner<RolloutRule>
+  {
+    var runner = RuleRunner(RolloutRule(), pods)
+    runner.view.workloads = try Deployments.rollout(
+      replicas: 2, pods: 3,
+      [
+        Revision(number: 1, replicas: 2, available: 2),
+        Revision(number: 2, replicas: 1, available: available),
+      ], hasStandbys: true)
+    return runner
+  }
+
+  @Test func aStandbyOnTrialGetsTheKeyAfterTheStandbysAheadOfIt() throws {
+    var runner = try standbys([
+      .standby(1, "old", holds: true), .standby(1, "spare"), .standby(2, "new", isOnTrial: true),
+    ])
+    runner.record = KeyRecord(held: ["old"], waiting: ["spare", "new"])
+    #expect(runner.decide() == ["delete spare"])
+    runner.view.pods[1] = try .standby(1, "fresh")
+    runner.record = KeyRecord(held: ["old"], waiting: ["new", "fresh"])
+    #expect(runner.decide(at: 1) == ["delete old"])
+  }
+
+  @Test func aStandbyOnTrialIsReplacedOnceAnotherHasPassed() throws {
+    var runner = try standbys(
+      [
+        .standby(1, "fresh"), .standby(2, "first", holds: true, isOnTrial: true),
+        .standby(2, "second", isOnTrial: true),
+      ], available: 1)
+    runner.record = KeyRecord(held: ["first"], waiting: ["second", "fresh"])
+    #expect(runner.decide() == ["delete second"])
+  }
+
+  @Test func aStandbyOnTrialIsReplacedIfAnotherWorkloadGetsTheKey() throws {
+    var runner = try standbys([.standby(1, "spare"), .standby(2, "new", isOnTrial: true)])
+    runner.record = KeyRecord(held: ["other"], waiting: ["new", "spare"])
+    #expect(runner.decide() == ["delete new"])
   }
 
   @Test func nothingEndsWhileTheReplicaSetsAreListed() throws {

@@ -1,0 +1,90 @@
+import HookFacts
+import Kubernetes
+
+/// Finds out why a release has failed, and repeats the Event about that.
+struct FailureReport: Sendable {
+  private typealias FailedRevision = RolloutProblem.FailedRevision
+
+  /// What is kept from the failure of a fallback until that is available after all.
+  private struct DoubleFailure {
+    var fallback: FailedRevision
+    var questions: Set<Lookup>
+    var shared: [String]?
+    /// When to stop waiting for the answers.
+    let deadline: Duration
+  }
+
+  private static let lookupTimeout = Duration.seconds(12)
+
+  private(set) var problem: RolloutProblem?
+  private var cause = RolloutProblem.Failure.cannotStart(warning: nil)
+  private var double: DoubleFailure?
+  private var reportAt = Duration.zero
+
+  mutating func update(
+    _ roles: RevisionRoles, of rollout: Rollout, haveBothFailed: Bool, _ view: KeyView,
+    _ decision: inout Decision
+  ) {
+    guard let deployment = rollout.deployment, let fallback = roles.fallbacks.last else {
+      problem = nil
+      return
+    }
+    cause = Self.cause(among: roles.newPods) ?? cause
+    let newest = FailedRevision(number: roles.newest.revision ?? 0, cause: cause)
+    if roles.isFallbackAvailable || roles.isNewestSuperseded {
+      if double.take() != nil { reportAt = .zero }
+    } else if haveBothFailed, double == nil {
+      double = Self.ask(about: fallback, roles, view, &decision)
+      reportAt = .zero
+    }
+    receive(view.answers)
+    if let cause = Self.cause(among: roles.oldPods) { double?.fallback.cause = cause }
+    let next: RolloutProblem =
+      if let double {
+        .bothFail(newest, fallback: double.fallback, shared: double.shared)
+      } else {
+        .revisionFailed(
+          newest, deployment: deployment.reference.name, fallback: fallback.revision ?? 0)
+      }
+    problem = next
+    if let double, !double.questions.isEmpty, !decision.hasReached(double.deadline, now: view.now) {
+      return
+    }
+    guard decision.hasReached(reportAt, now: view.now) else { return }
+    reportAt = view.now + PodReport.repeatInterval
+    decision.decideAgain(at: reportAt)
+    decision.actions.append(.reportRollout(deployment, next))
+  }
+
+  private static func ask(
+    about fallback: GuardedWorkload, _ roles: RevisionRoles, _ view: KeyView,
+    _ decision: inout Decision
+  ) -> DoubleFailure {
+    var questions = [Lookup.sharedSettings(roles.newest.workload, fallback.workload)]
+    if cause(among: roles.oldPods) == nil {
+      questions.append(
+        roles.oldPods.first.map(Lookup.warning) ?? .warning(fallback.reference, .creation))
+    }
+    decision.actions += questions.map(KeyAction.lookUp)
+    return DoubleFailure(
+      fallback: FailedRevision(number: fallback.revision ?? 0, cause: .cannotStart(warning: nil)),
+      questions: Set(questions), deadline: view.now + lookupTimeout)
+  }
+
+  private mutating func receive(_ answers: [Lookup: Lookup.Answer]) {
+    for (lookup, answer) in answers {
+      guard double?.questions.remove(lookup) != nil else { continue }
+      if case .names(let names) = answer { double?.shared = names }
+      if let warning = answer.message { double?.fallback.cause = .cannotStart(warning: warning) }
+    }
+  }
+
+  private static func cause(among pods: [ManagedPod]) -> RolloutProblem.Failure? {
+    for pod in pods {
+      if let crash = pod.runs.crash {
+        return .crash(pod: pod.reference.name, container: crash.container)
+      }
+    }
+    return pods.contains(where: \.lacksApplication) ? .lacksOtherKey : nil
+  }
+}

@@ -1,0 +1,46 @@
+import Coordination
+import HookFacts
+import PodContract
+
+/// Finds out whether the revision that a Deployment has fallen back to fails too.
+struct FallbackWatch: Sendable {
+  /// When a Pod was first seen down after a crash, since the revision was last available.
+  private var crashedAt: Duration?
+  /// Since when no Pod has been able to run, without a break.
+  private var stuckSince: Duration?
+
+  /// Whether a Pod lacks only the key, and has not had a try.
+  static func isUntried(_ pod: ManagedPod) -> Bool {
+    pod.isPrepared && !isSpent(pod) && pod.condition != .withdrawn
+  }
+
+  /// Whether a Pod has crashed, or cannot start.
+  static func isSpent(_ pod: ManagedPod) -> Bool {
+    pod.isDown || pod.cannotStart || pod.runs.crash != nil
+  }
+
+  /// Returns whether the revision is neither available nor starting.
+  ///
+  /// - Parameter pods: Its Pods that are not terminating.
+  mutating func hasFailed(
+    _ pods: [ManagedPod], isAvailable: Bool, _ view: KeyView, _ decision: inout Decision
+  ) throws(KeyView.Query) -> Bool {
+    // A Pod on an unready node is about to be replaced, and its status is outdated.
+    guard !isAvailable, !pods.contains(where: view.isStranded) else {
+      self = FallbackWatch()
+      return false
+    }
+    let hasCrashedPod = pods.contains { $0.isDown && $0.runs.crash != nil }
+    if hasCrashedPod { crashedAt = crashedAt ?? view.now }
+    let blocked = pods.filter { $0.isDown || $0.cannotStart }
+    var isStuck = pods.isEmpty || (!blocked.isEmpty && pods.allSatisfy(Self.isSpent))
+    if isStuck, blocked.count < pods.count {
+      let record = try view.record(allowsCached: true)
+      isStuck = pods.allSatisfy { blocked.contains($0) || record?.role(of: $0) != .holder }
+    }
+    stuckSince = isStuck ? stuckSince ?? view.now : nil
+    guard let stuckSince else { return false }
+    let since = min(stuckSince, hasCrashedPod ? crashedAt ?? stuckSince : stuckSince)
+    return decision.hasReached(since + RevisionTrial.patience, now: view.now)
+  }
+}
