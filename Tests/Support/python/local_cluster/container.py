@@ -54,6 +54,7 @@ class Container:
         self._waiting, self._earlier_output = {"reason": "PodInitializing"}, ""
         # The exit status and output of the last probe or hook, or its error.
         self._last_result = None
+        self._image_id = ""
         self._lock = threading.Lock()
         self.thread = threading.Thread(target=self._run, daemon=True)
 
@@ -88,7 +89,8 @@ class Container:
                 state = {"running": {"startedAt": self._started_at}}
             elif self.is_done and exits:
                 state = exits.pop().state
-        return {"name": self.name, "image": self.spec["image"], "imageID": "", "restartCount": max(self.starts - 1, 0),
+        return {"name": self.name, "image": self.spec["image"], "imageID": self._image_id,
+                "restartCount": max(self.starts - 1, 0),
                 "containerID": f"process://{self.pod.uid}-{self.name}-{self.starts}" if self.starts else "",
                 "ready": self.is_ready, "started": self.is_started, "state": state,
                 "lastState": exits[-1].state if exits else {}}
@@ -151,6 +153,9 @@ class Container:
 
     def _configure(self, files):
         self.environment = {"HOSTNAME": self.pod.name, **self.pod.variables}
+        if digest := self.pod.runtime.digest(self.spec["image"]):
+            self._image_id = re.sub(r"(:[^/:@]+)?(@.*)?$", f"@{digest}", self.spec["image"], count=1)
+            self.environment["IMAGE_DIGEST"] = digest
         for entry in self.spec.get("env", []):
             if (value := volumes.variable(self.pod, entry)) is not None:
                 self.environment[entry["name"]] = self._expand(value)

@@ -23,6 +23,12 @@ class Runtime:
                         pathlib.Path(__file__).with_name("container.c")], check=True)
         self._app.write_text("#!/bin/sh\ntrap 'exit 0' TERM; sleep infinity & wait\n")
         self._app.chmod(0o755)
+        # The digests of the images whose tags a test moves.
+        self.tags = {}
+
+    def digest(self, image):
+        """Returns the digest that a pull gets now, or "" if no test has given the image one."""
+        return image.partition("@")[2] or self.tags.get(image, "")
 
     def files(self, image):
         """Returns the files of an image by path, or None if it cannot be pulled: its tag is `missing`."""
