@@ -214,6 +214,7 @@ package struct ManagedPod: Sendable, Hashable {
   package var isFailing: Bool { activity == .failed }
   /// Whether its main container, or an init container before it, is down after a failure. Others may run.
   package var isDown: Bool { activity == .failed || activity == .mainFailed }
+  package var isDownAfterCrash: Bool { isDown && runs.crash != nil }
   /// Whether it has no node that fits, or a container that the kubelet cannot create.
   package var cannotStart: Bool {
     isUnschedulable || (waitingReason != nil && waitingReason != "CrashLoopBackOff")

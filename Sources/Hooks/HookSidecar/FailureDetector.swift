@@ -80,7 +80,9 @@ struct FailureDetector: Sendable {
       let untilRead = max(noticesReadAt + Self.noticeInterval - time.now, Self.interval)
       let grant = status.grant(at: time.now)
       if grant != nil, isStartForbidden, effects.supervisors.hasRunningApplication {
-        try await time.sleep(for: Self.lastRunInterval)
+        // A Pod that is never Ready stays in its last run.
+        let isRecent = time.now - heldSince < Self.backoffResetTime
+        try await time.sleep(for: isRecent ? Self.lastRunInterval : Self.runningInterval)
       } else if wasSteady, grant == nil || grant?.giveUpAt != nil {
         // A lock is renewed every few seconds, and the process is awake then anyway.
         try await waitForGrant(after: grant, timeout: untilRead)

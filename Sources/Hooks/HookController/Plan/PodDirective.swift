@@ -55,9 +55,9 @@ enum PodDirective: Sendable, Equatable {
     case adoption
     /// The Pod has not requested its key, and cannot start on its node.
     case misplaced
-    /// Its revision gets another try, and a new Pod has no restart delay.
+    /// The Pod's revision gets another try, and a new Pod has no restart delay.
     case freshStart
-    /// It is a standby on trial that no longer needs to be, and its replacement is Ready while it waits.
+    /// The Pod is a hot standby that is Ready only as the holder, and its replacement can be Ready while it waits.
     case trialEnded
   }
 }

@@ -16,7 +16,7 @@ struct ConditionRule: KeyRule {
 
   mutating func decide(_ view: KeyView) -> Decision {
     var decision = Decision()
-    streak.observe(view)
+    streak.observe(view, &decision)
     // The next Pod waits for this label.
     let finished = view.pods.filter {
       $0.withdrawnBy == .recovery && $0.condition != .withdrawn && !$0.isBeingDeleted
@@ -31,7 +31,8 @@ struct ConditionRule: KeyRule {
     // On a dead node, the status is outdated, and `EvictionRule` needs the label.
     let mislabeled = view.pods.filter {
       ($0.stage == .starting || $0.stage == .started) && !$0.isBeingDeleted && !$0.hasFinished
-        && ![.deferred, .withdrawn, .lastRun, condition(of: $0, view)].contains($0.condition)
+        && ![.deferred, .withdrawn, condition(of: $0, view)].contains($0.condition)
+        && ($0.condition != .lastRun || $0.deployment == nil)
         && !view.isOnDeadNode($0)
     }
     dueAt = mislabeled.isEmpty ? nil : dueAt ?? view.now + Self.delay

@@ -4,6 +4,9 @@ import PodContract
 
 /// Finds out whether the revision that a Deployment has fallen back to fails too.
 struct FallbackWatch: Sendable {
+  /// How long after a crash an untried Pod, such as a hot standby, may still take over.
+  private static let takeoverTime = Duration.seconds(60)
+
   /// When a Pod was first seen down after a crash, since the revision was last available.
   private var crashedAt: Duration?
   /// Since when no Pod has been able to run, without a break.
@@ -11,11 +14,11 @@ struct FallbackWatch: Sendable {
 
   /// Whether a Pod lacks only the key, and has not had a try.
   static func isUntried(_ pod: ManagedPod) -> Bool {
-    pod.isPrepared && !isSpent(pod) && pod.condition != .withdrawn
+    pod.isPrepared && !hasHadTry(pod) && pod.condition != .withdrawn
   }
 
   /// Whether a Pod has crashed, or cannot start.
-  static func isSpent(_ pod: ManagedPod) -> Bool {
+  static func hasHadTry(_ pod: ManagedPod) -> Bool {
     pod.isDown || pod.cannotStart || pod.runs.crash != nil
   }
 
@@ -30,10 +33,14 @@ struct FallbackWatch: Sendable {
       self = FallbackWatch()
       return false
     }
-    let hasCrashedPod = pods.contains { $0.isDown && $0.runs.crash != nil }
+    let hasCrashedPod = pods.contains(where: \.isDownAfterCrash)
     if hasCrashedPod { crashedAt = crashedAt ?? view.now }
     let blocked = pods.filter { $0.isDown || $0.cannotStart }
-    var isStuck = pods.isEmpty || (!blocked.isEmpty && pods.allSatisfy(Self.isSpent))
+    var isStuck = pods.isEmpty || !blocked.isEmpty
+    if isStuck, !pods.allSatisfy(Self.hasHadTry) {
+      isStuck =
+        crashedAt.map { decision.hasReached($0 + Self.takeoverTime, now: view.now) } ?? false
+    }
     if isStuck, blocked.count < pods.count {
       let record = try view.record(allowsCached: true)
       isStuck = pods.allSatisfy { blocked.contains($0) || record?.role(of: $0) != .holder }
@@ -41,6 +48,6 @@ struct FallbackWatch: Sendable {
     stuckSince = isStuck ? stuckSince ?? view.now : nil
     guard let stuckSince else { return false }
     let since = min(stuckSince, hasCrashedPod ? crashedAt ?? stuckSince : stuckSince)
-    return decision.hasReached(since + RevisionTrial.patience, now: view.now)
+    return decision.hasReached(since + RevisionTrial.crashTime, now: view.now)
   }
 }

@@ -150,7 +150,10 @@ struct Handover: Sendable {
     let isHandingOver = rollout.pods.contains {
       $0.isBeingDeleted && record.role(of: $0) == .holder
     }
-    guard isSettled, current.availableCount >= holders.count, !isHandingOver,
+    let isFallbackKnown = rollout.revisions.dropLast().allSatisfy {
+      $0.wasAvailable || !rollout.isAvailable($0)
+    }
+    guard isSettled, isFallbackKnown, current.availableCount >= holders.count, !isHandingOver,
       record.usedCount == record.length
     else { return .wait }
     return handOver(to: waiting, from: rollout, record, view)
@@ -182,7 +185,8 @@ struct Handover: Sendable {
       }
       return pod.deployment != rollout.workload && pod.isStaying
     }
-    if hasRival { return .blocked(.rivalWaits) }
+    // Hot standbys that share their key with another workload lose it in any release.
+    if hasRival, !successors.contains(where: \.isOnTrial) { return .blocked(.rivalWaits) }
     let old = rollout.revisions.dropLast().flatMap { rollout.pods(of: $0.workload) }
     // An old Pod that waits ahead would get the key. Its replacement comes last.
     let waiter = old.first { pod in ahead.contains { $0.podUID == pod.reference.uid } }

@@ -47,7 +47,7 @@ struct RevisionRoles {
           && !$0.isProven(among: rollout.revisions)
       })
     let others = view.pods.count { $0.deployment != rollout.workload && $0.isPermanentHolder }
-    capacity = (rollout.pods.first?.capacity ?? 1) - others
+    capacity = ((newPods.first ?? rollout.pods.first)?.capacity ?? 1) - others
   }
 
   /// Whether a new Pod takes an old one's room. If none does, it restarts as it would without the guard.
@@ -55,19 +55,23 @@ struct RevisionRoles {
 
   /// Whether each new Pod is down after a crash, or cannot start. Holding them back then interrupts nothing.
   var isNewestStuck: Bool {
-    newPods.allSatisfy { $0.cannotStart || ($0.isDown && $0.runs.crash != nil) }
+    newPods.allSatisfy { $0.cannotStart || $0.isDownAfterCrash }
   }
 
   /// A revision that was never available runs only while it is the current template. A start that has begun goes on.
   func directivesOfSuperseded(_ view: KeyView) throws(KeyView.Query) -> [String: PodDirective] {
     var directives: [String: PodDirective] = [:]
-    // A Pod that is Ready without the key is a standby, which another workload may have kept waiting so far.
-    for pod in supersededPods where !pod.isReady || pod.condition == .lastRun {
+    let crashed = Set(supersededPods.filter { $0.runs.crash != nil }.map(\.controller))
+    for pod in supersededPods {
+      // A Pod that is Ready without the key is a standby, which another workload may have kept waiting so far.
+      let mayWork = pod.isReady && pod.condition == nil && !crashed.contains(pod.controller)
+      if mayWork { continue }
+      let isApplicationRunning = pod.runs.isMainRunning && !pod.lacksOtherKey
       let role = try view.record(allowsCached: true)?.role(of: pod)
       let isStarting = role != .waiter && role != .absent && !pod.isDown && !pod.isGated
       if !isStarting || pod.condition == .withdrawn {
         directives[pod.reference.uid] = .yield(.revisionSuperseded)
-      } else if pod.runs.isMainRunning && !pod.lacksOtherKey || pod.condition == .lastRun {
+      } else if isApplicationRunning || pod.condition == .lastRun {
         directives[pod.reference.uid] = .yield(.lastRun)
       }
     }
@@ -83,7 +87,7 @@ struct RevisionRoles {
     }
     for pod in newPods {
       let uid = pod.reference.uid
-      if standings[uid] == .stale {
+      if standings[uid] == .delayed {
         directives[uid] = .delete(.freshStart)
       } else if isContested, standings[uid] == .lastRun {
         directives[uid] = .yield(.lastRun)
@@ -102,12 +106,21 @@ struct RevisionRoles {
   }
 
   /// - Parameter isRetry: Whether the old Pods that have failed are replaced.
-  func directivesOfDoubleFailure(isRetry: Bool) -> [String: PodDirective] {
+  func directivesOfDoubleFailure(isRetry: Bool, _ view: KeyView) throws(KeyView.Query) -> [String:
+    PodDirective]
+  {
+    let record = try view.record(allowsCached: true)
     // A deferred Pod goes on preparing, and so shows when its revision can start again.
     let failed = surplus(of: oldPods, beside: [newest]).filter {
-      $0.condition == .withdrawn || ($0.condition != .deferred && FallbackWatch.isSpent($0))
+      let hasFailed = $0.condition != .deferred && FallbackWatch.hasHadTry($0)
+      return hasFailed || $0.condition == .withdrawn
     }
-    return Self.directives(isRetry ? .delete(.freshStart) : .yield(.revisionFailed), for: failed)
+    var directives = Self.directives(.yield(.revisionFailed), for: failed)
+    guard isRetry, let record else { return directives }
+    for pod in failed where pod.isDown || record.role(of: pod) != .holder {
+      directives[pod.reference.uid] = .delete(.freshStart)
+    }
+    return directives
   }
 
   private func room(beside revisions: [GuardedWorkload]) -> Int {

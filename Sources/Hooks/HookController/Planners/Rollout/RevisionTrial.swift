@@ -8,21 +8,21 @@ import PodContract
 /// A Pod fails by its main container, or by an init container before it, and only if it has not been available.
 struct RevisionTrial: Sendable {
   enum Standing: Sendable {
-    case sound
-    /// It has crashed with the key, and may still recover.
+    case healthy
+    /// The Pod has crashed with the key, and may still recover.
     case crashed
-    /// Its next crash is a failure. The kubelet restarts too quickly for the leader, so the sidecar must know that now.
+    /// The Pod's next crash is a failure. The kubelet restarts too quickly for the leader, so the sidecar must know that now.
     case lastRun
     case failed
-    /// It has crashed before this try began, and the kubelet would delay its next start.
-    case stale
+    /// The Pod has crashed before this try began, and the kubelet would delay its next start.
+    case delayed
     /// The store cannot be read.
     case unknown
   }
 
   private struct History {
     var wasAvailable = false
-    var isStale = false
+    var isFromEarlierTry = false
     /// Nil until the Pod was seen to crash, or the store has been asked what an earlier leader saw.
     var hasCrashedWithKey: Bool?
     var heldSince: Duration?
@@ -33,7 +33,7 @@ struct RevisionTrial: Sendable {
   }
 
   /// How long a Pod has the key before a crash is a failure. The kubelet restarts it twice in that time.
-  static let patience = Duration.seconds(15)
+  static let crashTime = Duration.seconds(15)
   /// How long after a sidecar's release the kubelet has reported the crash that caused it.
   private static let statusDelay = Duration.seconds(10)
   private static let retryInterval = Duration.seconds(1)
@@ -43,12 +43,12 @@ struct RevisionTrial: Sendable {
 
   /// - Parameter earlierPods: The Pods that the ReplicaSet has kept from an earlier try.
   init(earlierPods: [ManagedPod] = []) {
-    for pod in earlierPods where Self.isDelayed(pod) {
-      histories[pod.reference.uid] = History(isStale: true)
+    for pod in earlierPods where Self.hasRestartDelay(pod) {
+      histories[pod.reference.uid] = History(isFromEarlierTry: true)
     }
   }
 
-  var hasStalePods: Bool { histories.values.contains(where: \.isStale) }
+  var hasDelayedPods: Bool { histories.values.contains(where: \.isFromEarlierTry) }
 
   /// The notice that tells the next leader that a Pod has crashed with the key.
   static func crashNotice(for pod: ManagedPod, of revision: GuardedWorkload, _ view: KeyView)
@@ -71,7 +71,7 @@ struct RevisionTrial: Sendable {
     for pod in pods {
       var history = known[pod.reference.uid] ?? History()
       // A standby is Ready while it waits, but its next crash would meet the same restart delay.
-      if pod.isReady, areReadyPodsAvailable, pod.isReadyHolder || !history.isStale {
+      if pod.isReady, areReadyPodsAvailable, pod.isReadyHolder || !history.isFromEarlierTry {
         history = History(wasAvailable: true, hasCrashedWithKey: false)
       }
       let standing = try Self.standing(of: pod, in: revision, &history, view, &decision)
@@ -82,7 +82,7 @@ struct RevisionTrial: Sendable {
     return standings
   }
 
-  private static func isDelayed(_ pod: ManagedPod) -> Bool {
+  private static func hasRestartDelay(_ pod: ManagedPod) -> Bool {
     !pod.isReadyHolder && (pod.runs.crash != nil || pod.isDown)
   }
 
@@ -91,17 +91,17 @@ struct RevisionTrial: Sendable {
     _ decision: inout Decision
   ) throws(KeyView.Query) -> Standing {
     let isServing = history.wasAvailable && pod.isReady
-    guard !isServing, pod.condition != .deferred, !view.isStranded(pod) else { return .sound }
+    guard !isServing, pod.condition != .deferred, !view.isStranded(pod) else { return .healthy }
     guard let record = try view.record(allowsCached: true) else { return .unknown }
     let holdsKey = [.holder, .claimant].contains(record.role(of: pod))
-    if history.isStale { return holdsKey && !pod.isDown ? .sound : .stale }
+    if history.isFromEarlierTry { return holdsKey && !pod.isDown ? .healthy : .delayed }
     // It would need another handover, which is a new start.
     if !holdsKey { history.wasAvailable = false }
-    if history.wasAvailable { return .sound }
+    if history.wasAvailable { return .healthy }
     // The other hook's placeholder can have this key, and wait for its own for good.
     let isDown = pod.isDown || pod.lacksApplication
     history.downSince = isDown ? history.downSince ?? (holdsKey ? view.now : nil) : nil
-    if let since = history.downSince, decision.hasReached(since + patience, now: view.now) {
+    if let since = history.downSince, decision.hasReached(since + crashTime, now: view.now) {
       return .failed
     }
     guard holdsKey else {
@@ -124,13 +124,13 @@ struct RevisionTrial: Sendable {
       history.hasCrashedWithKey = true
     }
     let hasCrashed = history.hasCrashedWithKey == true && pod.runs.crash != nil
-    if decision.hasReached(heldSince + patience, now: view.now) {
+    if decision.hasReached(heldSince + crashTime, now: view.now) {
       if hasCrashed, pod.isDown { return .failed }
       // The sidecar could not tell the end of an init container from a crash.
       let isApplicationRunning = pod.runs.isMainRunning && !pod.lacksOtherKey
       if isApplicationRunning || pod.condition == .lastRun { return .lastRun }
     }
-    return hasCrashed ? .crashed : .sound
+    return hasCrashed ? .crashed : .healthy
   }
 
   private static func standingWithoutKey(
@@ -150,9 +150,10 @@ struct RevisionTrial: Sendable {
     if pod.condition == .lastRun {
       let since = history.releasedSince ?? view.now
       history.releasedSince = since
-      return decision.hasReached(since + statusDelay, now: view.now) ? .sound : .lastRun
+      return decision.hasReached(since + statusDelay, now: view.now) ? .healthy : .lastRun
     }
     // A leader that has not seen the undo finds the label of the earlier try.
-    return revision.isRestored && pod.condition == .withdrawn && isDelayed(pod) ? .stale : .sound
+    return revision.isRestored && pod.condition == .withdrawn && hasRestartDelay(pod)
+      ? .delayed : .healthy
   }
 }

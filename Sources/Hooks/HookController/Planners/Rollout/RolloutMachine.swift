@@ -48,7 +48,7 @@ struct RolloutMachine: Sendable {
   /// When each Pod may get its next directive, by UID. The watch shows the last one before that.
   private var directAt: [String: Duration] = [:]
 
-  var hasPodsToReplace: Bool { trial.hasStalePods }
+  var hasPodsToReplace: Bool { trial.hasDelayedPods }
 
   mutating func advance(_ rollout: Rollout, _ view: KeyView, _ step: inout RolloutStep)
     throws(KeyView.Query)
@@ -58,11 +58,14 @@ struct RolloutMachine: Sendable {
       beginTry(of: roles, in: rollout)
       if phase == .unknown { try recoverPhase(roles, rollout, view) }
       if phase == .unknown {
-        step.holds.add(roles.newPods)
+        step.holds.add(roles.allPods)
         step.decision.decideAgain(at: view.now + Self.interval)
       } else {
         try steer(roles, rollout, view, &step)
       }
+    } else {
+      // No ReplicaSet is left to fall back to.
+      direct(rollout.pods.filter { $0.condition == .lastRun }, to: [:], view, &step)
     }
     try handover.advance(rollout, isAllowed: phase == .advancing, view, &step)
     if phase == .advancing { return }
@@ -104,7 +107,8 @@ struct RolloutMachine: Sendable {
   }
 
   private mutating func transition(
-    _ roles: RevisionRoles, hasFailedPod: Bool, _ view: KeyView, _ decision: inout Decision
+    _ roles: RevisionRoles, _ standings: some Collection<RevisionTrial.Standing>, _ view: KeyView,
+    _ decision: inout Decision
   ) throws(KeyView.Query) {
     if roles.fallbacks.isEmpty {
       phase = .advancing
@@ -113,8 +117,15 @@ struct RolloutMachine: Sendable {
     switch phase {
     case .unknown: break
     case .advancing:
-      if hasFailedPod, roles.isContested { phase = .fallenBack }
+      if standings.contains(.failed), roles.isContested { phase = .fallenBack }
     case .fallenBack:
+      // A restart can come before its label, and succeed.
+      let hasBarredPod = roles.newPods.contains { $0.condition == .withdrawn && !$0.isReady }
+      if roles.isNewestAvailable, !hasBarredPod, standings.allSatisfy({ $0 == .healthy }) {
+        phase = .advancing
+        failure = FailureReport()
+        break
+      }
       // A template that has been replaced gets no further try.
       guard !roles.isNewestSuperseded,
         try fallback.hasFailed(
@@ -123,12 +134,12 @@ struct RolloutMachine: Sendable {
       phase = .bothFailed(retryAt: view.now + Self.fallbackRetryInterval)
       fallback = FallbackWatch()
     case .bothFailed:
-      let deservesTry =
+      let hasFreshPod =
         roles.isNewestStuck && roles.oldPods.contains(where: FallbackWatch.isUntried)
       if roles.isNewestAvailable {
         phase = .advancing
         failure = FailureReport()
-      } else if roles.isFallbackAvailable || roles.isNewestSuperseded || deservesTry {
+      } else if roles.isFallbackAvailable || roles.isNewestSuperseded || hasFreshPod {
         phase = .fallenBack
       }
     }
@@ -140,34 +151,34 @@ struct RolloutMachine: Sendable {
     _ roles: RevisionRoles, _ rollout: Rollout, _ view: KeyView, _ step: inout RolloutStep
   ) throws(KeyView.Query) {
     let standings = try trial.judge(roles.newPods, of: roles.newest, view, &step.decision)
-    try transition(roles, hasFailedPod: standings.values.contains(.failed), view, &step.decision)
-    var wishes = try roles.directivesOfSuperseded(view)
+    try transition(roles, standings.values, view, &step.decision)
+    var directives = try roles.directivesOfSuperseded(view)
     let crashed = roles.newPods.filter(trial.hasCrashedWithKey)
     switch phase {
     case .unknown: break
     case .advancing:
-      try wishes.merge(roles.directivesOnTrial(standings, view)) { $1 }
+      try directives.merge(roles.directivesOnTrial(standings, view)) { $1 }
       for pod in crashed where roles.isContested {
         let notice = RevisionTrial.crashNotice(for: pod, of: roles.newest, view)
         notices.keep(notice, now: view.now, &step.decision)
       }
     case .fallenBack:
-      wishes.merge(roles.directivesOfFallback()) { $1 }
+      directives.merge(roles.directivesOfFallback()) { $1 }
     case .bothFailed(let retryAt):
       let isRetry = step.decision.hasReached(retryAt, now: view.now) && roles.isNewestStuck
       if isRetry { phase = .bothFailed(retryAt: view.now + Self.fallbackRetryInterval) }
-      wishes.merge(roles.directivesOfDoubleFailure(isRetry: isRetry)) { $1 }
+      try directives.merge(roles.directivesOfDoubleFailure(isRetry: isRetry, view)) { $1 }
     }
     if phase != .advancing {
       notices.keep(roles.failureNotice, now: view.now, &step.decision)
       failure.update(roles, of: rollout, haveBothFailed: phase != .fallenBack, view, &step.decision)
     }
-    for pod in try TrialStandbys.toReplace(in: rollout, view) where wishes[pod.reference.uid] == nil
-    {
-      wishes[pod.reference.uid] = .delete(.trialEnded)
+    for pod in try TrialStandbys.toReplace(in: rollout, view)
+    where directives[pod.reference.uid] == nil {
+      directives[pod.reference.uid] = .delete(.trialEnded)
     }
     let undecided = phase == .advancing ? standings.filter { $1 == .unknown } : [:]
-    direct(roles.allPods.filter { undecided[$0.reference.uid] == nil }, to: wishes, view, &step)
+    direct(roles.allPods.filter { undecided[$0.reference.uid] == nil }, to: directives, view, &step)
     let starting = roles.newPods.filter { pod in
       let uid = pod.reference.uid
       let hasCrashed = pod.isDown || trial.hasCrashedWithKey(pod)
@@ -176,15 +187,15 @@ struct RolloutMachine: Sendable {
     try replacements.hold(for: starting, in: rollout, view, &step)
   }
 
-  /// Gives each Pod the directive that is wished for it, and lets the others run.
+  /// Writes the directives that have not taken effect yet, and lets the Pods without one run.
   private mutating func direct(
-    _ pods: [ManagedPod], to wishes: [String: PodDirective], _ view: KeyView,
+    _ pods: [ManagedPod], to directives: [String: PodDirective], _ view: KeyView,
     _ step: inout RolloutStep
   ) {
     directAt = directAt.filter { view.now < $1 }
     for pod in pods {
       let uid = pod.reference.uid
-      var directive = wishes[uid] ?? .run
+      var directive = directives[uid] ?? .run
       var isNeeded = true
       switch directive {
       case .yield(let reason):

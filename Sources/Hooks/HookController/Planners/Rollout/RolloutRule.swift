@@ -37,8 +37,10 @@ struct RolloutRule: KeyRule {
   }
 
   private static func isInProgress(_ rollout: Rollout) -> Bool {
-    rollout.revisions.count > 1 || rollout.deployment?.hasOldPods == true
-      || rollout.pods.contains { $0.condition?.forbidsStart == true || $0.isOnTrial && !$0.isReady }
+    let hasBarredPod = rollout.pods.contains { $0.condition?.forbidsStart == true }
+    let hasUnreadyStandby = rollout.pods.contains { $0.isOnTrial && !$0.isReady }
+    return rollout.revisions.count > 1 || rollout.deployment?.hasOldPods == true || hasBarredPod
+      || hasUnreadyStandby
   }
 }
 

@@ -1,5 +1,6 @@
 import Coordination
 import HookFacts
+import Kubernetes
 
 /// Finds the hot standbys that admission has put on trial, and that would now keep their rollout from finishing.
 enum TrialStandbys {
@@ -10,7 +11,12 @@ enum TrialStandbys {
     guard let capacity = waiting.first?.capacity, let record = try view.record(allowsCached: true),
       record.usedCount >= capacity
     else { return [] }
-    let hasKey = rollout.pods.contains { record.role(of: $0) == .holder || $0.stage == .started }
+    // A grant can outlast its Pod.
+    let owners = record.holders.compactMap(\.owner).map {
+      WorkloadReference($0, in: rollout.workload.namespace).workload
+    }
+    let hasHolder = rollout.pods.contains { record.role(of: $0) == .holder || $0.stage == .started }
+    let hasKey = hasHolder || (view.issuer == nil && owners.contains(rollout.workload))
     return waiting.filter { pod in
       let revision = rollout.revisions.first { $0.workload == pod.controller }
       let isAlone = rollout.pods.allSatisfy { $0.controller == pod.controller }

@@ -51,6 +51,17 @@ import Testing
     #expect(runner.run(until: 21.5).contains("21: b is failing") == hasThird)
   }
 
+  @Test func aPodThatHasFailedAlikeGetsAFurtherTryAfterTenMinutes() throws {
+    var runner = RuleRunner(
+      ConditionRule(),
+      try [.withExporter(1, "a", crashed: "app", isDown: true), .withExporter(1, "b")])
+    runner.decide()
+    runner.view.pods = try [
+      .withExporter(1, "a"), .withExporter(1, "b", crashed: "app", isDown: true),
+    ]
+    #expect(runner.run(until: 601.5) == ["601: b is failing"])
+  }
+
   @Test func podsInWhichNothingRunsTakeTurns() throws {
     let crashing = WatchedPods.Report.crashing
     var runner = RuleRunner(

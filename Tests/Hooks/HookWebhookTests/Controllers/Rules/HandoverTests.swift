@@ -216,6 +216,15 @@ import Testing
     #expect(runner.decide(at: 1) == ["delete old"])
   }
 
+  @Test func anotherWorkloadsStandbyDoesNotBlockARelease() throws {
+    var runner = try standbys([
+      .standby(1, "old", holds: true), .standby(2, "new", isOnTrial: true),
+      .running("other", owner: "ReplicaSet/api-1", holds: false, isStandbyReady: true),
+    ])
+    runner.record = KeyRecord(held: ["old"], waiting: ["other", "new"])
+    #expect(runner.decide() == ["delete old"])
+  }
+
   @Test func aStandbyOnTrialIsReplacedOnceAnotherHasPassed() throws {
     var runner = try standbys(
       [

@@ -191,6 +191,44 @@ struct WorkingRevisionTests {
     #expect(runner.steps(until: 600) == [])
   }
 
+  @Test func aFailedRevisionThatBecomesAvailableAfterAllGoesOn() throws {
+    var runner = RuleRunner(
+      RolloutRule(),
+      try [
+        .ofRevision(1, "old", isReady: true, capacity: 2),
+        .ofRevision(2, "first", isReady: true, capacity: 2, hasCrashed: true),
+        .ofRevision(2, "second", capacity: 2, isGated: true),
+      ])
+    try runner.deploy(
+      Revision(number: 1, replicas: 1, available: 1), Revision(number: 2, replicas: 2, available: 1)
+    )
+    runner.failures = ["web-2/2"]
+    runner.record = KeyRecord(held: ["old", "first"], length: 2)
+    #expect(runner.decide() == [])
+    #expect(runner.rule.holds.pods == [])
+  }
+
+  @Test func aStandbyThatDoesNotTakeOverKeepsAFailedFallbackForAMinuteOnly() throws {
+    var runner = try fallenBack(to: .withExporter(1, "old", crashed: "app", isDown: true))
+    runner.view.pods.append(try .standby(1, "spare"))
+    #expect(runner.steps(until: 60).dropFirst().first == "60: old is withdrawn")
+  }
+
+  @Test func aStandbyMakesItsRevisionAvailableOnlyIfItStaysReadyAsTheHolder() throws {
+    var runner = RuleRunner(RolloutRule(), [try .standby(1, "a", holds: true)])
+    try runner.deploy(Revision(number: 1, replicas: 1, available: 1, availableAs: .some(nil)))
+    #expect(runner.steps(until: 5) == ["5: mark web-1 as 1"])
+  }
+
+  @Test func theStandbysOfARevisionThatHasOnlyCrashedStopWhenItIsReplaced() throws {
+    var runner = RuleRunner(
+      RolloutRule(),
+      try [.withExporter(1, "a", crashed: "app", isDown: true), .standby(1, "spare")])
+    try runner.deploy(Revision(number: 1, replicas: 2, availableAs: .some(nil)), Self.second)
+    runner.record = KeyRecord(held: ["a"], waiting: ["spare"])
+    #expect(runner.decide() == ["a is withdrawn", "spare is withdrawn"])
+  }
+
   @Test func theSettingsOfAPodAreFoundInVolumesAndVariables() throws {
     let spec: JSONValue = [
       "volumes": [
