@@ -68,6 +68,7 @@ struct ActionPerformer: Sendable {
     case .direct(let pod, let directive):
       try await writer.write(directive, to: pod)
       if case .delete(let reason) = directive { didDelete(pod, because: reason, key) }
+    case .remind(let pod): try await writer.remind(pod, at: time.unixMilliseconds)
     case .markAvailable(let replicaSet, let revision):
       try await writer.markAvailable(replicaSet, revision: revision)
     case .wake(let workload): waker.add(workload)
@@ -150,6 +151,7 @@ struct ActionPerformer: Sendable {
         ("could not release the lock or permit of a stopped Pod", pod.name)
       case .revokeCredentials(let pod): ("could not revoke the tokens of a deleted Pod", pod.name)
       case .setHolderLabel(let pod, _): ("could not update the holder label", pod.name)
+      case .remind(let pod): ("could not annotate a Pod", pod.name)
       case .markAvailable(let replicaSet, _): ("could not label a ReplicaSet", replicaSet.name)
       case .direct(let pod, let directive): (Self.failure(of: directive), pod.name)
       case .setState(let entry, _, _), .clearStartTime(let entry), .dequeue(let entry):

@@ -15,6 +15,8 @@ enum KeyAction: Sendable, Equatable {
   case revokeCredentials(ObjectReference)
   case setHolderLabel(ObjectReference, isHolder: Bool)
   case direct(ObjectReference, PodDirective)
+  /// Makes the kubelet show a Pod's labels to its sidecar again.
+  case remind(ObjectReference)
   /// Records on a ReplicaSet that it has been available under this revision number.
   case markAvailable(ObjectReference, revision: Int)
   /// Makes a workload's controller try soon to create its Pods.
@@ -78,7 +80,7 @@ enum KeyAction: Sendable, Equatable {
   var server: Server? {
     switch self {
     case .release, .post, .revokeCredentials, .join, .leave, .setLength: .store
-    case .setHolderLabel, .direct, .markAvailable, .setState, .clearStartTime, .dequeue:
+    case .setHolderLabel, .direct, .remind, .markAvailable, .setState, .clearStartTime, .dequeue:
       .apiServer
     case .collectClaims, .wake, .lookUp, .report, .publish, .reportStart, .reportRollout, .export,
       .setStatus:

@@ -1,4 +1,5 @@
 import Coordination
+import Core
 import HookStatus
 import JSON
 import Kubernetes
@@ -29,6 +30,13 @@ struct PlanWriter: Sendable {
 
   func setHolderLabel(of pod: ObjectReference, isHolder: Bool) async throws {
     try await client.setLabel(identity.holderLabel, to: isHolder ? "true" : nil, of: pod)
+  }
+
+  func remind(_ pod: ObjectReference, at unixMilliseconds: Int) async throws {
+    let time = RFC3339Timestamp.text(unixMilliseconds: unixMilliseconds)
+    let annotations: JSONValue = [WorkloadClient.wakeAnnotation: .string(time)]
+    let patch: JSONValue = ["metadata": ["uid": .string(pod.uid), "annotations": annotations]]
+    try await client.merge(patch, into: .pod, pod)
   }
 
   func markAvailable(_ replicaSet: ObjectReference, revision: Int) async throws {

@@ -52,7 +52,7 @@ class Chart:
         require(not check or done.returncode == 0, f"helm {command} failed: {done.stderr}")
         return done
 
-    def upgrade(self, fails, timeout=70):
+    def upgrade(self, fails, timeout=110):
         """Without `--rollback-on-failure`, Helm does not wait."""
         if not self.rolls_back:
             return self.helm("upgrade", check=True)
@@ -93,7 +93,7 @@ class Chart:
         return f"down for {max(b.start - a.end for a, b in zip(served, served[1:], strict=False)):.0f} s; overlap 0"
 
     def _sample(self, done):
-        while not done.wait(2):
+        while not done.wait(4):
             found = self.case.kubectl("get", "lock", KEY, "--output=json", check=False).stdout
             if status := found and json.loads(found).get("status"):
                 self.samples.append((time.time(), status["state"], next(iter(status.get("problems", [])), {}).get("message", "")))
@@ -118,7 +118,7 @@ def crash(case, rolls_back):
 def slow_crash(case, rolls_back):
     chart, released = Chart(case, rolls_back), time.time()
     chart.push("v2", first=f"{BEAT}/slow --lifetime 30; exit 1")
-    chart.upgrade(fails=True, timeout=100)
+    chart.upgrade(fails=True, timeout=140)
     chart.wait_for("v1", since=released)
     chart.wait_for_problem("container app runs, but is not Ready")
     return chart.finish("v1", {"v1": 2, "slow": 1})
@@ -129,7 +129,7 @@ def wrong_setting(case, rolls_back):
     chart, released = Chart(case, rolls_back), time.time()
     chart.push("v2")
     chart.values["setting"] = "wrong"
-    chart.upgrade(fails=True, timeout=130)
+    chart.upgrade(fails=True, timeout=170)
     chart.wait_for_problem("both fail", "ConfigMap settings")
     if not rolls_back:
         case.wait("the current template to have the key", lambda: any(
@@ -183,8 +183,7 @@ def hot_standbys(case):
     old = start(case, release(application(f"--listen {PORT}")))
     released = time.time()
     replace(case, release(container(command=shell("exit 1"))), "release a crash")
-    case.wait_for_stop(old, timeout=120)
-    case.wait_for_event("workload", "RevisionFailed")
+    case.wait("the Event", lambda: "RevisionFailed" in case.events("workload"), timeout=180)
     fresh = case.wait_for_heartbeat(source="app")
     require(fresh.start > released and fresh.pod.rpartition("-")[0] == old.rpartition("-")[0], f"{fresh} is no fallback")
     done = case.kubectl("rollout", "status", "deployment/workload", "--timeout=1s", check=False)

@@ -226,6 +226,7 @@ extension KeyAction {
     case .direct(let pod, .delete(.outdatedInJob)): "fail \(pod.name)"
     case .direct(let pod, .delete(.stuckTerminating)): "orphan \(pod.name)"
     case .direct(let pod, .delete): "delete \(pod.name)"
+    case .remind(let pod): "remind \(pod.name)"
     case .markAvailable(let replicaSet, let revision): "mark \(replicaSet.name) as \(revision)"
     case .wake(let controller): "wake \(controller.name)"
     case .lookUp: "look up"

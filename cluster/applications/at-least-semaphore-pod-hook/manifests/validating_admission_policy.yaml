@@ -603,10 +603,11 @@ spec:
         (name in variables.labels && name in variables.oldLabels &&
         variables.labels[name] == variables.oldLabels[name]))) &&
         variables.annotations.all(fields, fields.all(name, name in ['at-least-semaphore-pod-hook.kaidotio.github.io/idle-since', 'hippocampus.kaidotio.github.io/requeued-at'] ||
+        name == 'hippocampus.kaidotio.github.io/woken-at' ||
         (name == 'hippocampus.kaidotio.github.io/volume-node' && variables.placesPod) ||
         (name in variables.annotations[0] && name in variables.annotations[1] &&
         variables.annotations[0][name] == variables.annotations[1][name])))
-      message: at-least-semaphore-pod-hook may change only the labels holder and condition of at-least-semaphore-pod-hook.kaidotio.github.io, note the queue's times, remove its own scheduling gate, choose that Pod's node, and fail an outdated Pod of a Job
+      message: at-least-semaphore-pod-hook may change only the labels holder and condition of at-least-semaphore-pod-hook.kaidotio.github.io, note the queue's times and a wake, remove its own scheduling gate, choose that Pod's node, and fail an outdated Pod of a Job
       reason: Forbidden
 ---
 # Warns about an update that removes the guard, or that opts in outside the Pod template, also while the webhook is

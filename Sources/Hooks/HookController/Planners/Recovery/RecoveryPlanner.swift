@@ -10,6 +10,7 @@ struct RecoveryPlanner: Sendable {
   private var eviction = EvictionRule()
   private var outdatedPods = OutdatedPodRule()
   private var condition = ConditionRule()
+  private var reminders = LabelReminderRule()
 
   /// Releases the grants of Pods that have stopped, and the claims that no Pod can use.
   mutating func freeKey(with applier: inout some RuleApplier) async {
@@ -24,8 +25,9 @@ struct RecoveryPlanner: Sendable {
     await applier.apply(&outdatedPods)
   }
 
-  /// Makes the Pods yield whose applications cannot run or have finished.
+  /// Makes the Pods yield whose applications cannot run or have finished, and sees that labels arrive.
   mutating func labelPods(with applier: inout some RuleApplier) async {
     await applier.apply(&condition)
+    await applier.apply(&reminders)
   }
 }

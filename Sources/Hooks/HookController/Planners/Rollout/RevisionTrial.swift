@@ -11,7 +11,7 @@ struct RevisionTrial: Sendable {
     case healthy
     /// The Pod has crashed with the key, and may still recover.
     case crashed
-    /// The Pod's next crash is a failure. The kubelet restarts too quickly for the leader, so the sidecar must know that now.
+    /// The Pod's next crash is a failure. The kubelet restarts at once, so the sidecar must know that now.
     case lastRun
     case failed
     /// The Pod has crashed before this try began, and the kubelet would delay its next start.

@@ -4,8 +4,8 @@ import NIOHTTP1
 
 /// Finds the Pods of built-in workloads, and wakes their controllers. Reads are consistent.
 package struct WorkloadClient: Sendable {
-  /// The only field that the chart's admission policy lets the webhook change.
-  private static let wakeAnnotation = "hippocampus.kaidotio.github.io/woken-at"
+  /// The annotation that the chart's admission policies let the webhook change, so that a controller acts at once.
+  package static let wakeAnnotation = "hippocampus.kaidotio.github.io/woken-at"
   /// Each claim of a Pod costs a request.
   private static let maximumClaims = 16
 
