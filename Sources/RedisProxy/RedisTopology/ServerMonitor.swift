@@ -181,7 +181,11 @@ package final class ServerMonitor: UpstreamTopology {
   ) -> String? {
     guard let status else { return nil }
     if role == .primary {
-      return discoversPrimary && status.role == .replica ? "it is a replica" : nil
+      guard status.role == .replica else { return nil }
+      if discoversPrimary { return "it is a replica" }
+      // Any node can tell a cluster's slots, and only `--reader-routing` accepts stale reads.
+      let isUsable = cluster != nil || manager.splitsReads
+      return isUsable ? nil : "it is a replica; set --remote-address to the primary"
     }
     if status.role == .primary {
       // Sentinels list a former primary as a replica before they have reconfigured it.
@@ -278,8 +282,10 @@ package final class ServerMonitor: UpstreamTopology {
         guard cluster == nil else { continue }
         upstream.query(StatusQuery.hello.command) { [self] reply in
           let status = ServerStatus(reply)
-          if followsAddress, let status { upstream.serverInfo.status = status }
-          if rejectionReason(for: status, at: upstream.address, as: .primary) != nil {
+          if followsAddress {
+            // `followAddress` leaves a server that has become a replica.
+            if let status { upstream.serverInfo.status = status }
+          } else if rejectionReason(for: status, at: upstream.address, as: .primary) != nil {
             upstream.retire()
           }
         }

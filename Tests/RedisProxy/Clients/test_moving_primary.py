@@ -8,7 +8,9 @@ import unittest
 from background_load import Load
 from redis_topologies import Failover, Server
 from servers import Proxy, RawClient, run_once
-from testbed import SOAK, eventually
+from testbed import SOAK, eventually, free_port
+
+FAILURES = "redis_connect_failures_total"
 
 
 class MovingPrimary(unittest.TestCase):
@@ -66,6 +68,26 @@ class MovingPrimary(unittest.TestCase):
             eventually(lambda: "set --remote-address to the primary" in proxy.readiness(), "the proxy says why")
             service.fail_over("killed")
             eventually(proxy.is_ready, "the proxy is ready")
+
+    def test_a_replica_serves_reads_only_with_reader_routing(self):
+        with Failover() as service:
+            with Proxy(service.replica, "--connect-timeout", "1s") as proxy, RawClient(proxy.port) as raw:
+                raw.send_command("GET", "key")
+                self.assertTrue(raw.is_closed())
+            self.assertNotIn("cmdstat_get", service.replica("INFO", "commandstats"))
+            with Proxy(service.replica, "--reader-routing") as proxy:
+                self.assertEqual(run_once(proxy, "GET", "key"), b"$-1\r\n")
+
+    def test_reads_wait_while_the_only_server_is_demoted(self):
+        with Server() as server, Proxy(server) as proxy, RawClient(proxy.port) as raw:
+            self.assertEqual(raw("SET", "key", "old"), b"+OK\r\n")
+            server("REPLICAOF", "127.0.0.1", free_port())
+            eventually(lambda: "it is a replica" in proxy.readiness(), "the proxy has noticed")
+            raw.send_command("GET", "key")
+            eventually(lambda: proxy.metrics()[FAILURES] >= 3, "the proxy has tried again")
+            self.assertNotIn("cmdstat_get", server("INFO", "commandstats"))
+            server("REPLICAOF", "NO", "ONE")
+            self.assertEqual(raw.reply(), b"$3\r\nold\r\n")
 
     def test_a_url_names_the_user_and_a_password_file_that_may_change(self):
         with tempfile.TemporaryDirectory() as directory:
