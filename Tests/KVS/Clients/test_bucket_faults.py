@@ -48,6 +48,8 @@ TRANSFERS = {"copy", "move"}
 COMPOUND = {"move", "lock", "unlock"}
 # When a late attempt arrives: after its request's answer, after another change, or after the key is as it was before.
 ARRIVALS = ["at once", "after a change", "after a return"]
+# After another replica has tried a change. That replica knows of the late attempt only through the lock in the bucket.
+ELSEWHERE = "after a change elsewhere"
 
 
 def changes_a_value(method, target):
@@ -139,7 +141,7 @@ class OnEveryBucket:
             etag = before and server.request("PUT", key, before).headers["ETag"]
             if was_locked:
                 self.assertEqual(server.status("LOCK", key, info(key)), 200)
-            # Behind a lock that has to stay, any other replica would only wait.
+            # Behind a lock that has to stay, any other replica waits until its deadline, which one variant covers.
             client = Client(self, server if self.has_locks else self.direct, key, before, was_locked)
             request, after = OPERATIONS[operation](key, etag)
             is_about_lock = operation in ("lock", "unlock")
@@ -180,6 +182,9 @@ class OnEveryBucket:
                     register.fail_without_effect(change)
             read_untouched()
 
+            if variant == ELSEWHERE:
+                for each in clients:
+                    each.server = self.direct
             if fault and variant != "at once":
                 for each in clients:
                     is_free = each.set_lock(False) and each.set_value(b"later")
@@ -205,7 +210,7 @@ class OnEveryBucket:
             # Only for a change does the error of a late attempt differ from a closed connection.
             return [] if fault == "fail and apply late" else [None]
         if fault in LATE:
-            return ARRIVALS
+            return ARRIVALS + [ELSEWHERE] * (self.has_locks and fault == "apply late")
         can_be_overtaken = not self.has_locks and fault != "hang" and operation not in COMPOUND
         return [None] + ["overtaken"] * can_be_overtaken
 

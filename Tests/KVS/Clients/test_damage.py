@@ -71,12 +71,23 @@ class Damage(ServerTest):
                 self.assertEqual([self.server.status("GET", f"/gradle/{name}") for _ in range(2)], [first, 404])
                 self.assertEqual(self.server.keys("gradle/"), [])
 
-    def test_a_directory_that_is_a_link_without_a_target_fails_its_listing(self):
-        (self.store / "values/linked").mkdir()
-        (link := self.store / "values/linked/sub").symlink_to("unmounted")
-        self.addCleanup(link.unlink)
-        paths = "/?prefix=linked/", "/?prefix=linked/sub/a/", "/linked/sub/key"
-        self.assertEqual([self.server.status("GET", path) for path in paths], [500] * 3)
+    def test_anything_else_in_the_place_of_a_directory_fails_its_listing(self):
+        (self.store / "values/top").mkdir()
+        place = self.store / "values/top/sub"
+        requests = [("GET", "/?prefix=top/"), ("GET", "/?prefix=top/sub/a/"), ("GET", "/top/sub/key"), ("PROPFIND", "/top/")]
+        for make in lambda path: path.symlink_to("unmounted"), lambda path: path.symlink_to("../../format"), \
+                pathlib.Path.touch, os.mkfifo:
+            make(place)
+            statuses = [self.server.status(*request, headers={"Depth": "1"}) for request in requests]
+            place.unlink()
+            self.assertEqual(statuses, [500] * 4)
+        self.server.wait_until(lambda: "values/top/sub is" in self.server.output, "the log names the obstacle")
+
+    def test_the_files_that_systems_leave_in_a_directory_fail_no_listing(self):
+        self.assertEqual(self.server.status("PUT", "/shared/key", b"value"), 200)
+        for name in ".DS_Store", ".nfs000000000001", ".fuse_hidden0001":
+            (self.store / "values/shared" / name).touch()
+        self.assertEqual(self.server.keys("shared/"), ["shared/key"])
 
     def test_a_damaged_lock_keeps_its_key_locked_until_it_is_forced_open(self):
         self.assertEqual(self.server.status("LOCK", "/states/a", b'{"ID": "1"}'), 200)
@@ -96,6 +107,14 @@ class Damage(ServerTest):
         output = self.run_client(PROGRAMS / "http-kvs", "--store", newer, status=1)
         self.assertIn("has format 3, which only a newer release", output)
         self.assertEqual(os.listdir(newer), ["format"])
+
+    def test_an_empty_variable_for_the_store_stops_the_start(self):
+        for variable in "S3_BUCKET", "STORE":
+            folder = self.folder()
+            output = self.run_client(PROGRAMS / "http-kvs", status=64, cwd=folder, env={variable: ""})
+            self.assertIn(f"{variable} is set and empty", output)
+            self.assertEqual(os.listdir(folder), [])
+        self.start("--store", self.folder(), environment={"S3_BUCKET": ""})
 
     def test_a_version_that_cannot_be_read_stops_the_start_and_is_kept(self):
         for make, reason in (lambda path: path.write_text("three"), "is not a number"), (os.mkdir, "cannot read"):

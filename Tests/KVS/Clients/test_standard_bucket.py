@@ -9,6 +9,7 @@ from concurrent.futures import ThreadPoolExecutor, wait
 from faulty_bucket import FaultyBucket
 from servers import ServerTest
 from standard_bucket import Object, StandardBucket, error
+from test_bucket_faults import changes_a_value
 from test_locks import info
 from testbed import eventually
 
@@ -26,6 +27,67 @@ class OnStandardBucket(ServerTest):
 
     def expire(self, key):
         self.store.objects[key].headers["x-amz-meta-kvs-expires"] = "1"
+
+    def locks(self):
+        return [name for name in list(self.store.objects) if name.startswith(".http-kvs/locks/")]
+
+    def put_unreadable(self, key, refusal):
+        self.store.objects[key] = unreadable = Object(b"secret", {"etag": '"0"'})
+
+        def refuse(method, name, _query, headers):
+            needs_reading = method in ("GET", "HEAD") or "if-match" in headers
+            return error(*refusal) if needs_reading and self.store.objects.get(name) is unreadable else None
+
+        self.store.refuse = refuse
+
+
+class LateAfterTheLock(OnStandardBucket):
+    """The changes that take a lock even on this bucket, with attempts that arrive after the lock has expired."""
+
+    def hold(self, key, held_method, count):
+        """Answers the first changes of a key with status 500, and returns the list that keeps them."""
+        held, refuse = [], self.store.refuse
+
+        def hold(method, name, query, headers):
+            is_change = method == held_method and name == key and changes_a_value(method, "?" + "&".join(query))
+            refusal = refuse(method, name, query, headers)
+            # A write first tries to create the key, which the existing object refuses.
+            is_held = is_change and "if-none-match" not in headers and headers["host"] == self.slow_host
+            if refusal or not is_held or len(held) >= count:
+                return refusal
+            held.append((method, name, query, headers))
+            return error(500, "InternalError")
+
+        self.store.refuse = hold
+        return held
+
+    def test_none_undoes_a_later_write(self):
+        proxy = self.enterContext(FaultyBucket(self.store.port))
+        first, second = self.replica(*PARTS, proxy=proxy), self.replica(*PARTS)
+        self.slow_host = proxy.url.removeprefix("http://")
+        # A read of a value that expired long ago starts its removal. The other two meet an object that cannot be read.
+        changes = [("GET", "POST"), ("GET", "DELETE"), ("DELETE", "POST"), ("DELETE", "DELETE"), ("PUT", "POST")]
+        for number, ((method, held_method), count, value) in enumerate(itertools.product(changes, [1, 99], [b"same", LARGE])):
+            with self.subTest(method=method, held=held_method, count=count, size=len(value)):
+                key = f"key-{number}"
+                if method == "GET":
+                    self.assertEqual(second.status("PUT", f"/{key}", value), 200)
+                    self.expire(key)
+                else:
+                    self.put_unreadable(key, (403, "AccessDenied"))
+                held = self.hold(key, held_method, count)
+                status = first.status(method, f"/{key}", value if method == "PUT" else None)
+                self.assertEqual(status, 404 if method == "GET" else 200 if count == 1 else 503)
+                eventually(lambda: held and not self.store.uploads, "the change has ended")
+                with self.store.mutex:
+                    for name in self.locks():
+                        del self.store.objects[name]
+                # The second write gives the key the ETag of the expired value again.
+                self.assertEqual([second.status("PUT", f"/{key}", body) for body in (b"other", value)], [200, 200])
+                with self.store.mutex:
+                    statuses = {self.store.respond(*request[:3], request[3] | {"host": ""}, b"")[0] for request in held}
+                self.assertLessEqual(statuses, {404, 412})
+                self.assertTrue(second.request("GET", f"/{key}").body == value)
 
 
 class WithoutLocks(OnStandardBucket):
@@ -79,7 +141,7 @@ class WithoutLocks(OnStandardBucket):
         self.assertNotEqual(server.request("PUT", "/key", b"same").headers["ETag"], expired)
         self.assertEqual(server.request("GET", "/key").body, b"same")
 
-    def test_a_late_removal_of_an_expired_value_spares_a_new_one_with_the_same_content(self):
+    def test_a_write_of_the_same_content_waits_for_the_removal_of_an_expired_value(self):
         proxy = self.enterContext(FaultyBucket(self.store.port))
         first, second = self.replica(*PARTS, proxy=proxy), self.replica(*PARTS)
 
@@ -92,21 +154,21 @@ class WithoutLocks(OnStandardBucket):
 
         sweep("other", b"same")
         eventually(lambda: not self.store.objects, "the value and its lock are removed")
-        index = proxy.requests.index(("DELETE", "/bucket/other"))
+        index = [changes_a_value(*request) for request in proxy.requests].index(True)
         for key, value, headers in ("small", b"same", {}), ("new", b"same", {"If-None-Match": "*"}), ("large", LARGE, {}):
             with self.subTest(key), ThreadPoolExecutor() as pool:
+                writes = []
+
+                def write(request=("PUT", f"/{key}", value, headers), writes=writes):
+                    """Gives the write time to overtake the removal, which it must not."""
+                    writes.append(pool.submit(second.status, *request))
+                    wait(writes, timeout=1.5)
+
                 proxy.finish()
-                sweep(key, value, index, "apply late")
-                eventually(lambda: proxy.deliver, "the removal is on its way")
-                self.assertEqual(proxy.requests[index], ("DELETE", f"/bucket/{key}"))
-                if value != LARGE:
-                    # The second replica sweeps too. The sleep gives it time to remove the value, which it must not.
-                    self.assertEqual(second.status("GET", f"/{key}"), 404)
-                    time.sleep(0.5)
-                write = pool.submit(second.status, "PUT", f"/{key}", value, headers)
-                wait([write], timeout=1.5)
-                proxy.deliver()
-                self.assertEqual(write.result(), 200)
+                sweep(key, value, index, "close", write)
+                eventually(lambda: writes, "the removal is on its way")
+                self.assertEqual(writes[0].result(), 200)
+                eventually(lambda: not self.locks(), "the removal has ended")
                 self.assertTrue(second.request("GET", f"/{key}").body == value)
 
     def test_an_upload_that_has_lost_a_race_is_not_completed_again(self):
@@ -152,15 +214,6 @@ class RefusedReads(OnStandardBucket):
 
     REFUSALS = (403, "AccessDenied"), (400, "InvalidRequest"), (500, "InternalError")
 
-    def put_unreadable(self, key, refusal):
-        self.store.objects[key] = unreadable = Object(b"secret", {"etag": '"0"'})
-
-        def refuse(method, name, _query, headers):
-            needs_reading = method in ("GET", "HEAD") or "if-match" in headers
-            return error(*refusal) if needs_reading and self.store.objects.get(name) is unreadable else None
-
-        self.store.refuse = refuse
-
     def deny(self, reads, listings):
         """Without the right to list, a missing key is denied too."""
         def refuse(method, name, *_):
@@ -188,18 +241,21 @@ class RefusedReads(OnStandardBucket):
                     self.assertEqual(server.status("DELETE", path), 200)
                     self.assertNotIn("dir/key", self.store.objects)
 
-    def test_its_late_delete_removes_no_value_that_was_acknowledged(self):
-        proxy = self.enterContext(FaultyBucket(self.store.port))
-        server = self.replica(proxy=proxy)
-        for _ in range(2):
-            self.put_unreadable("key", self.REFUSALS[0])
-            proxy.plan()
-            self.assertEqual(server.status("DELETE", "/key"), 200)
+    def test_a_name_whose_every_read_is_denied_can_be_replaced_and_deleted(self):
+        server = self.replica()
+        self.store.objects["key"] = Object(b"secret", {"etag": '"0"'})
+        self.store.refuse = lambda method, name, _, headers: (
+            name == "key" and (method in ("GET", "HEAD") or "if-match" in headers) and error(403, "AccessDenied"))
+        self.assertEqual((server.status("PUT", "/key", b"new"), self.store.objects["key"].body), (200, b"new"))
+        self.assertEqual((server.status("DELETE", "/key"), server.keys(), self.store.uploads), (200, [], {}))
+
+    def test_it_can_be_deleted_if_its_name_may_not_be_written(self):
+        server = self.replica()
         self.put_unreadable("key", self.REFUSALS[0])
-        proxy.plan(proxy.requests.index(("DELETE", "/bucket/key")), "apply late")
-        self.assertEqual([server.status("DELETE", "/key"), server.status("PUT", "/key", b"new")], [503, 503])
-        self.assertEqual(proxy.deliver(), 204)
-        self.assertEqual([server.status("PUT", "/key", b"new"), server.status("GET", "/key")], [200, 200])
+        refuse = self.store.refuse
+        self.store.refuse = lambda method, name, *rest: (
+            error(403, "AccessDenied") if name == "key" and method in ("PUT", "POST") else refuse(method, name, *rest))
+        self.assertEqual((server.status("DELETE", "/key"), server.keys()), (200, []))
 
     def test_below_a_build_cache_prefix_it_is_removed(self):
         server = self.replica("--build-cache-prefix", "gradle/")

@@ -51,6 +51,24 @@ struct SameETagTests {
     }
   }
 
+  @Test(
+    "A value that has expired during its upload does not get the ETag of its content",
+    arguments: [4, 6 << 20])
+  func expiredOnArrival(_ size: Int) async throws {
+    let server = try await SharedS3Server.server()
+    let clock = ManualTime()
+    let store = try s3Store(server.endpoint, bucket: try await server.newBucket(), clock: clock) {
+      $0.capabilities = .standard
+      $0.partBytes = 5 << 20
+    }
+    let value = String(repeating: "x", count: size)
+    let live = try await store.put("key", value)
+    try await store.put("key", value, expires: clock.objectTime - 100)
+    let stored = try #require(try await store.sweeper.metadata.find(try ObjectKey("key")))
+    #expect(stored.info.etag != live.etag)
+    #expect(try await store.text("key") == nil)
+  }
+
   @Test("Exactly one process creates an identical value over an expired one")
   func creators() async throws {
     let clock = ManualTime()

@@ -1,6 +1,7 @@
 import Core
 import ArgumentParser
 import CloudCredentials
+import Glibc
 import ObjectStore
 import ServiceKit
 
@@ -144,6 +145,15 @@ struct StoreOptions: ParsableArguments {
         OptionContext.reject(
           name, value: nil,
           allowed: "only with a bucket as the store: set --s3-bucket, or --store s3://bucket")
+      }
+    }
+    if !OptionContext.isSet("store"), !OptionContext.isSet("s3-bucket") {
+      // An empty variable counts as unset elsewhere. Here it is likely a broken Secret or template.
+      for (name, variable) in [("store", "STORE"), ("s3-bucket", "S3_BUCKET")]
+      where getenv(variable)?.pointee == 0 {
+        OptionContext.reject(
+          name, value: nil,
+          allowed: "a value, because \(variable) is set and empty; unset it to use ./data")
       }
     }
     if case .directory = configuration.location { return }

@@ -30,16 +30,6 @@ final class Descriptor: Sendable {
     return status
   }
 
-  /// Whether a path in this directory is missing because it, or a parent, is a link without a target.
-  func hasBrokenLink(at path: String) -> Bool {
-    var status = stat()
-    for name in [path] + ValuePath.directories(of: path)
-    where fstatat(rawValue, name, &status, AT_SYMLINK_NOFOLLOW) == 0 {
-      return status.st_mode & S_IFMT == S_IFLNK && fstatat(rawValue, name, &status, 0) != 0
-    }
-    return false
-  }
-
   /// Leaves the closing to a pool, when the time comes.
   func closeLater(on pool: FileThreadPool) { closingPool.withLock { $0 = pool } }
 

@@ -51,8 +51,8 @@ final class DirectoryStream {
       names = try DirectoryStream(parent, path.isEmpty ? "." : path)
     } catch {
       guard error.isMissing else { throw error.storeError("cannot list a directory") }
-      guard parent.hasBrokenLink(at: path) else { return }
-      throw ObjectStoreError(.corrupt, "cannot list \(path): a symbolic link has lost its target")
+      guard let obstacle = PathObstacle(at: path, isDirectory: true, in: parent) else { return }
+      throw ObjectStoreError(.corrupt, "cannot list a directory: \(obstacle)")
     }
     while true {
       let name = try withStoreError("cannot list a directory") { () throws(FileError) in

@@ -27,11 +27,8 @@ struct FileError: Error, Hashable {
   /// A corrupt file. No system call returns this error.
   static let corrupt = FileError(code: EBADMSG)
 
-  /// A symbolic link whose target is missing.
-  static let brokenLink = FileError(code: ENOLINK)
-
   func readError(of key: ObjectKey) -> ObjectStoreError {
-    guard [EBADMSG, EIO, EISDIR, ELOOP, EUCLEAN, ESPIPE, ENXIO, ENOLINK].contains(code) else {
+    guard [EBADMSG, EIO, EISDIR, ELOOP, EUCLEAN, ESPIPE, ENXIO].contains(code) else {
       return storeError("cannot read a value")
     }
     let reason = self == .corrupt ? "" : " (\(String(cString: strerror(code))))"

@@ -68,8 +68,10 @@ final class ValueFile: Sendable {
       if error.code == EAGAIN, !blocking { return .wouldBlock }
       guard error.isMissing else { throw error.readError(of: key) }
       // The failed call has just looked these names up, so this does not wait for the disk.
-      guard root.hasBrokenLink(at: ValuePath(key).text) else { return .missing }
-      throw FileError.brokenLink.readError(of: key)
+      guard let obstacle = PathObstacle(at: ValuePath(key).text, isDirectory: false, in: root)
+      else { return .missing }
+      throw ObjectStoreError(
+        .corrupt, "the file of key \(key.text.debugDescription) is corrupt: \(obstacle)")
     }
     return try result.get()
   }

@@ -48,8 +48,7 @@ struct S3Change<Applied: Sendable>: Sendable {
     _ call: S3Call, of key: ObjectKey, deleting replaced: S3ObjectRecord?,
     _ metadata: S3MetadataReader, _ capabilities: S3Capabilities
   ) where Applied == Void {
-    let othersLock = capabilities.needsLocks || replaced.map(metadata.mayBeSwept) == true
-    let isExclusive = OnDemandLock.isHeld && othersLock
+    let isExclusive = OnDemandLock.isHeld && capabilities.needsLocks
     self.init(call, key, replaced, metadata, isExclusive: isExclusive) { lookup in
       // Without a lock, the delete may have been another client's.
       guard isExclusive, case .missing = lookup else { return nil }

@@ -10,7 +10,8 @@ import NIOHTTP1
 ///
 /// A write without a condition also names the version that it replaces, so that an attempt that
 /// arrives late cannot replace another. Only data that can be rebuilt is written blindly. If that
-/// version cannot be read, or a sweep may be removing it, the write takes the ``OnDemandLock``.
+/// version cannot be read, or a sweep may be removing it, the write takes the ``OnDemandLock``. A write
+/// that can name no version is sent as a multipart upload, whose abort revokes a late attempt.
 struct S3Committer: Sendable {
   /// The maximum number of attempts when other writers change the key concurrently.
   private static let maximumAttempts = 64
@@ -77,11 +78,12 @@ struct S3Committer: Sendable {
     else { throw .conditionFailed(condition) }
     try lockIfSwept(write.key, lookup.record, capabilities)
     let reliesOnLock = OnDemandLock.isHeld && condition == .none && !lookup.showsVersion
+    if reliesOnLock, call.method == .PUT, !capabilities.needsLocks { return .needsUpload }
     if !isChecked || reliesOnLock { found = .none }
     guard
       let first = try await preconditionAvoidingSameETag(
         found, call, write, replacing: lookup.record, capabilities)
-    else { return .sameETag }
+    else { return .needsUpload }
     if !lookup.isFound, !capabilities.nestedKeys {
       try await paths.prepareToCreate(write.key, after: lookup)
     }
@@ -147,6 +149,7 @@ struct S3Committer: Sendable {
       // Without read permission, neither the version nor the expiry of the value is known.
       if lookup.isRefused, precondition == .absent, response.status == 412 {
         guard condition == .none else { throw .conditionFailed(condition) }
+        if call.method == .PUT, !capabilities.needsLocks { return .needsUpload }
         try bucketLock.require(for: write.key, capabilities)
         precondition = .none
         replaced = nil
@@ -176,7 +179,7 @@ struct S3Committer: Sendable {
       guard
         let safe = try await preconditionAvoidingSameETag(
           next, call, write, replacing: found, capabilities)
-      else { return .sameETag }
+      else { return .needsUpload }
       precondition = safe
     }
     throw ObjectStoreError(.busy, "the value changes faster than it can be written")
@@ -218,7 +221,7 @@ struct S3Committer: Sendable {
     return etag.text.lowercased() == body.md5.hexString
   }
 
-  /// Replaces an expired object with an expired marker that has a unique ETag.
+  /// Replaces an expired object with an ``S3Marker``.
   ///
   /// Of several writers that are conditional on the marker, only the first succeeds. This is for
   /// multipart values, whose ETag cannot be changed otherwise. A writer that looked the key up
@@ -228,12 +231,13 @@ struct S3Committer: Sendable {
   private func replaceExpired(
     _ key: ObjectKey, _ expired: S3ObjectRecord, _ capabilities: S3Capabilities
   ) async throws(ObjectStoreError) -> S3Precondition? {
-    let marker = S3Write(key, WriteRequest(length: nil, expires: 0))
+    let marker = S3Marker(key)
     var call = S3Call(.PUT, key)
-    call.body = S3Body(marker.id)
-    call.headers = marker.headers + S3Precondition.version(expired.info.etag).headers
+    call.body = marker.body
+    call.headers = marker.write.headers + S3Precondition.version(expired.info.etag).headers
     let change = S3Change(
-      call, of: key, writing: marker.id, replacing: expired, isLast: false, metadata, capabilities)
+      call, of: key, writing: marker.write.id, replacing: expired, isLast: false, metadata,
+      capabilities)
     switch try await change.send() {
     case .applied(let record): return .version(record.info.etag)
     case .response(let response):
@@ -255,8 +259,9 @@ extension ObjectStoreError {
 /// The outcome of the request that makes a value visible.
 enum S3CommitResult: Sendable {
   case response(S3Response)
-  /// Nothing was written, because the value could get the ETag of the expired one that it replaces.
-  case sameETag
+  /// Nothing was written, because the value must be sent as a multipart upload. It would get the ETag
+  /// of the expired one that it replaces, or it replaces an object whose ETag cannot be read.
+  case needsUpload
   /// The response was lost, but the stored object has this write's ID.
   case found(S3ObjectRecord)
 }

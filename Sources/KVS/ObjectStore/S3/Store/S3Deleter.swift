@@ -5,7 +5,7 @@ import NIOHTTP1
 ///
 /// A delete names the version that it removes, so that an attempt that arrives late cannot remove
 /// another. Only data that can be rebuilt is deleted blindly. If that version cannot be read, the
-/// delete takes the ``OnDemandLock``.
+/// delete takes the ``OnDemandLock``, and goes through an ``S3Marker``.
 struct S3Deleter: Sendable {
   private static let maximumAttempts = 64
 
@@ -71,7 +71,49 @@ struct S3Deleter: Sendable {
     }
     if try await isMissing(key, despite: lookup) { return true }
     try bucketLock.require(for: key, capabilities)
-    return try await remove(key, nil)
+    return try await removeRevocably(key, nil, capabilities)
+  }
+
+  /// Like ``remove(_:_:attempts:)``, but leaves no attempt behind that could hit a later value. The
+  /// caller holds the key's lock, which alone protects the removal if no marker can be used.
+  func removeRevocably(
+    _ key: ObjectKey, _ record: S3ObjectRecord?, _ capabilities: S3Capabilities,
+    attempts: Int? = nil
+  ) async throws(ObjectStoreError) -> Bool {
+    if capabilities.needsLocks || bucket.configuration.rebuildableKeys.contains(key) {
+      return try await remove(key, record, attempts: attempts)
+    }
+    let marker = S3Marker(key)
+    do throws(ObjectStoreError) {
+      guard try await marker.replace(record, metadata, capabilities) else { return false }
+    } catch {
+      guard [.denied, .full].contains(error.kind), !error.mayHaveRun else { throw error }
+      return try await remove(key, record, attempts: attempts)
+    }
+    do throws(ObjectStoreError) {
+      try await remove(marker, attempts: attempts)
+    } catch {
+      throw ObjectStoreError(error.kind, "\(error)", mayHaveRun: true)
+    }
+    return true
+  }
+
+  private func remove(_ marker: S3Marker, attempts: Int?) async throws(ObjectStoreError) {
+    let key = marker.write.key
+    let lookup = try await metadata.lookUp(key, attempts: attempts)
+    if lookup.isRefused {
+      // A policy that denies every read of this name also denies `If-Match`.
+      _ = try await remove(key, nil, attempts: attempts)
+      return
+    }
+    guard let found = lookup.record?.info, found.writeID == marker.write.id else { return }
+    var call = S3Call(.DELETE, key)
+    call.attempts = attempts
+    call.headers = S3Precondition.version(found.etag).headers
+    let response = try await bucket.client.perform(call)
+    guard response.isSuccess || response.status == 404 || response.status == 412 else {
+      throw bucket.storeError(for: call, response)
+    }
   }
 
   /// Whether a lookup was refused only because the key is missing.

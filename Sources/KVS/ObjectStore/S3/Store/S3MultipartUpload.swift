@@ -1,5 +1,4 @@
 import Core
-import Logging
 import NIOCore
 import NIOHTTP1
 import XML
@@ -29,14 +28,17 @@ struct S3MultipartUpload {
 
   private let write: S3Write
   private let uploader: S3Uploader
-  /// Whether the server is to keep an ``S3Checksum``.
-  private let isChecksummed: Bool
+  private let requests: S3UploadRequests
+  private let capabilities: S3Capabilities
   let partBytes: Int
 
   private var bucket: S3Bucket { uploader.bucket }
 
   init(_ write: S3Write, uploader: S3Uploader, _ capabilities: S3Capabilities) {
-    isChecksummed = capabilities.fullChecksums && write.crc32 == nil
+    requests = S3UploadRequests(
+      write: write, bucket: uploader.bucket,
+      isChecksummed: capabilities.fullChecksums && write.crc32 == nil)
+    self.capabilities = capabilities
     self.write = write
     self.uploader = uploader
     let needed = ((write.request.length ?? 0) + Self.maximumParts - 1) / Self.maximumParts
@@ -48,59 +50,33 @@ struct S3MultipartUpload {
   func run(
     _ first: PartBuffer, _ source: inout LengthCheckedSource
   ) async throws(ObjectStoreError) -> ObjectInfo {
-    let uploadID = try await begin()
+    let uploadID = try await requests.begin()
     do throws(ObjectStoreError) {
       let (parts, size) = try await send(uploadID, first, &source)
-      return try await complete(uploadID, parts, size)
+      guard let marker = try await uploader.putMarkerIfExpired(write, capabilities) else {
+        return try await complete(uploadID, parts, size)
+      }
+      await requests.abort(uploadID)
+      return marker
     } catch {
-      await abort(uploadID)
+      await requests.abort(uploadID)
       throw error
     }
   }
 
   /// Uploads a fully buffered value as a single part.
   func run(_ value: S3Body) async throws(ObjectStoreError) -> ObjectInfo {
-    let uploadID = try await begin()
+    let uploadID = try await requests.begin()
     do throws(ObjectStoreError) {
-      let part = try await send(uploadID, 1, value)
+      let part = try await requests.send(uploadID, 1, value)
       return try await complete(uploadID, [part], value.count)
     } catch {
-      await abort(uploadID)
+      await requests.abort(uploadID)
       throw error
     }
   }
 
-  // MARK: Requests
-
-  /// Starts the upload and returns its ID.
-  private func begin() async throws(ObjectStoreError) -> String {
-    var call = S3Call(.POST, write.key)
-    call.query = [("uploads", "")]
-    call.headers = write.headers + (isChecksummed ? S3Checksum.uploadHeaders : [])
-    // Without its ID, the upload could not be aborted.
-    call.cancellationDelay = Timeouts.cleanup
-    let response = try await bucket.client.perform(call)
-    guard response.isSuccess else { throw bucket.storeError(for: call, response) }
-    guard let uploadID = (try? XMLFields(response.body))?["UploadId"], !uploadID.isEmpty else {
-      throw ObjectStoreError(.corrupt, "S3 started an upload without returning its ID")
-    }
-    return uploadID
-  }
-
-  private func send(
-    _ uploadID: String, _ number: Int, _ body: S3Body
-  ) async throws(ObjectStoreError) -> Part {
-    var call = S3Call(.PUT, write.key)
-    call.query = [("partNumber", String(number)), ("uploadId", uploadID)]
-    call.body = body
-    if isChecksummed { call.headers = [S3Checksum.partHeader(body.crc32)] }
-    let response = try await bucket.client.perform(call)
-    guard response.isSuccess else { throw bucket.storeError(for: call, response) }
-    guard let etag = response.header("etag") else {
-      throw ObjectStoreError(.corrupt, "S3 accepted a part without returning its ETag")
-    }
-    return Part(number, body, etag: etag)
-  }
+  // MARK: Completion
 
   /// Returns the `CompleteMultipartUpload` request for an upload.
   static func completion(
@@ -126,7 +102,8 @@ struct S3MultipartUpload {
   private func complete(
     _ uploadID: String, _ parts: [Part], _ size: Int
   ) async throws(ObjectStoreError) -> ObjectInfo {
-    let call = Self.completion(of: write.key, uploadID, parts, isChecksummed: isChecksummed)
+    let call = Self.completion(
+      of: write.key, uploadID, parts, isChecksummed: requests.isChecksummed)
     let stored = try await uploader.committer.commit(write, by: call)
     var etag: ETag?
     if case .response(let response) = stored {
@@ -139,23 +116,6 @@ struct S3MultipartUpload {
       }
     }
     return try write.info(of: stored, size: size, etag: etag, at: bucket.clock.objectTime)
-  }
-
-  /// Aborts the upload, and only logs a failure.
-  private func abort(_ uploadID: String) async {
-    var call = S3Call(.DELETE, write.key)
-    call.query = [("uploadId", uploadID)]
-    let outcome = await cleanUp { [bucket, call] in
-      let response = try await bucket.client.perform(call)
-      guard response.isSuccess || response.status == 404 else {
-        throw bucket.storeError(for: call, response)
-      }
-    }
-    if case .failure(let error) = outcome {
-      let error = error is DeadlineExceededError ? "no response in time" : "\(error)"
-      bucket.logger.warning(
-        "cannot abort an upload to S3; its parts remain", metadata: ["error": "\(error)"])
-    }
   }
 
   // MARK: Parts
@@ -182,7 +142,7 @@ struct S3MultipartUpload {
           group.addTask { [next, number] in
             defer { next.close() }
             do throws(ObjectStoreError) {
-              return .success(try await send(uploadID, number, S3Body(next.content)))
+              return .success(try await requests.send(uploadID, number, S3Body(next.content)))
             } catch {
               return .failure(error)
             }

@@ -4,7 +4,7 @@ import Logging
 /// the due entries of the ``S3ExpiryIndex``. Reads check expiry themselves.
 ///
 /// A removal holds the key's lock in the bucket on every server, because a new value with the same
-/// content has the ETag that the removal names. See ``OnDemandLock``.
+/// content has the ETag that the removal names. See ``OnDemandLock`` and ``S3Marker``.
 struct S3Sweeper: Sendable {
   let bucket: S3Bucket
   let metadata: S3MetadataReader
@@ -47,7 +47,7 @@ struct S3Sweeper: Sendable {
 
   /// Removes a key's object if it is due for removal. Returns false if that must be tried again.
   func removeIfDue(_ key: ObjectKey) async -> Bool {
-    // Writes of this key wait for the lock, so requests are not retried.
+    // Writes of this key wait for the lock, so lookups and deletes are not retried.
     await deleter.locks.withSweepLock(key) {
       do throws(ObjectStoreError) {
         let capabilities = try await bucket.deleteCapabilities()
@@ -59,7 +59,7 @@ struct S3Sweeper: Sendable {
           key, capabilities, isDelete: true, isRequired: needsLock, onEveryServer: true
         ) { () async throws(ObjectStoreError) in
           guard let record = try await dueRecord(of: key) else { return true }
-          return try await deleter.remove(key, record, attempts: 1)
+          return try await deleter.removeRevocably(key, record, capabilities, attempts: 1)
         }
       } catch {
         if error.kind != .cancelled {

@@ -31,8 +31,25 @@ struct S3Uploader: Sendable {
       // Read the end of the source, which throws if it is longer than declared.
       hasMore = try await source.next() != nil
     }
-    if !hasMore { return try await put(write, part.content, capabilities) }
-    return try await upload.run(part, &source)
+    if hasMore { return try await upload.run(part, &source) }
+    if let marker = try await putMarkerIfExpired(write, capabilities) { return marker }
+    return try await put(write, part.content, capabilities)
+  }
+
+  /// Stores an ``S3Marker`` in place of a value that has long expired at the end of its upload.
+  ///
+  /// A sweep could otherwise remove the value at once, by an ETag that a concurrent write of the
+  /// same content has too. That write has found a live value, and so holds no lock.
+  ///
+  /// - Returns: Nil, without any request, if the value itself is to be stored.
+  func putMarkerIfExpired(
+    _ write: S3Write, _ capabilities: S3Capabilities
+  ) async throws(ObjectStoreError) -> ObjectInfo? {
+    guard !capabilities.needsLocks, let expires = write.request.expires,
+      expires < bucket.clock.objectTime - bucket.configuration.sweepDelay / 4
+    else { return nil }
+    let marker = S3Marker(write.key, if: write.request.condition)
+    return try await put(marker.write, marker.body.content, capabilities)
   }
 
   private func put(
@@ -45,8 +62,7 @@ struct S3Uploader: Sendable {
     call.body = body
     call.headers = write.headers
     let stored = try await committer.commit(write, by: call)
-    if case .sameETag = stored {
-      // A multipart upload gives the same content a different ETag.
+    if case .needsUpload = stored {
       return try await S3MultipartUpload(write, uploader: self, capabilities).run(body)
     }
     return try write.info(
@@ -92,7 +108,7 @@ struct S3Write: Sendable {
   ) throws(ObjectStoreError) -> ObjectInfo {
     switch stored {
     case .found(let record): return record.info
-    case .sameETag: throw ObjectStoreError(.busy, "the value has just expired; retry the write")
+    case .needsUpload: throw ObjectStoreError(.busy, "the value has just expired; retry the write")
     case .response(let response):
       guard let etag = etag ?? response.etag else {
         throw ObjectStoreError(
