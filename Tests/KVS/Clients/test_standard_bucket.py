@@ -3,7 +3,6 @@
 import http.client
 import itertools
 import json
-import time
 from concurrent.futures import ThreadPoolExecutor, wait
 
 from faulty_bucket import FaultyBucket
