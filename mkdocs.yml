@@ -38,6 +38,7 @@ nav:
       - docs/concepts/alternatives.md
       - docs/tutorials/cronjob.md
       - docs/tutorials/hot-standby.md
+      - docs/tutorials/stateful-set.md
       - docs/tutorials/licences.md
       - docs/how-to/adopt.md
       - docs/how-to/launchers.md

@@ -168,6 +168,12 @@ class Values(unittest.TestCase):
         self.assertEqual(policy["spec"]["ingress"],
                          [{"ports": [{"port": port, "protocol": "TCP"}]} for port in (9443, 9444)])
 
+    def test_without_revoking_drivers_no_right_or_policy_lets_a_disk_move(self):
+        for values, is_present in (({}, True), ({"revokingDrivers": []}, False)):
+            text = json.dumps(list(self.template(**values)))
+            for word in ("nodes/status", "REVOKING_DRIVERS", "has(volume.persistentVolumeClaim) ||"):
+                self.assertEqual(word in text, is_present, word)
+
     def test_one_page_lists_every_account_right_and_policy(self):
         def general(name):
             return re.sub(r"-\d+$", "-N", re.sub(r"^.*-pod-hook", "HOOK", name))

@@ -15,6 +15,7 @@ struct ActionPerformer: Sendable {
   private static let storeTimeout = Duration.seconds(5)
 
   let writer: PlanWriter
+  let disks: DiskWriter
   let store: any KeyStore
   let cache: ClusterCache
   let collector: any ClaimCollector
@@ -71,6 +72,12 @@ struct ActionPerformer: Sendable {
     case .remind(let pod): try await writer.remind(pod, at: time.unixMilliseconds)
     case .markAvailable(let replicaSet, let revision):
       try await writer.markAvailable(replicaSet, revision: revision)
+    case .removeDiskGate(let pod, let nodes): try await disks.removeGate(of: pod, excluding: nodes)
+    case .releaseDisks(let names, let node):
+      guard try await disks.release(names, from: node) else { return }
+      logger.notice(
+        "released disks from an unreachable node",
+        metadata: ["key": "\(key)", "node": "\(node)", "disks": "\(names.sorted())"])
     case .wake(let workload): waker.add(workload)
     case .lookUp(let lookup): cache.begin(lookup, for: key)
     case .join(let waiter, let holder):
@@ -140,7 +147,8 @@ struct ActionPerformer: Sendable {
     switch action {
     // `StoreMonitor` reports an outage, and the cache will show an entry's newer version.
     case .join, .leave, .setLength: return
-    case .setState, .clearStartTime, .dequeue, .direct(_, .schedule):
+    case .setState, .clearStartTime, .dequeue, .direct(_, .schedule), .removeDiskGate,
+      .releaseDisks:
       if (error as? KubernetesError)?.kind == .conflict { return }
     case .setHolderLabel, .direct(_, .run), .direct(_, .yield): metrics.labelFailures.increment()
     default: break
@@ -153,6 +161,8 @@ struct ActionPerformer: Sendable {
       case .setHolderLabel(let pod, _): ("could not update the holder label", pod.name)
       case .remind(let pod): ("could not annotate a Pod", pod.name)
       case .markAvailable(let replicaSet, _): ("could not label a ReplicaSet", replicaSet.name)
+      case .removeDiskGate(let pod, _): ("could not remove a scheduling gate", pod.name)
+      case .releaseDisks(_, let node): ("could not release disks from an unreachable node", node)
       case .direct(let pod, let directive): (Self.failure(of: directive), pod.name)
       case .setState(let entry, _, _), .clearStartTime(let entry), .dequeue(let entry):
         ("could not change an entry of the queue", entry.holder.displayName)

@@ -67,10 +67,12 @@ package struct KeyController: Service {
     self.cache = cache
     self.time = time
     lookups = LookupResolver(
-      client: backgroundClient, identity: identity, isTrusted: isTrusted, time: time, logger: logger
+      client: backgroundClient, identity: identity, drivers: cache.drivers, isTrusted: isTrusted,
+      time: time, logger: logger
     )
     actions = ActionPerformer(
       writer: PlanWriter(client: client, notices: hook.notices, identity: identity),
+      disks: DiskWriter(client: client, identity: identity, drivers: cache.drivers),
       store: hook.store, cache: cache, collector: collector, waker: waker, events: events,
       queueEvents: recorder(interval: .milliseconds(20)), statuses: statuses, metrics: metrics,
       time: time, logger: logger)

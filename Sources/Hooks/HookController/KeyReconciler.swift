@@ -82,6 +82,7 @@ final class KeyReconciler: Sendable {
     await pass.apply(&leader.standby)
     await leader.queue.plan(with: &pass, adding: &findings)
     await leader.recovery.replacePods(with: &pass)
+    await leader.recovery.moveDisks(with: &pass, adding: &findings)
     await leader.rollout.plan(with: &pass, adding: &findings)
     await leader.recovery.labelPods(with: &pass)
     await leader.reporter.report(findings, with: &pass)

@@ -2,7 +2,8 @@ import HookFacts
 import Kubernetes
 
 /// Finds the Pods on unready nodes that no rule may end, because their replacements could mount a volume that the
-/// old node's kernel still writes to. Such a Pod is left to Kubernetes, as if it were not guarded.
+/// old node's kernel still writes to. Such a Pod is left to Kubernetes, as if it were not guarded. Of the others, it
+/// finds those whose disks can be taken from the node.
 struct VolumeRule: KeyRule {
   private struct Check {
     var answer = Lookup.Answer.unknown
@@ -25,7 +26,7 @@ struct VolumeRule: KeyRule {
       var check = known[pod.reference.uid] ?? Check()
       let lookup = Lookup.unsafeVolume(pod.reference)
       if let answer = view.answers[lookup], answer != .unknown { check.answer = answer }
-      if check.answer != .no, decision.hasReached(check.dueAt, now: view.now) {
+      if Self.mayChange(check.answer, for: pod), decision.hasReached(check.dueAt, now: view.now) {
         decision.actions.append(.lookUp(lookup))
         check.dueAt = view.now + Self.interval
         decision.decideAgain(at: check.dueAt)
@@ -33,5 +34,14 @@ struct VolumeRule: KeyRule {
       checks[pod.reference.uid] = check
     }
     return decision
+  }
+
+  /// A disk can become movable, and stop being so, as other Pods come and go.
+  private static func mayChange(_ answer: Lookup.Answer, for pod: ManagedPod) -> Bool {
+    switch answer {
+    case .no: false
+    case .movable, .immovable: if case .forcedIfMovable = pod.eviction { true } else { false }
+    default: true
+    }
   }
 }

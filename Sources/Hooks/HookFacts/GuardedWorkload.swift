@@ -10,15 +10,15 @@ package struct GuardedWorkload: Sendable, Equatable {
   package let kind: BuiltInKind
   package let reference: ObjectReference
   /// The key in its own namespace. The name is empty if admission would refuse it.
-  package let key: NamespacedKey
+  package private(set) var key: NamespacedKey
   /// Nil if admission would refuse the annotations of its Pods.
   package let policy: PodAnnotations.Policy?
   /// How many Pods it wants now; at least 1.
-  package let replicas: Int
+  package private(set) var replicas: Int
   /// How many Pods its status shows.
-  package let podCount: Int
+  package private(set) var podCount: Int
   /// How many of its Pods have been Ready for `minReadySeconds`.
-  package let availableCount: Int
+  package private(set) var availableCount: Int
   /// Whether it is a Job with a failed Pod, after which it pauses by itself.
   package let hasFailedPods: Bool
   /// The Deployment of a ReplicaSet.
@@ -44,6 +44,10 @@ package struct GuardedWorkload: Sendable, Equatable {
   package let isObserved: Bool
   /// Whether it is a StatefulSet that creates a Pod only once those before it are Ready.
   private let isOrdered: Bool
+  /// Set if it is a StatefulSet with a key for each Pod.
+  private var memberCounts: MemberCounts?
+  /// Set if it stands for one Pod of such a StatefulSet. See ``members``.
+  package private(set) var member: Member?
 
   package var workload: WorkloadReference { WorkloadReference(kind, reference) }
   /// Names one try of a ReplicaSet. An undo gives it a new revision number.
@@ -91,8 +95,11 @@ package struct GuardedWorkload: Sendable, Equatable {
     reference = ObjectReference(
       namespace: try text("namespace"), name: try text("name"), uid: try text("uid"))
     key = NamespacedKey(namespace: reference.namespace, key: name)
+    let isPerPod = kind == .statefulSet && KeyTemplate(name).isPerPod
+    memberCounts = isPerPod ? try MemberCounts(object) : nil
     let valid = try? PodAnnotations(
-      reading: annotations, in: key.namespace, of: identity, by: rules)
+      reading: annotations, in: key.namespace, of: identity, by: rules,
+      member: isPerPod ? reference.name + "-0" : nil)
     policy = valid?.policy
     let management = try object.field("spec", "podManagementPolicy")?.string
     isOrdered = kind == .statefulSet && management != "Parallel"
@@ -120,6 +127,22 @@ package struct GuardedWorkload: Sendable, Equatable {
     requiredCount = replicas - min(max(check.unavailableCount, 0), replicas)
   }
 
+  /// For a StatefulSet with a key for each Pod, a workload of one replica for each key. Otherwise nil.
+  package var members: [GuardedWorkload]? {
+    guard let memberCounts else { return nil }
+    let template = KeyTemplate(key.key)
+    return memberCounts.members(of: reference.name, isOrdered: isOrdered).map { member in
+      var part = self
+      part.memberCounts = nil
+      part.member = member
+      part.key = NamespacedKey(untrusted: template.key(ofPod: member.name), in: key.namespace)
+      part.replicas = 1
+      part.podCount = member.isCounted ? 1 : 0
+      part.availableCount = min(availableCount, part.podCount)
+      return part
+    }
+  }
+
   /// Reads ``revision`` from the `metadata` of a Deployment or a ReplicaSet.
   package static func revision(in metadata: JSONNode?) throws(JSONError) -> Int? {
     try metadata?.field("annotations", "deployment.kubernetes.io/revision")?.string.flatMap {
@@ -132,6 +155,7 @@ package struct GuardedWorkload: Sendable, Equatable {
   /// - Parameter pods: Those of its key.
   package func isMissingPods(beside pods: [ManagedPod]) -> Bool {
     guard kind != .deployment, podCount < replicas else { return false }
+    if let member { return member.isDue && !pods.contains { $0.reference.name == member.name } }
     guard isOrdered else { return true }
     let own = pods.filter { $0.controller == workload }
     let readiness = Dictionary(own.map { ($0.reference.name, $0.isReady) }) { $1 }

@@ -29,6 +29,8 @@ package struct ManagedPod: Sendable, Hashable {
     case graceful
     /// It must be removed without its kubelet's confirmation.
     case forced
+    /// It is forced if all its claims are disks that can be taken from its node.
+    indirect case forcedIfMovable(otherwise: Eviction)
   }
 
   /// A planner that can give a Pod the label `withdrawn`, and take it away.
@@ -118,6 +120,7 @@ package struct ManagedPod: Sendable, Hashable {
   package let hasPersistentVolume: Bool
   /// The node to which `GateRule` has tied it.
   package let volumeNode: String?
+  package let diskPlacement: DiskPlacement?
   package let eviction: Eviction
   /// Nil if the label is forged, and the Pod has no sidecar.
   package let sidecar: AdmittedSidecar?
@@ -205,6 +208,7 @@ package struct ManagedPod: Sendable, Hashable {
     hasVolumeClaim = try !pod.claimNames().isEmpty
     hasPersistentVolume = try pod.hasPersistentVolume()
     volumeNode = try pod.annotation(Placement.nodeAnnotation)?.truncated(toBytes: 253)
+    diskPlacement = try DiskPlacement(pod, of: identity)
     eviction = try Self.eviction(of: pod, identity)
   }
 
@@ -271,16 +275,22 @@ package struct ManagedPod: Sendable, Hashable {
   private static func eviction(
     of pod: KubernetesPod, _ identity: HookIdentity
   ) throws(JSONError) -> Eviction {
-    guard let controller = try pod.controller()?.kind else { return .never }
+    guard let controller = try pod.controller() else { return .never }
     // A longer toleration is the owner's decision to wait for the node, until the Pod is deleted.
     let toleration = try pod.tolerationSeconds(for: KubernetesNode.unreachableTaint)
     if toleration > defaultTolerationSeconds, !pod.isBeingDeleted { return .never }
-    // Kubernetes detaches the volumes of a Pod that is gone, even from a node that still writes to them.
-    if try !pod.hasPersistentVolume() {
-      let isRequested = try pod.annotation(identity.forceDeleteAnnotation) == "true"
-      if isRequested || controller == "ReplicaSet" { return .forced }
-    }
     // A StatefulSet waits until the Pod is gone.
-    return controller == "StatefulSet" || pod.isBeingDeleted ? .never : .graceful
+    let isStateful = controller.kind == "StatefulSet"
+    let unforced: Eviction = isStateful || pod.isBeingDeleted ? .never : .graceful
+    guard controller.replacesPods else { return unforced }
+    // Kubernetes detaches the volumes of a Pod that is gone, even from a node that still writes to them.
+    if try pod.hasPersistentVolume() {
+      return try pod.hasOnlyNamedClaims() ? .forcedIfMovable(otherwise: unforced) : unforced
+    }
+    guard isStateful else { return .forced }
+    // A StatefulSet promises that a Pod never runs twice. Nothing would stop these on a node that is cut off.
+    let unguarded = try pod.annotation(identity.unguardedContainersAnnotation) ?? ""
+    if unguarded.contains(where: { $0 != "," && !$0.isWhitespace }) { return .never }
+    return try pod.writesToHostPath() ? .never : .forced
   }
 }

@@ -50,9 +50,10 @@ package final class HookIdentity: Sendable {
   package let fencingTokenAnnotation: String
   /// Whether a Pod that waits reports Ready: `ready` or `unready`.
   package let standbyAnnotation: String
-  /// Lets the webhook force-delete a Pod without persistent volumes when its node is unreachable and its lock
-  /// has expired.
-  package let forceDeleteAnnotation: String
+  /// The scheduling gate of a Pod that may have to be kept off a node with a revoked mount of its disk.
+  package let diskGate: String
+  /// Lists the nodes that were excluded when ``diskGate`` was removed.
+  package let excludedNodesAnnotation: String
   /// Is `true` on a placeholder: a Pod that takes the key and runs nothing, so that Kubernetes ends a Pod
   /// without the key.
   package let placeholderAnnotation: String
@@ -108,7 +109,8 @@ package final class HookIdentity: Sendable {
     bypassedProxiesAnnotation = prefix + "bypassed-proxies"
     fencingTokenAnnotation = prefix + "fencing-token"
     standbyAnnotation = prefix + "standby"
-    forceDeleteAnnotation = prefix + "force-delete"
+    diskGate = prefix + "disks"
+    excludedNodesAnnotation = prefix + "excluded-nodes"
     placeholderAnnotation = prefix + "placeholder"
     onTrialAnnotation = prefix + "on-trial"
     conditionLabel = prefix + "condition"
@@ -155,7 +157,7 @@ package final class HookIdentity: Sendable {
     ]
     return common.union(
       isLock
-        ? [fencingTokenAnnotation, forceDeleteAnnotation, toleranceAnnotation] : [lengthAnnotation])
+        ? [fencingTokenAnnotation, toleranceAnnotation] : [lengthAnnotation])
   }
 
   /// Returns the annotations that are meant for this installation, even if they are misspelled.

@@ -14,6 +14,7 @@ struct Webhook: AsyncParsableCommand {
   @OptionGroup var webhook: WebhookOptions
   @OptionGroup(title: "Store") var store: StoreOptions
   @OptionGroup(title: "Witness") var witness: WitnessOptions
+  @OptionGroup(title: "Disks") var disks: DiskOptions
 
   func run() async throws {
     let process = try WebhookProcess(webhook, identity: .exactlyOne(variant: webhook.variant))
@@ -22,6 +23,6 @@ struct Webhook: AsyncParsableCommand {
     try await process.run(
       Hook(locks: locks, maximumTolerance: witness.maximumTolerance),
       storeAccess: store.sidecarAccess,
-      witness: witness)
+      witness: witness, disks: disks)
   }
 }

@@ -277,9 +277,12 @@ class Evictions(RightsCase):
         poll(lambda: "only Pods on unreachable nodes" in self.mark(self.stranded_pod(node="healthy")).text,
              "the policies are loaded")
 
-    def stranded_pod(self, node="dead", labels=None, annotations=None, owner="ReplicaSet", volumes=(), group="example.test"):
+    def stranded_pod(self, node="dead", labels=None, annotations=None, owner="ReplicaSet", volumes=(), group="example.test",
+                     is_read_only=False):
         """Creates a Pod, and returns its path."""
         content = pod("", annotations or {}, nodeName=node, schedulerName="none", volumes=list(volumes))
+        content["spec"]["containers"][0]["volumeMounts"] = [
+            {"name": each["name"], "mountPath": f"/{each['name']}", "readOnly": is_read_only} for each in volumes]
         labels = {f"{DOMAIN}/managed": "true", f"{DOMAIN}/condition": "unreachable"} | (labels or {})
         content["metadata"] |= {"generateName": "pod-", "labels": {name: value for name, value in labels.items() if value}}
         if owner:
@@ -321,22 +324,50 @@ class Evictions(RightsCase):
     def test_the_webhook_can_delete_only_guarded_pods_of_unreachable_nodes(self):
         self.assertEqual(self.delete(), (200, ""))
         self.assertEqual(self.delete(gracePeriodSeconds=0), (200, ""))
-        self.assertEqual(self.delete(owner="StatefulSet", annotations={f"{DOMAIN}/force-delete": "true"},
-                                     gracePeriodSeconds=0), (200, ""))
+        self.assertEqual(self.delete(owner="StatefulSet", gracePeriodSeconds=0), (200, ""))
         unattached = [{"name": "secrets", "csi": {"driver": "secrets-store.csi.k8s.io"}}, {"name": "tmp", "emptyDir": {}}]
         self.assertEqual(self.delete(volumes=unattached, gracePeriodSeconds=0), (200, ""))
         disk = {"name": "data", "fc": {"wwids": ["1"]}}
         claim = {"name": "data", "persistentVolumeClaim": {"claimName": "data"}}
         ephemeral = {"name": "data", "ephemeral": {"volumeClaimTemplate": {"spec": {
             "accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Mi"}}}}}}
-        annotated = [{"owner": owner, "volumes": [volume], "annotations": {f"{DOMAIN}/force-delete": "true"},
-                      "gracePeriodSeconds": 0} for owner in ("ReplicaSet", "StatefulSet") for volume in (disk, claim, ephemeral)]
-        for variant in ({"node": "healthy"}, {"node": "suspect"}, {"node": ""}, {"owner": None}, *annotated,
-                        {"volumes": [disk], "gracePeriodSeconds": 0},
-                        {"owner": "StatefulSet", "gracePeriodSeconds": 0}, {"volumes": [claim], "gracePeriodSeconds": 0},
+        host, unguarded = {"name": "host", "hostPath": {"path": "/data"}}, {f"{DOMAIN}/unguarded-containers": "logger"}
+        for variant in ({"volumes": [claim]}, {"owner": "StatefulSet", "volumes": [claim, host], "annotations": unguarded},
+                        {"owner": "StatefulSet", "volumes": [host], "is_read_only": True},
+                        {"volumes": [host], "annotations": unguarded}):
+            self.assertEqual(self.delete(gracePeriodSeconds=0, **variant), (200, ""), variant)
+        forced = [{"owner": "Job"}, {"owner": "DaemonSet"}, {"owner": "StatefulSet", "volumes": [host]},
+                  {"owner": "StatefulSet", "annotations": unguarded},
+                  *({"owner": owner, "volumes": [volume, claim | {"name": "more"}]}
+                    for owner in ("ReplicaSet", "StatefulSet") for volume in (disk, ephemeral))]
+        for variant in ({"node": "healthy"}, {"node": "suspect"}, {"node": ""}, {"owner": None},
+                        *(each | {"gracePeriodSeconds": 0} for each in forced),
                         {"labels": {f"{DOMAIN}/managed": None}}, {"labels": {f"{DOMAIN}/condition": "failing"}}):
             status, message = self.delete(**variant)
             self.assertEqual((status, f"{LOCK} may" in message), (403, True), f"{variant}: {message}")
+
+    def test_the_webhook_can_only_release_attached_disks_of_its_drivers_from_unreachable_nodes(self):
+        disk, detached, other = (f"kubernetes.io/csi/{name}" for name in (
+            "ebs.csi.aws.com^1", "ebs.csi.aws.com^2", "ebs.csi.aws.com.test^1"))
+        status = {"volumesInUse": [disk, detached, other],
+                  "volumesAttached": [{"name": name, "devicePath": ""} for name in (disk, other)]}
+        release = {"status": {"volumesInUse": [detached, other]}}
+
+        def patch(content, node="dead", hook=LOCK):
+            target = f"/api/v1/nodes/{node}/status"
+            self.assertEqual(self.api.request("PATCH", target, {"status": status})[0], 200)
+            return self.api.send("PATCH", target, content, self.cluster.token(hook, hook))
+
+        poll(lambda: "only the status of unreachable nodes" in patch(release, "healthy").text, "the policy is loaded")
+        self.assertEqual(patch(release).json()["status"]["volumesInUse"], [detached, other])
+        self.assertIn("only the status of unreachable nodes", patch(release, "suspect").text)
+        self.assertEqual(patch(release, hook=SEMAPHORE).status, 403)
+        for names in ([disk, other], [disk, detached], None, [disk, detached, other, f"{disk}0"]):
+            self.assertIn("may only remove attached volumes", patch({"status": {"volumesInUse": names}}).text, names)
+        for content in ({"status": {"volumesAttached": None}}, {"status": {"capacity": {"cpu": "9"}}},
+                        {"status": {"conditions": [{"type": "Ready", "status": "True"}]}},
+                        {"metadata": {"labels": {"a": "b"}}}, {"metadata": {"finalizers": ["example.test/a"]}}):
+            self.assertIn("only a node's volumesInUse", patch(content).text, content)
 
     def test_on_a_healthy_node_a_webhook_can_delete_only_guarded_pods_that_are_replaced(self):
         def delete(hook, owner, options=None, is_guarded=True, node="healthy"):

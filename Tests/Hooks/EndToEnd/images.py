@@ -59,6 +59,10 @@ class Images:
         layers = [*_busybox_layers(), *([_layer(files)] if files else [])]
         return self._push(name, layers, Entrypoint=entrypoint, Cmd=cmd, StopSignal=stop_signal)
 
+    def publish_programs(self, name, *programs):
+        """Publishes `BUSYBOX` with programs of this machine in /bin, and returns its reference."""
+        return self.publish(name, files={path: content for each in programs for path, content in _installed(each).items()})
+
     def publish_basics(self):
         """Publishes `BUSYBOX`, `BEAT`, `PAUSE`, `REDIS`, `ETCD`, `SQLITE` and a substitute for the examples' image."""
         self.publish("busybox", cmd=["sh"])

@@ -56,6 +56,18 @@ namespaceLabels: {}
 commonLabels: {}
 commonAnnotations: {}
 
+# The CSI drivers whose detach takes a disk from a node that still runs. exactly-one-pod-hook moves their ReadWriteOnce
+# volumes from an unreachable node once the lock has expired. Any other driver in this list can corrupt its disks.
+# With an empty list, no volume moves early, and the hook gets no right to the status of Nodes.
+revokingDrivers:
+  - cinder.csi.openstack.org
+  - csi.hetzner.cloud
+  - csi.vsphere.vmware.com
+  - disk.csi.azure.com
+  - dobs.csi.digitalocean.com
+  - ebs.csi.aws.com
+  - pd.csi.storage.gke.io
+
 # Lets the webhooks read every Secret, so that they can look up the command of a private image.
 readPullSecrets: false
 

@@ -37,7 +37,9 @@ struct AnnotationCheck {
     }
     // A workload's status omits terminating Pods, so it cannot show that none is left.
     let oldKey = old.flatMap(guardedKey)
-    if old != nil, oldKey != key, !canDefer || oldKey != nil && kind != .deployment {
+    // A StatefulSet's Pod is gone before the next of its name is created.
+    let isPerPod = kind == .statefulSet && KeyTemplate(key).isPerPod
+    if old != nil, oldKey != key, !isPerPod, !canDefer || oldKey != nil && kind != .deployment {
       warnings.append(
         "existing Pods are not guarded by this key, and can overlap with new Pods until they "
           + "have terminated; ignore this warning if the workload has no Pods left")
@@ -58,6 +60,14 @@ struct AnnotationCheck {
     return
       "Kubernetes would scale the unguarded Pods from \(before) to \(after) before it replaces "
       + "them: keep replicas: \(before), and raise that once all Pods have the key"
+  }
+
+  /// Returns the name of a StatefulSet's first Pod, or nil for any other kind.
+  func member(of workload: JSONNode) -> String? {
+    guard kind == .statefulSet else { return nil }
+    let name = (try? workload.field("metadata", "name"))?.string ?? ""
+    let ordinal = (try? workload.field("spec", "ordinals", "start"))?.integer ?? 0
+    return "\(name.truncated(toBytes: 253))-\(ordinal)"
   }
 
   func replicas(of workload: JSONNode) -> Int {

@@ -33,11 +33,16 @@ struct WorkloadAdmission: Sendable {
       identity: identity, kind: kind, canDefer: pods.searches != nil)
     // Invalid annotations are the preview's refusal.
     let annotations = annotations(of: workload, check, in: request.namespace)
-    let rollout = RolloutCheck(kind: kind, spec: spec, capacity: annotations?.length ?? 1)
+    let isPerPod = annotations?.expandedKey != nil
+    // With a key for each Pod, all of them can be Ready.
+    let capacity = isPerPod ? Int.max : annotations?.length ?? 1
+    let rollout = RolloutCheck(kind: kind, spec: spec, capacity: capacity)
     let key = check.guardedKey(of: workload)
     let isNewKey = old.map { check.guardedKey(of: $0) != key } ?? false
-    let rivals = isNewKey ? await rivals(for: key, request, rollout, annotations, deadline) : nil
-    let preview = await preview(template, of: request, deadline: deadline)
+    let rivals =
+      isNewKey && !isPerPod ? await rivals(for: key, request, rollout, annotations, deadline) : nil
+    let preview = await preview(
+      template, of: request, member: check.member(of: workload), deadline: deadline)
     if let old, Self.changesTemplate(of: old, to: template, kind) {
       if let refusal = preview.refusal, rollout.stopsOldPodsFirst || !refusal.isTemporary {
         return .denied("the Pods of this template would be refused: \(refusal.message)")
@@ -84,7 +89,7 @@ struct WorkloadAdmission: Sendable {
     else { return nil }
     return try? PodAnnotations(
       reading: node, in: namespace, of: identity, by: pods.claims.hook.annotationRules,
-      defaultPolicy: defaultPolicy)
+      member: check.member(of: workload), defaultPolicy: defaultPolicy)
   }
 
   private static func changesTemplate(of old: JSONNode, to template: JSONNode, _ kind: WorkloadKind)
@@ -113,7 +118,7 @@ struct WorkloadAdmission: Sendable {
   }
 
   private func preview(
-    _ template: JSONNode, of request: AdmissionRequest, deadline: Duration
+    _ template: JSONNode, of request: AdmissionRequest, member: String?, deadline: Duration
   ) async -> PodAdmission.Preview {
     let replicas = (try? request.object?.field("spec", "replicas"))?.integer ?? 1
     let isUpdate = request.operation == "UPDATE"
@@ -124,7 +129,8 @@ struct WorkloadAdmission: Sendable {
         (isUpdate ? $0.ignoringUsage() : $0).divided(among: replicas)
       }
     }
-    return await pods.preview(template, namespace: request.namespace, deadline: deadline)
+    return await pods.preview(
+      template, namespace: request.namespace, member: member, deadline: deadline)
   }
 
   /// Returns nil if the Job does not join the queue.

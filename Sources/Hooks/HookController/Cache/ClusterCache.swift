@@ -54,14 +54,17 @@ package final class ClusterCache: Service {
   let metrics: ControllerMetrics
   let time: any TimeSource
   let logger: Logger
-  private let state = Mutex(ClusterState())
+  /// The CSI drivers whose detach revokes access.
+  let drivers: Set<String>
+  private let state: Mutex<ClusterState>
 
   /// - Parameters:
   ///   - nodes: The caller runs it.
   ///   - issuer: Marks this installation's Pods, if other clusters can share the store.
+  ///   - drivers: The CSI drivers whose detach revokes access.
   package init(
     client: KubernetesClient, nodes: Informer<KubernetesNode>, identity: HookIdentity,
-    hook: KeySource, issuer: String?,
+    hook: KeySource, issuer: String?, drivers: Set<String>,
     metrics: ControllerMetrics,
     time: any TimeSource, logger: Logger
   ) {
@@ -110,6 +113,8 @@ package final class ClusterCache: Service {
       WorkQueue(time: time, namespace: \.key.namespace)
     )
     warnings = WarningReader(time: time)
+    state = Mutex(ClusterState(drivers: drivers))
+    self.drivers = drivers
     self.client = client
     self.issuer = issuer
     self.identity = identity
@@ -164,6 +169,12 @@ package final class ClusterCache: Service {
     areUnguardedHoldersKnown ? update { $0.unguardedHolders(of: key) } : nil
   }
 
+  /// Whether a node may have a mount of a disk that has been, or will be, detached from it.
+  package var mayHaveRevokedMounts: Bool {
+    if drivers.isEmpty || nodes.isForbidden { return false }
+    return !nodes.isCurrent || state.withLock { !$0.mounts.nodes.isEmpty }
+  }
+
   /// Gives a new replica a few seconds to list the queue, or to learn that it may not. Without the
   /// rights, Pods wait on their nodes.
   package var healthCheck: HealthCheck {
@@ -189,6 +200,7 @@ package final class ClusterCache: Service {
       $0.takeView(of: key, resource: store.resource, nodeCount: nodeCount, now: time.now)
     }
     view.issuer = issuer
+    if !nodes.isCurrent { view.nodeMounts = nil }
     view.hasAllPods = !pods.isListing
     if !wasQueueKnown { view.queue = nil }
     if !wereHoldersKnown { view.unguardedHolders = nil }

@@ -38,8 +38,14 @@ struct ClusterState: Sendable {
   private var workloadKeys: [WorkloadReference: [String: NamespacedKey]] = [:]
   private var unreadyNodes: Set<String> = []
   private var unreachableNodes: Set<String> = []
+  private(set) var mounts = NodeMountIndex()
+  /// How many entries of ``workloads`` each StatefulSet with a key for each Pod has, by its UID.
+  private var memberCounts: [String: Int] = [:]
   private var limits = KeyLimits()
   private var changedKeys: Set<NamespacedKey> = []
+
+  /// - Parameter drivers: The CSI drivers whose detach revokes access.
+  init(drivers: Set<String> = []) { mounts.drivers = drivers }
 
   /// Returns the keys that have changed since the last call, as far as this replica looks after them.
   mutating func takeChangedKeys() -> Set<NamespacedKey> { exchange(&changedKeys, with: []) }
@@ -68,6 +74,7 @@ struct ClusterState: Sendable {
     view.lostHolders = lostHolders.byKey[key] ?? []
     view.unreadyNodes = unreadyNodes
     view.deadNodes = unreachableNodes.count * 2 <= nodeCount ?? 0 ? unreachableNodes : []
+    view.nodeMounts = nodeCount == nil ? nil : mounts.nodes
     view.queue = queue[key]
     return view
   }
@@ -196,7 +203,7 @@ struct ClusterState: Sendable {
       indexKey(of: pod, after: nil)
       pods.set(pod, uid: uid, key: pod.key)
     }
-    for (_, workload) in workloads.byKey.values.joined() { set(workload) }
+    for (id, workload) in workloads.byKey.values.joined() { set(workload, id: id) }
     for (_, offSwitch) in offSwitches.byKey.values.joined() { apply(.updated(offSwitch, old: nil)) }
     markAllKeys()
   }
@@ -278,7 +285,14 @@ struct ClusterState: Sendable {
   ) {
     if !isWatched { listedKinds.remove(kind) }
     switch change {
-    case .updated(let workload, _): set(workload)
+    case .updated(let workload, _):
+      let uid = workload.reference.uid
+      guard let members = workload.members else {
+        setMembers([], uid: uid)
+        return set(workload, id: uid)
+      }
+      mark(workloads.remove(uid))
+      setMembers(members, uid: uid)
     case .deleted(let workload): removeWorkload(uid: workload.reference.uid)
     case .listed:
       listedKinds.insert(kind)
@@ -286,7 +300,10 @@ struct ClusterState: Sendable {
     }
   }
 
-  mutating func removeWorkload(uid: String) { mark(workloads.remove(uid)) }
+  mutating func removeWorkload(uid: String) {
+    mark(workloads.remove(uid))
+    setMembers([], uid: uid)
+  }
 
   mutating func apply(_ change: Informer<OffSwitch>.Change) {
     switch change {
@@ -303,11 +320,14 @@ struct ClusterState: Sendable {
     let wereUnready = unreadyNodes
     switch change {
     case .updated(let node, let old):
+      if mounts.update(node, now: now), isWatched { markKeysWaitingForVolumes() }
       if node.isReady == old?.isReady, node.isUnreachable == old?.isUnreachable { return }
       forgetNode(node.name)
       if !node.isReady { unreadyNodes.insert(node.name) }
       if node.isUnreachable { unreachableNodes.insert(node.name) }
-    case .deleted(let node): forgetNode(node.name)
+    case .deleted(let node):
+      forgetNode(node.name)
+      if mounts.remove(node.name) { markKeysWaitingForVolumes() }
     case .listed: return markAllKeys()
     }
     // Whether a node counts as dead also depends on the others.
@@ -323,6 +343,7 @@ struct ClusterState: Sendable {
   /// Stops waiting for the successors that have not come in time, and forgets old refusals.
   mutating func removeExpired(now: Duration) {
     for key in lostHolders.removeExpired(now: now) { mark(key) }
+    if mounts.settle(now: now) { markKeysWaitingForVolumes() }
     refusedUntil = refusedUntil.filter { $1 > now }
     lastImages = lastImages.filter { $1.until > now }
     formerWorkloads = formerWorkloads.mapValues { $0.filter { $1 > now } }.filter { !$1.isEmpty }
@@ -336,9 +357,25 @@ struct ClusterState: Sendable {
     lostHolders.add(podUID: uid, of: request.workload, key: key, now: now)
   }
 
-  private mutating func set(_ workload: GuardedWorkload) {
+  private mutating func markKeysWaitingForVolumes() {
+    for (_, pod) in pods.byKey.values.joined() where pod.hasVolumeClaim && !pod.isSidecarRunning {
+      mark(pod.key)
+    }
+  }
+
+  private mutating func setMembers(_ members: [GuardedWorkload], uid: String) {
+    for (index, member) in members.enumerated() where workloads[uid: "\(uid)/\(index)"] != member {
+      set(member, id: "\(uid)/\(index)")
+    }
+    for index in stride(from: members.count, to: memberCounts[uid] ?? 0, by: 1) {
+      mark(workloads.remove("\(uid)/\(index)"))
+    }
+    memberCounts[uid] = members.isEmpty ? nil : members.count
+  }
+
+  private mutating func set(_ workload: GuardedWorkload, id: String) {
     let key = limits.aliases[workload.key] ?? workload.key
-    mark(workloads.set(workload, uid: workload.reference.uid, key: key))
+    mark(workloads.set(workload, uid: id, key: key))
     mark(key)
   }
 

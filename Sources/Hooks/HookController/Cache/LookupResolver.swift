@@ -15,6 +15,8 @@ struct LookupResolver: Sendable {
 
   let client: KubernetesClient
   let identity: HookIdentity
+  /// The CSI drivers whose detach revokes access.
+  let drivers: Set<String>
   /// Whether a sidecar with these CAs accepts the webhook's certificate.
   let isTrusted: @Sendable (_ trustBundle: String) -> Bool
   let time: any TimeSource
@@ -51,6 +53,8 @@ struct LookupResolver: Sendable {
     }
   }
 
+  private var disks: DiskClient { DiskClient(client, drivers: drivers, of: identity) }
+
   private func send(_ lookup: Lookup) async throws -> Lookup.Answer {
     switch lookup {
     case .isGone(let pod):
@@ -66,7 +70,12 @@ struct LookupResolver: Sendable {
     case .volumeNode(let pod):
       return try await WorkloadClient(client).volumeNode(of: pod).map(Lookup.Answer.message) ?? .no
     case .unsafeVolume(let pod):
-      return try await VolumeClient(client).unsafeVolume(of: pod).map(Lookup.Answer.message) ?? .no
+      if let problem = try await VolumeClient(client).unsafeVolume(of: pod) {
+        return .message(problem)
+      }
+      guard identity.isLock else { return .no }
+      return try await disks.obstacle(toMoving: pod).map(Lookup.Answer.immovable) ?? .movable
+    case .disks(let pod, let nodes): return .disks(try await disks.usage(of: pod, on: nodes))
     case .sharedSettings(let first, let second):
       let shared = try await settings(of: first).intersection(settings(of: second))
       return .names(shared.sorted().prefix(Self.maximumNames).map { $0.truncated(toBytes: 80) })

@@ -33,6 +33,8 @@ package struct WorkloadSearch: Sendable {
     let workloads = WorkloadClient(client)
     guard let object = try await workloads.object(reference) else { return (.init(), []) }
     let ownKey = key(of: object)
+    // The other Pods of such a StatefulSet need other keys.
+    if reference.kind == "StatefulSet", KeyTemplate(ownKey ?? "").isPerPod { return (.init(), []) }
     let ownNumber = reference.kind == "ReplicaSet" ? Self.number(of: object) : .max
     var revisions: [String: Revision] = [:]
     // A ReplicaSet replaces its Pods, so what it wants counts even while they do not exist.

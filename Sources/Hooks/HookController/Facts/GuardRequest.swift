@@ -19,7 +19,8 @@ struct GuardRequest: Sendable, Equatable {
 
   var workload: WorkloadReference { WorkloadReference(kind, reference) }
 
-  /// Returns nil if the workload does not ask for the guard, or is a Deployment's ReplicaSet.
+  /// Returns nil if the workload does not ask for the guard, is a Deployment's ReplicaSet, or has a key for
+  /// each Pod.
   ///
   /// - Throws: `JSONError` if a field that it reads appears twice.
   init?(_ object: JSONNode, kind: BuiltInKind, of identity: HookIdentity) throws(JSONError) {
@@ -29,6 +30,10 @@ struct GuardRequest: Sendable, Equatable {
     let job = try object.field("spec", "jobTemplate")
     let pod = try (job ?? object).field("spec", "template", "metadata")
     guard let request = identity.request(in: [pod, try job?.field("metadata"), metadata]) else {
+      return nil
+    }
+    // Each such Pod is gone before the next of its name is created, so it stands in no guarded Pod's way.
+    if kind == .statefulSet, request.isOptedIn, KeyTemplate(request.key ?? "").isPerPod {
       return nil
     }
     func text(_ name: String) throws(JSONError) -> String { try metadata.field(name)?.string ?? "" }

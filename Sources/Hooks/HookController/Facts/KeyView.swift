@@ -59,6 +59,8 @@ struct KeyView: Sendable {
   /// The unreachable nodes. None if they are the majority, because the control plane is then more
   /// likely to be cut off than they are to be dead.
   var deadNodes: Set<String> = []
+  /// The nodes that may have a revoked mount. Nil while the watch of Nodes is not current.
+  var nodeMounts: [String: NodeMounts]? = [:]
   /// The suspended Jobs and gated Pods. Nil until they have been listed.
   var queue: KeyQueue?
   var lostHolders: [LostHolders.Loss] = []
@@ -100,7 +102,17 @@ struct KeyView: Sendable {
 
   /// Whether the hook may have a Pod replaced, as far as its volumes are concerned.
   func mayEnd(_ pod: ManagedPod) -> Bool {
-    !needsVolumeCheck(pod) || volumeChecks[pod.reference.uid] == .no
+    guard needsVolumeCheck(pod) else { return true }
+    switch volumeChecks[pod.reference.uid] {
+    case .no?, .movable?, .immovable?: return true
+    default: return false
+    }
+  }
+
+  /// How a Pod can be replaced while its node is unreachable, given what is known of its volumes.
+  func eviction(of pod: ManagedPod) -> ManagedPod.Eviction {
+    guard case .forcedIfMovable(let otherwise) = pod.eviction else { return pod.eviction }
+    return volumeChecks[pod.reference.uid] == .movable ? .forced : otherwise
   }
 
   /// The other workloads' Pods without the key for which a controller's new Pods wait. Nil until that is known.

@@ -15,10 +15,13 @@ enum Lookup: Sendable, Hashable {
   case unguardedPods(WorkloadReference)
   /// The name of the node that has a Pod's `ReadWriteOnce` volume, or ``Answer/no``.
   case volumeNode(ObjectReference)
-  /// What is wrong with a volume of a Pod that a second node must not mount, or ``Answer/no``.
+  /// What is wrong with a volume of a Pod that a second node must not mount. Otherwise ``Answer/movable`` or
+  /// ``Answer/immovable(_:)``, or ``Answer/no`` from a hook that moves no disks.
   case unsafeVolume(ObjectReference)
   /// The ConfigMaps and Secrets that the templates of both ReplicaSets use.
   case sharedSettings(WorkloadReference, WorkloadReference)
+  /// A Pod's disks, and their other users on the nodes that have these volumes in use.
+  case disks(ObjectReference, on: [String: Set<String>])
   /// The message of the last Warning Event about an object, or ``Answer/no``.
   ///
   /// - Parameter since: Earlier Events are left out. In Unix milliseconds.
@@ -53,17 +56,23 @@ enum Lookup: Sendable, Hashable {
     case pods(UnguardedPods)
     case message(String)
     case names([String])
+    /// All persistent volumes are disks that can be taken from the Pod's node.
+    case movable
+    /// A second node may mount the volumes, but Kubernetes decides when, for this reason.
+    case immovable(String)
+    case disks(DiskClient.Usage)
     /// The request has failed.
     case unknown
 
     var message: String? { if case .message(let text) = self { text } else { nil } }
+    var diskUsage: DiskClient.Usage? { if case .disks(let usage) = self { usage } else { nil } }
   }
 
   /// Whether only an Event or a gauge waits for the answer.
   var onlyExplains: Bool {
     switch self {
     case .warning, .hasObsoleteCA, .isServing, .sharedSettings: true
-    case .isGone, .unguardedPods, .volumeNode, .unsafeVolume: false
+    case .isGone, .unguardedPods, .volumeNode, .unsafeVolume, .disks: false
     }
   }
 

@@ -19,7 +19,9 @@ struct PodWithoutSidecar: Sendable {
   ) throws(JSONError) {
     guard let request = identity.request(in: [metadata]) else { return nil }
     reference = pod.reference
-    key = NamespacedKey(untrusted: request.key, in: reference.namespace)
+    let isMember = owner?.kind == "StatefulSet"
+    let name = request.key.map { isMember ? KeyTemplate($0).key(ofPod: pod.reference.name) : $0 }
+    key = NamespacedKey(untrusted: name, in: reference.namespace)
     isOptedIn = request.isOptedIn
     self.owner = owner ?? WorkloadReference(.pod, reference)
     isExempt =

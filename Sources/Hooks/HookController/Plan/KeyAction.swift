@@ -19,6 +19,10 @@ enum KeyAction: Sendable, Equatable {
   case remind(ObjectReference)
   /// Records on a ReplicaSet that it has been available under this revision number.
   case markAvailable(ObjectReference, revision: Int)
+  /// Removes the scheduling gate of a Pod with disks, and keeps it off these nodes for good.
+  case removeDiskGate(ObjectReference, excluding: Set<String>)
+  /// Lets Kubernetes detach disks from a dead node without its kubelet's confirmation.
+  case releaseDisks(Set<String>, from: String)
   /// Makes a workload's controller try soon to create its Pods.
   case wake(WorkloadReference)
   /// Begins a lookup, unless it is in progress.
@@ -80,7 +84,9 @@ enum KeyAction: Sendable, Equatable {
   var server: Server? {
     switch self {
     case .release, .post, .revokeCredentials, .join, .leave, .setLength: .store
-    case .setHolderLabel, .direct, .remind, .markAvailable, .setState, .clearStartTime, .dequeue:
+    case .setHolderLabel, .direct, .remind, .markAvailable, .removeDiskGate, .releaseDisks,
+      .setState,
+      .clearStartTime, .dequeue:
       .apiServer
     case .collectClaims, .wake, .lookUp, .report, .publish, .reportStart, .reportRollout, .export,
       .setStatus:

@@ -19,6 +19,12 @@ enum Problem: Sendable, Hashable {
 
   /// - Parameter reason: See ``Lookup/unsafeVolume(_:)``.
   case unsafeVolume(node: String, reason: String)
+  /// - Parameter reason: See ``Lookup/Answer/immovable(_:)``.
+  case immovableVolume(node: String, reason: String)
+  /// - Parameter reason: The API server's.
+  case diskNotReleased(node: String, reason: String)
+  /// The Pod fits nowhere but on a node that may have a revoked mount of its disk.
+  case keptOffNode(String)
   case nodeNotReady(String)
   case hiddenFromSidecar
   /// The application runs.

@@ -148,8 +148,14 @@ struct KeyDiagnosis {
 
   /// Says why the hook does not have a Pod of an unready node replaced.
   private func volumeProblem(of pod: ManagedPod) -> Finding? {
-    guard let reason = view.volumeChecks[pod.reference.uid]?.message else { return nil }
-    return (Self.name(of: pod), .unsafeVolume(node: pod.node ?? "", reason: reason))
+    switch view.volumeChecks[pod.reference.uid] {
+    case .message(let reason)?:
+      (Self.name(of: pod), .unsafeVolume(node: pod.node ?? "", reason: reason))
+    // The replacement of a Pod on shared storage runs without a move.
+    case .immovable(let reason)? where state == .down:
+      (Self.name(of: pod), .immovableVolume(node: pod.node ?? "", reason: reason))
+    default: nil
+    }
   }
 
   /// Whether something other than the key keeps a Pod from running, or from being Ready.

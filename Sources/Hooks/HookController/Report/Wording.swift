@@ -47,6 +47,15 @@ struct Wording {
       "Its node \(node) is not ready, and \(reason). A second mount could corrupt the "
         + "data, so the Pod is left to Kubernetes, which mounts it elsewhere after about six minutes. "
         + "Before that, power the node off and mark it as out of service."
+    case .immovableVolume(let node, let reason):
+      "Its node \(node) is not ready, and the hook does not move its volumes, because \(reason). "
+        + "If the node is lost, power it off and mark it as out of service."
+    case .diskNotReleased(let node, let reason):
+      "Its disk is attached to the unreachable node \(node), and moves only when Kubernetes detaches "
+        + "it, after about six minutes. The hook may not release it: \(reason.truncated(toBytes: 400))"
+    case .keptOffNode(let node):
+      "It fits nowhere, and is kept off node \(node), which may still have its disk mounted. It is replaced "
+        + "once that node has returned and unmounted the disk."
     case .nodeNotReady(let node): "Its node \(node) is not ready."
     case .hiddenFromSidecar: "Its application cannot start: see the Event SupervisorNotVisible."
     case .notReady(let container):

@@ -35,13 +35,14 @@ struct ClusterServices: Sendable {
   ///   - server: The API server's address.
   ///   - nodes: The caller runs it.
   ///   - storePorts: The TCP ports at which sidecars reach the store.
+  ///   - drivers: The CSI drivers whose detach revokes access.
   ///   - replica: The name of this webhook Pod.
   ///   - isTrusted: Whether a sidecar with these CAs accepts the webhook's certificate.
   init?(
     makeClient: (_ connections: Int, _ isForAdmission: Bool) -> KubernetesClient?,
     clientID: String?, server: String,
     nodes: Informer<KubernetesNode>, identity: HookIdentity, claims: ClaimProvider,
-    storePorts: [Int], replica: String,
+    storePorts: [Int], drivers: Set<String>, replica: String,
     isTrusted: @escaping @Sendable (_ trustBundle: String) -> Bool, metrics: ControllerMetrics,
     time: any TimeSource, logger: Logger
   ) {
@@ -72,7 +73,8 @@ struct ClusterServices: Sendable {
       limits: { hook.limits?.isKnown == false ? nil : hook.limits?.current ?? KeyLimits() })
     cache = ClusterCache(
       client: client, nodes: nodes, identity: identity, hook: source,
-      issuer: store.backend.traits.canSpanClusters ? issuer : nil, metrics: metrics, time: time,
+      issuer: store.backend.traits.canSpanClusters ? issuer : nil, drivers: drivers,
+      metrics: metrics, time: time,
       logger: logger)
     let search = WorkloadSearch(client: admissionClient, identity: identity)
     @Sendable func inTurn<Result: Sendable>(
@@ -126,6 +128,7 @@ struct ClusterServices: Sendable {
     admission.history = { cache.history(of: $0, key: $1) }
     admission.resourcePolicies = { resourcePolicies(in: $0) }
     admission.searches = searches
+    admission.mayHaveRevokedMounts = { cache.mayHaveRevokedMounts }
     admission.isFullyGuarded = { cache.isFullyGuarded($0, by: $1) }
     admission.unguardedHolders = { cache.unguardedHolders(of: $0) }
   }

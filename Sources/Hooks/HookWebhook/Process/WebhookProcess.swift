@@ -53,10 +53,12 @@ package struct WebhookProcess {
   ///   - hook: Its stores and services run too.
   ///   - storeAccess: How the sidecars reach the stores.
   ///   - witness: Makes the replica a witness, if the store keeps locks in Leases.
+  ///   - disks: Lets the controller move disks from dead nodes.
   /// - Throws: `FatalError` if a port or the certificates cannot be used, or `UsageError` if an
   ///   option needs the API server and there is none.
   package func run(
-    _ hook: Hook, storeAccess: SidecarStoreAccess, witness: WitnessOptions? = nil
+    _ hook: Hook, storeAccess: SidecarStoreAccess, witness: WitnessOptions? = nil,
+    disks: DiskOptions? = nil
   ) async throws {
     // A tenant can make objects of several megabytes, and malloc must not keep that memory.
     LargeAllocations.returnToSystem()
@@ -93,7 +95,7 @@ package struct WebhookProcess {
           }, clientID: cluster.clientID,
           server: cluster.server, nodes: nodes, identity: identity, claims: claims,
           storePorts: storeAccess.usesStoreAPI ? [options.storePort] : storeAccess.ports.sorted(),
-          replica: replica,
+          drivers: Set(disks?.revokingDrivers ?? []), replica: replica,
           isTrusted: { bundle in
             certificates.chain.map { CertificateSet.trustBundle(bundle, hasSigned: $0) } ?? true
           }, metrics: metrics, time: time, logger: logger)

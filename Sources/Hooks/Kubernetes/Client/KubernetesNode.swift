@@ -35,6 +35,12 @@ package struct KubernetesNode: Sendable {
   package let isUnreachable: Bool
   /// Whether its kubelet reports, and can run containers. The taints that say otherwise come at once.
   package let isReady: Bool
+  /// Whether it has ``unreachableTaint`` with any effect, so that its status may be out of date.
+  package internal(set) var isSilent: Bool
+  /// The CSI volumes that its kubelet has mounted or waits for, by their ``CSIVolume/name``.
+  package internal(set) var volumesInUse: Set<String> = []
+  /// The CSI volumes that are attached to it. Kubernetes removes an entry before it begins to detach.
+  package internal(set) var volumesAttached: Set<String> = []
   /// The value of the label `topology.kubernetes.io/zone`.
   package private(set) var zone: String?
   /// The taints that reserve it for some Pods, as `key=value`. Those that pass are left out.
@@ -65,6 +71,7 @@ package struct KubernetesNode: Sendable {
 
   package init(name: String, isUnreachable: Bool) {
     isReady = !isUnreachable
+    isSilent = isUnreachable
     self.name = name
     self.isUnreachable = isUnreachable
   }
@@ -81,6 +88,12 @@ package struct KubernetesNode: Sendable {
     isReady = !taints.contains {
       [Self.unreachableTaint, "node.kubernetes.io/not-ready"].contains($0["key"]?.string)
     }
+    isSilent = taints.contains { $0["key"]?.string == Self.unreachableTaint }
+    let inUse = (try? node.field("status", "volumesInUse"))?.elements ?? []
+    volumesInUse = Set(inUse.compactMap(\.string).filter(CSIVolume.isName))
+    let attached = (try? node.field("status", "volumesAttached"))?.elements ?? []
+    volumesAttached = Set(
+      attached.compactMap { (try? $0.field("name"))?.string }.filter(CSIVolume.isName))
     self.taints = taints
     labels = (try? node.field("metadata", "labels").map(JSONValue.init)) ?? [:]
     zone = labels["topology.kubernetes.io/zone"]?.string

@@ -42,7 +42,9 @@ package struct CopiedMarks {
 
   /// Removes the marks of a guarded Pod that injecting its sidecar does not overwrite.
   func removeState(from pod: PodManifest, in patch: inout JSONPatch) throws(JSONError) {
-    try remove(stateLabels, metadata: pod.metadata, spec: pod.spec, at: [], in: &patch)
+    try remove(
+      stateLabels, gates: [identity.queueLabel], metadata: pod.metadata, spec: pod.spec, at: [],
+      in: &patch)
   }
 
   private func removeAll(
@@ -53,13 +55,14 @@ package struct CopiedMarks {
     let wasRequeued = try metadata?.field("annotations", HookIdentity.requeuedAtAnnotation) != nil
     guard wasRequeued || labels.contains(where: ownLabels.contains) else { return }
     try remove(
-      ownLabels + [identity.holderLabel], metadata: metadata, spec: object.field("spec"), at: path,
-      in: &patch)
+      ownLabels + [identity.holderLabel], gates: [identity.queueLabel, identity.diskGate],
+      metadata: metadata, spec: object.field("spec"), at: path, in: &patch)
   }
 
-  /// Removes those of `labels` that are present, the queue's times and the gate.
+  /// Removes those of `labels` and `gates` that are present, and the queue's times.
   private func remove(
-    _ labels: [String], metadata: JSONNode?, spec: JSONNode?, at path: [String],
+    _ labels: [String], gates names: [String], metadata: JSONNode?, spec: JSONNode?,
+    at path: [String],
     in patch: inout JSONPatch
   ) throws(JSONError) {
     let times = [
@@ -71,7 +74,7 @@ package struct CopiedMarks {
     }
     let gates = try spec?.field("schedulingGates")?.elements ?? []
     for (index, gate) in gates.enumerated().reversed()
-    where try gate.field("name")?.string == identity.queueLabel {
+    where try names.contains(gate.field("name")?.string ?? "") {
       patch.remove(JSONPointer(tokens: path + ["spec", "schedulingGates", String(index)]))
     }
   }

@@ -49,6 +49,8 @@ package struct PodAnnotations: Sendable, Hashable {
 
   /// The lock or semaphore. It is in the Pod's namespace, unless an administrator has shared it.
   package let key: NamespacedKey
+  /// The annotation `key` with the Pod's name in place of `$(POD_NAME)`; `nil` if it has no such variable.
+  package let expandedKey: String?
   /// The number of permits; 1 if the hook has no `length` annotation.
   package let length: Int
   /// Whether an administrator has set ``length``.
@@ -73,11 +75,12 @@ package struct PodAnnotations: Sendable, Hashable {
   /// - Parameters:
   ///   - annotations: The Pod's `metadata.annotations`.
   ///   - namespace: The Pod's namespace.
+  ///   - member: The Pod's name, if it belongs to a StatefulSet.
   ///   - defaultPolicy: Applies unless the annotations imply a policy.
   /// - Throws: `PodRefusal`, or `JSONError` if an annotation appears twice.
   package init(
     reading annotations: JSONNode, in namespace: String, of identity: HookIdentity, by rules: Rules,
-    defaultPolicy: Policy = .deny
+    member: String? = nil, defaultPolicy: Policy = .deny
   ) throws {
     // A required annotation is most often missing because it is misspelled.
     var typos: String {
@@ -93,7 +96,8 @@ package struct PodAnnotations: Sendable, Hashable {
         "valid key is not set: set the annotation \(identity.keyAnnotation) to a name of 1 to "
           + "\(NamespacedKey.maximumKeyBytes) bytes\(typos)")
     }
-    self.key = rules.limits.resolve(key, in: namespace)
+    expandedKey = try Self.expand(KeyTemplate(key), for: member)
+    self.key = rules.limits.resolve(expandedKey ?? key, in: namespace)
     let limit = rules.limits.lengths[self.key]
     let requested = try annotations.field(identity.lengthAnnotation)?.string
     isLengthFixed = limit != nil
@@ -136,9 +140,6 @@ package struct PodAnnotations: Sendable, Hashable {
       throw PodRefusal(.invalidStandby, "standby must be \"ready\" or \"unready\"")
     }
     self.standby = standby
-    guard Bool(try text(identity.forceDeleteAnnotation) ?? "false") != nil else {
-      throw PodRefusal(.invalidAnnotation, "force-delete must be \"true\" or \"false\"")
-    }
     tolerance = try text(identity.toleranceAnnotation).map(Self.tolerance)
     if let timeout = try text(identity.startTimeoutAnnotation),
       Self.number(timeout, in: StartTimeout.range) == nil
@@ -154,6 +155,28 @@ package struct PodAnnotations: Sendable, Hashable {
     let names = try text(identity.unguardedContainersAnnotation) ?? ""
     unguardedContainers = Set(names.split { $0 == "," || $0.isWhitespace }.map(String.init))
     imageCommands = try text(identity.imageCommandsAnnotation).map(Self.imageCommands) ?? [:]
+  }
+
+  private static func expand(_ template: KeyTemplate, for member: String?) throws -> String? {
+    let variable = KeyTemplate.variable
+    if template.hasUnknownVariable {
+      throw PodRefusal(
+        .invalidKey, "the only variable that a key can contain is \(variable), in a StatefulSet")
+    }
+    guard template.isPerPod else { return nil }
+    guard let member else {
+      throw PodRefusal(
+        .invalidKey,
+        "only a StatefulSet's key can contain \(variable), because no other Pod passes its name on "
+          + "to its replacement")
+    }
+    let key = template.key(ofPod: member)
+    guard NamespacedKey.isValid(key: key) else {
+      throw PodRefusal(
+        .invalidKey,
+        "with the Pod's name, the key has more than \(NamespacedKey.maximumKeyBytes) bytes")
+    }
+    return key
   }
 
   private static func tolerance(_ text: String) throws -> Int {

@@ -69,7 +69,7 @@ def pods_by_workload(case):
 def cut_off_node(case):
     recreate = {"strategy": {"type": "Recreate"}}
     kinds = {"guarded": (deployment, lock("guarded", None, EXPIRATION), {}), "unguarded": (deployment, {}, {}),
-             "forced": (stateful_set, lock("forced", None, EXPIRATION, force_delete="true"), {}),
+             "stateful": (stateful_set, lock("stateful", None, EXPIRATION), {}),
              "released": (deployment, lock("released", None, EXPIRATION), recreate),
              "permit": (deployment, permit(1, "permit"), recreate)}
     others = {"attached": case.create_disk(claim="attached"), "shared": case.create_disk("ReadWriteMany", "shared"),
@@ -98,7 +98,7 @@ def cut_off_node(case):
     moved = {name for name, pods in during.items() if any(pod["spec"].get("nodeName") != case.holder_node for pod in pods)}
     require(moved == {"attached", "shared", "csi-attached"}, f"the Pods of {sorted(moved)} were replaced during the cut")
     problems = json.dumps([report["status"].get("problems") for report in reports])
-    for name in ("guarded", "forced", "released", "permit"):
+    for name in ("guarded", "stateful", "released", "permit"):
         require(f"claim {name} has the driver test/ext4" in problems, f"no report names the claim {name}: {problems}")
     require("claim csi-unattached has the driver csi-unattached." in problems, f"no report names the CSI driver: {problems}")
     return f"none of {flushed} flushed files was lost, and all file systems are clean; only safe volumes moved"

@@ -106,6 +106,13 @@ def hot_standby(case):
 
 
 @page_scenario
+def stateful_set(case):
+    case.cleanup.callback(case.kubectl, "delete", "statefulsets", "--all", "--cascade=foreground")
+    follow(case, "docs/tutorials/stateful-set.md")
+    return "as documented"
+
+
+@page_scenario
 def licences(case):
     follow(case, "docs/tutorials/licences.md")
     return "as documented"

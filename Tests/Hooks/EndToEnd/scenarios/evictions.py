@@ -1,6 +1,8 @@
 """A dead node's Pods are replaced as soon as their locks allow, and no others are."""
 
 import contextlib
+import os
+import subprocess
 import time
 
 from case import require, scenario
@@ -27,6 +29,23 @@ def deploy(case, workloads):
         case.apply(workload)
     for name in workloads:
         case.wait_for_heartbeat(key=name)
+
+
+def without_writable_host_path(case, key):
+    """Returns a builder of a StatefulSet whose heartbeats go through a named pipe, which a read-only mount allows."""
+    pipe = case.folder / f"{key}.pipe"
+    os.mkfifo(pipe)
+    # Opened for writing too, so that it has no end between two Pods.
+    with open(pipe, "r+b", buffering=0) as source, open(case.folder / key, "ab") as target:
+        relay = case.cleanup.enter_context(subprocess.Popen(["cat"], stdin=source, stdout=target))
+    case.cleanup.callback(relay.kill)
+
+    def build(template, replicas):
+        app = application(key=pipe.name)
+        app["volumeMounts"][0]["readOnly"] = True
+        template["spec"]["containers"] = [app]
+        return stateful_set(template, replicas)
+    return build
 
 
 def start(case, workloads):
@@ -84,7 +103,8 @@ def dead_node(case):
     move_leader_to_holder_node(case)
     replaced = {"wait": (deployment, lock("wait", "wait", EXPIRATION)),
                 "deny": (deployment, lock("deny", None, EXPIRATION)),
-                "forced": (stateful_set, lock("forced", None, EXPIRATION, force_delete="true"))}
+                "member": (without_writable_host_path(case, "member"), lock("member", None, EXPIRATION))}
+    # The folder of the heartbeats is a writable hostPath.
     left = {"stateful": (stateful_set, lock("stateful", None, EXPIRATION)), "bare": (None, lock("bare")),
             "permit": (deployment, permit(length=1)), "unguarded": (deployment, {}),
             "stateful-permit": (stateful_set, permit(length=1, key="stateful-permit"))}
@@ -100,7 +120,7 @@ def dead_node(case):
         stranded = {before[name] for name in replaced} & {each["metadata"]["uid"] for each in case.list("pods")}
         require(not stranded, f"the Pods {stranded} are still terminating, and would block an update")
         unguarded = seconds("unguarded", 400)
-        # Kubernetes never replaces a StatefulSet's Pod on a dead node, so an operator has to act.
+        # Nothing replaces these StatefulSets' Pods on a dead node, so an operator has to act.
         case.expect_alert("ExactlyOneNothingRuns", timeout=120, key="stateful")
         case.expect_alert("AtLeastSemaphoreNothingRuns", timeout=120, key="stateful-permit")
     case.sleep(10)
@@ -118,7 +138,7 @@ def dead_node(case):
 
 @scenario(alone=True, limit=1080)
 def attached_volume(case):
-    """Kubernetes detaches a volume from a dead node only once its Pod is gone, and the hook never forces that."""
+    """Kubernetes detaches a volume from a dead node only once its Pod is gone. The hook forces that only for its drivers."""
     def with_disk(claim):
         def build(template, replicas):
             spec = template["spec"]
@@ -127,8 +147,7 @@ def attached_volume(case):
             return deployment(template, replicas)
         return build
 
-    guards = {"forced": lock("forced", None, EXPIRATION, force_delete="true"),
-              "guarded": lock("guarded", None, EXPIRATION), "unguarded": {}}
+    guards = {"guarded": lock("guarded", None, EXPIRATION), "unguarded": {}}
     start(case, {name: (with_disk(name), annotations) for name, annotations in guards.items()})
     with fault(case, "kill the node", case.cluster.kill_node, case.cluster.start_node) as killed:
         case.expect_alert("ExactlyOneNothingRuns", key="guarded", timeout=DETACH + 2 * LIMIT)

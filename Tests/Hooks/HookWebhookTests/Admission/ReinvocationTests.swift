@@ -183,7 +183,7 @@ import Testing
     #expect(third.pod.annotation(Pods.domain + "/fencing-token") == "2")
   }
 
-  @Test(arguments: ["$(POD_NAME)", "a$$b", "$", "\u{0600}$(POD_NAME)", "$\u{0301}$(X)"])
+  @Test(arguments: ["$(POD_NAME", "a$$b", "$", "\u{0600}$(POD_NAME", "$\u{0301}$(X"])
   func keysWithDollarsAreRecognised(key: String) async throws {
     let webhookFixture = AdmissionFixture()
     let first = try await webhookFixture.admit(Pods.pod(key: key))

@@ -99,11 +99,11 @@ private let app = #""name":"app","command":["/app"]"#
 
   /// The kubelet replaces `$(NAME)` by a variable and `$$` by `$`.
   @Test(arguments: [
-    ("$(POD_NAME)", "$$(POD_NAME)"), ("a$$b", "a$$$$b"), ("cost$", "cost$$"),
-    ("$$(POD_NAME)", "$$$$(POD_NAME)"),
+    ("$(POD_NAME", "$$(POD_NAME"), ("a$$b", "a$$$$b"), ("cost$", "cost$$"),
+    ("$$(POD_NAME", "$$$$(POD_NAME"),
     // One grapheme cluster, in which the kubelet still sees a dollar sign.
-    ("\u{0600}$(POD_NAME)", "\u{0600}$$(POD_NAME)"),
-    ("$\u{0301}(POD_NAME)", "$$\u{0301}(POD_NAME)"),
+    ("\u{0600}$(POD_NAME", "\u{0600}$$(POD_NAME"),
+    ("$\u{0301}(POD_NAME", "$$\u{0301}(POD_NAME"),
   ])
   func dollarsReachTheSidecarAsWritten(key: String, argument: String) async throws {
     let admitted = try await AdmissionFixture().admit(Pods.pod(key: key))

@@ -25,6 +25,7 @@ struct RuleRunner<Rule: KeyRule> {
   /// The unguarded Pods of the workloads with these names, in place of ``unguardedPods``.
   var unguardedPodsOf: [String: UnguardedPods] = [:]
   var unsafeVolume: Lookup.Answer = .no
+  var disks: Lookup.Answer = .unknown
   /// The subjects of the leader's notices in the store, such as the revisions that have failed.
   var failures: Set<String> = []
   /// Whether the store has the notice `refused`.
@@ -119,6 +120,7 @@ struct RuleRunner<Rule: KeyRule> {
     case .volumeNode: volumeNode
     case .unsafeVolume: unsafeVolume
     case .sharedSettings: .names(["ConfigMap settings"])
+    case .disks: disks
     case .warning: warning.map(Lookup.Answer.message) ?? .no
     }
   }
@@ -228,6 +230,8 @@ extension KeyAction {
     case .direct(let pod, .delete): "delete \(pod.name)"
     case .remind(let pod): "remind \(pod.name)"
     case .markAvailable(let replicaSet, let revision): "mark \(replicaSet.name) as \(revision)"
+    case .removeDiskGate(let pod, let nodes): "ungate \(pod.name), not on \(nodes.sorted())"
+    case .releaseDisks(let disks, let node): "release \(disks.sorted()) from \(node)"
     case .wake(let controller): "wake \(controller.name)"
     case .lookUp: "look up"
     case .report(let pod, let kind): "\(pod.name) \("\(kind)".prefix { $0 != "(" })"

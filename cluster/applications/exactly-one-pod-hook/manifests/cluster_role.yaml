@@ -41,6 +41,10 @@ rules:
   - apiGroups: [""]
     resources: [nodes]
     verbs: [get, list, watch]
+  # A policy limits this to removing the volumes of some drivers from the volumesInUse of unreachable nodes.
+  - apiGroups: [""]
+    resources: [nodes/status]
+    verbs: [patch]
   # Wakes workloads that are missing Pods. A policy limits `patch` to one annotation and one label of guarded ones.
   - apiGroups: [apps]
     resources: [daemonsets, replicasets, statefulsets]

@@ -71,6 +71,8 @@ spec:
               value: "true"
             - name: "ENABLE_SECRET_PATH"
               value: "true"
+            - name: "REVOKING_DRIVERS"
+              value: "cinder.csi.openstack.org,csi.hetzner.cloud,csi.vsphere.vmware.com,disk.csi.azure.com,dobs.csi.digitalocean.com,ebs.csi.aws.com,pd.csi.storage.gke.io"
             - name: "SIDECAR_IMAGE"
               value: "localhost/hippocampus/exactly-one-pod-hook:dev"
           ports:

@@ -28,6 +28,56 @@ spec:
       message: exactly-one-pod-hook may write only the ConfigMaps exactly-one-pod-hook-images.NAMESPACE, without finalizers
       reason: Forbidden
 ---
+# RBAC cannot limit a right to one field. Without this policy, the webhook's service account could change the status
+# and the labels of any Node.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: exactly-one-pod-hook-disks
+  labels:
+    app.kubernetes.io/name: exactly-one-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [UPDATE]
+        resources: [nodes/status]
+        scope: "*"
+  matchConditions:
+    # In any namespace, so that the policy still applies if an overlay moves the webhook.
+    - name: by-the-webhook
+      expression: request.userInfo.username.matches('^system:serviceaccount:[^:]+:exactly-one-pod-hook$')
+  variables:
+    - name: before
+      expression: oldObject.status.?volumesInUse.orValue([])
+    - name: after
+      expression: object.status.?volumesInUse.orValue([])
+    - name: attached
+      expression: oldObject.status.?volumesAttached.orValue([]).map(each, each.name)
+  validations:
+    - expression: >-
+        oldObject.spec.?taints.orValue([]).exists(taint,
+        taint.key == 'node.kubernetes.io/unreachable' && taint.effect == 'NoExecute')
+      message: exactly-one-pod-hook may change only the status of unreachable nodes
+      reason: Forbidden
+    # A request for the status can also change the metadata.
+    - expression: >-
+        [[dyn(object).metadata, dyn(oldObject).metadata], [dyn(object).status, dyn(oldObject).status]].all(pair,
+        pair.all(fields, fields.all(name, name in ['managedFields', 'volumesInUse'] ||
+        (name in pair[0] && name in pair[1] && pair[0][name] == pair[1][name]))))
+      message: exactly-one-pod-hook may change only a node's volumesInUse
+      reason: Forbidden
+    - expression: >-
+        variables.after.all(volume, volume in variables.before) &&
+        variables.before.all(volume, volume in variables.after || (volume in variables.attached &&
+        ["cinder.csi.openstack.org","csi.hetzner.cloud","csi.vsphere.vmware.com","disk.csi.azure.com","dobs.csi.digitalocean.com","ebs.csi.aws.com","pd.csi.storage.gke.io"].exists(driver, volume.startsWith('kubernetes.io/csi/' + driver + '^'))))
+      message: exactly-one-pod-hook may only remove attached volumes of the chart's revokingDrivers from volumesInUse
+      reason: Forbidden
+---
 # RBAC cannot limit a right to some Pods. Without this policy, the webhook's service account
 # could delete any Pod, or change its status.
 apiVersion: admissionregistration.k8s.io/v1
@@ -70,6 +120,13 @@ spec:
         request.operation == 'DELETE' && variables.isGuarded && variables.hasFullGracePeriod &&
         dyn(oldObject.metadata).?ownerReferences.orValue([]).exists(owner, has(owner.controller) && owner.controller &&
         owner.apiVersion == 'apps/v1' && owner.kind in ['ReplicaSet', 'StatefulSet', 'DaemonSet'])
+    # No container of the Pod is unguarded by its owner's choice, and none writes to the node.
+    - name: leavesNothing
+      expression: >-
+        oldObject.metadata.?annotations[?'exactly-one-pod-hook.kaidotio.github.io/unguarded-containers'].orValue('').matches('^[,[:space:]]*$') &&
+        oldObject.spec.?volumes.orValue([]).all(volume, !has(volume.hostPath) ||
+        (oldObject.spec.?initContainers.orValue([]) + oldObject.spec.containers).all(each,
+        each.?volumeMounts.orValue([]).all(mount, mount.name != volume.name || mount.?readOnly.orValue(false))))
   validations:
     - expression: request.options.?propagationPolicy.orValue('Background') == 'Background' && !request.options.?orphanDependents.orValue(false)
       message: exactly-one-pod-hook may not delete with an option that adds a finalizer
@@ -89,18 +146,21 @@ spec:
         each.type == 'DisruptionTarget' && each.status == 'True' && each.?reason.orValue('') == 'NodeUnreachable')
       message: exactly-one-pod-hook may delete only Pods that it has given the condition DisruptionTarget
       reason: Forbidden
+    # A policy cannot read a claim, so only the webhook checks its driver.
     - expression: >-
         variables.hasFullGracePeriod ||
-        ((oldObject.metadata.?annotations[?'exactly-one-pod-hook.kaidotio.github.io/force-delete'].orValue('') == 'true' ||
-        dyn(oldObject.metadata).?ownerReferences.orValue([]).exists(owner,
-        has(owner.controller) && owner.controller && owner.kind == 'ReplicaSet')) &&
-        oldObject.spec.?volumes.orValue([]).all(volume,
+        (oldObject.spec.?volumes.orValue([]).all(volume,
+        has(volume.persistentVolumeClaim) ||
         has(volume.configMap) || has(volume.csi) || has(volume.downwardAPI) || has(volume.emptyDir) ||
         has(volume.hostPath) || has(dyn(volume).image) || has(volume.nfs) || has(volume.projected) ||
-        has(volume.secret)))
+        has(volume.secret)) &&
+        dyn(oldObject.metadata).?ownerReferences.orValue([]).exists(owner, has(owner.controller) && owner.controller &&
+        (owner.kind == 'ReplicaSet' || (owner.kind == 'StatefulSet' &&
+        (oldObject.spec.?volumes.orValue([]).exists(volume, has(volume.persistentVolumeClaim)) || variables.leavesNothing)))))
       message: >-
-        exactly-one-pod-hook may force-delete only Pods without persistent volumes, which must belong to a ReplicaSet or have the
-        annotation exactly-one-pod-hook.kaidotio.github.io/force-delete
+        exactly-one-pod-hook may force-delete only Pods of ReplicaSets and StatefulSets without
+        ephemeral or inline disks, and no StatefulSet's
+        Pod without a claim that has unguarded containers or a writable hostPath
       reason: Forbidden
     # A request for the status can also change the metadata.
     - expression: >-
@@ -650,6 +710,10 @@ spec:
       expression: >-
         'exactly-one-pod-hook.kaidotio.github.io/queue' in variables.gates[1] &&
         variables.gates[0] == variables.gates[1].filter(name, name != 'exactly-one-pod-hook.kaidotio.github.io/queue')
+    - name: removesDiskGate
+      expression: >-
+        'exactly-one-pod-hook.kaidotio.github.io/disks' in variables.gates[1] &&
+        variables.gates[0] == variables.gates[1].filter(name, name != 'exactly-one-pod-hook.kaidotio.github.io/disks')
     # The API server lets only a gated Pod's node affinity change, and only so that fewer nodes match.
     - name: placesPod
       expression: variables.removesGate && !('exactly-one-pod-hook.kaidotio.github.io/queue' in variables.oldLabels)
@@ -667,6 +731,7 @@ spec:
         (object.spec == oldObject.spec || variables.specs.all(fields, fields.all(name,
         (name == 'schedulingGates' && variables.removesGate) || (name == 'activeDeadlineSeconds' && variables.isOutdatedOfJob) ||
         (name == 'affinity' && variables.placesPod) ||
+        (name in ['schedulingGates', 'affinity'] && variables.removesDiskGate) ||
         (name in variables.specs[0] && name in variables.specs[1] &&
         variables.specs[0][name] == variables.specs[1][name])))) &&
         [variables.metadata, variables.oldMetadata].all(fields, fields.all(name,
@@ -681,6 +746,7 @@ spec:
         variables.annotations.all(fields, fields.all(name, name in ['exactly-one-pod-hook.kaidotio.github.io/idle-since', 'hippocampus.kaidotio.github.io/requeued-at'] ||
         name == 'hippocampus.kaidotio.github.io/woken-at' ||
         (name == 'hippocampus.kaidotio.github.io/volume-node' && variables.placesPod) ||
+        (name == 'exactly-one-pod-hook.kaidotio.github.io/excluded-nodes' && variables.removesDiskGate) ||
         (name in variables.annotations[0] && name in variables.annotations[1] &&
         variables.annotations[0][name] == variables.annotations[1][name])))
       message: exactly-one-pod-hook may change only the labels holder and condition of exactly-one-pod-hook.kaidotio.github.io, note the queue's times and a wake, remove its own scheduling gate, choose that Pod's node, and fail an outdated Pod of a Job

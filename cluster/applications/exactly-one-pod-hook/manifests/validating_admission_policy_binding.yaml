@@ -14,6 +14,18 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
+  name: exactly-one-pod-hook-disks
+  labels:
+    app.kubernetes.io/name: exactly-one-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  policyName: exactly-one-pod-hook-disks
+  validationActions: [Deny]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
   name: exactly-one-pod-hook-eviction
   labels:
     app.kubernetes.io/name: exactly-one-pod-hook

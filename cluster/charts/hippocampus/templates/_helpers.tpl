@@ -158,6 +158,9 @@ kustomize.toolkit.fluxcd.io/prune: disabled
   {{- $_ = set $env "STATE_DIRECTORY" "/var/run/witness" }}
   {{- $_ = set $env "CERT_DIR" "/var/k8s-webhook-server/serving-certs" }}
 {{- end }}
+{{- if and (eq .key "exactlyOne") .Values.revokingDrivers }}
+  {{- $_ = set $env "REVOKING_DRIVERS" (join "," .Values.revokingDrivers) }}
+{{- end }}
 {{- if .Values.readPullSecrets }}
   {{- $_ = set $env "READ_PULL_SECRETS" "true" }}
 {{- end }}

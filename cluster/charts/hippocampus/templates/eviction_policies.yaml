@@ -43,6 +43,15 @@ spec:
         request.operation == 'DELETE' && variables.isGuarded && variables.hasFullGracePeriod &&
         dyn(oldObject.metadata).?ownerReferences.orValue([]).exists(owner, has(owner.controller) && owner.controller &&
         owner.apiVersion == 'apps/v1' && owner.kind in ['ReplicaSet', 'StatefulSet', 'DaemonSet'])
+    {{- if $evicts }}
+    # No container of the Pod is unguarded by its owner's choice, and none writes to the node.
+    - name: leavesNothing
+      expression: >-
+        oldObject.metadata.?annotations[?'{{ $domain }}/unguarded-containers'].orValue('').matches('^[,[:space:]]*$') &&
+        oldObject.spec.?volumes.orValue([]).all(volume, !has(volume.hostPath) ||
+        (oldObject.spec.?initContainers.orValue([]) + oldObject.spec.containers).all(each,
+        each.?volumeMounts.orValue([]).all(mount, mount.name != volume.name || mount.?readOnly.orValue(false))))
+    {{- end }}
   validations:
     - expression: {{ include "hippocampus.addsNoFinalizer" . }}
       message: {{ .name }} may not delete with an option that adds a finalizer
@@ -67,18 +76,23 @@ spec:
         each.type == 'DisruptionTarget' && each.status == 'True' && each.?reason.orValue('') == 'NodeUnreachable')
       message: {{ .name }} may delete only Pods that it has given the condition DisruptionTarget
       reason: Forbidden
+    # A policy cannot read a claim, so only the webhook checks its driver.
     - expression: >-
         variables.hasFullGracePeriod ||
-        ((oldObject.metadata.?annotations[?'{{ $domain }}/force-delete'].orValue('') == 'true' ||
-        dyn(oldObject.metadata).?ownerReferences.orValue([]).exists(owner,
-        has(owner.controller) && owner.controller && owner.kind == 'ReplicaSet')) &&
-        oldObject.spec.?volumes.orValue([]).all(volume,
+        (oldObject.spec.?volumes.orValue([]).all(volume,
+        {{- if .Values.revokingDrivers }}
+        has(volume.persistentVolumeClaim) ||
+        {{- end }}
         has(volume.configMap) || has(volume.csi) || has(volume.downwardAPI) || has(volume.emptyDir) ||
         has(volume.hostPath) || has(dyn(volume).image) || has(volume.nfs) || has(volume.projected) ||
-        has(volume.secret)))
+        has(volume.secret)) &&
+        dyn(oldObject.metadata).?ownerReferences.orValue([]).exists(owner, has(owner.controller) && owner.controller &&
+        (owner.kind == 'ReplicaSet' || (owner.kind == 'StatefulSet' &&
+        (oldObject.spec.?volumes.orValue([]).exists(volume, has(volume.persistentVolumeClaim)) || variables.leavesNothing)))))
       message: >-
-        {{ .name }} may force-delete only Pods without persistent volumes, which must belong to a ReplicaSet or have the
-        annotation {{ $domain }}/force-delete
+        {{ .name }} may force-delete only Pods of ReplicaSets and StatefulSets without
+        {{ if .Values.revokingDrivers }}ephemeral or inline disks{{ else }}persistent volumes{{ end }}, and no StatefulSet's
+        Pod without a claim that has unguarded containers or a writable hostPath
       reason: Forbidden
     # A request for the status can also change the metadata.
     - expression: >-

@@ -149,6 +149,12 @@ spec:
       expression: >-
         '{{ .name }}.kaidotio.github.io/queue' in variables.gates[1] &&
         variables.gates[0] == variables.gates[1].filter(name, name != '{{ .name }}.kaidotio.github.io/queue')
+    {{- if eq .key "exactlyOne" }}
+    - name: removesDiskGate
+      expression: >-
+        '{{ .name }}.kaidotio.github.io/disks' in variables.gates[1] &&
+        variables.gates[0] == variables.gates[1].filter(name, name != '{{ .name }}.kaidotio.github.io/disks')
+    {{- end }}
     # The API server lets only a gated Pod's node affinity change, and only so that fewer nodes match.
     - name: placesPod
       expression: variables.removesGate && !('{{ .name }}.kaidotio.github.io/queue' in variables.oldLabels)
@@ -166,6 +172,9 @@ spec:
         (object.spec == oldObject.spec || variables.specs.all(fields, fields.all(name,
         (name == 'schedulingGates' && variables.removesGate) || (name == 'activeDeadlineSeconds' && variables.isOutdatedOfJob) ||
         (name == 'affinity' && variables.placesPod) ||
+        {{- if eq .key "exactlyOne" }}
+        (name in ['schedulingGates', 'affinity'] && variables.removesDiskGate) ||
+        {{- end }}
         (name in variables.specs[0] && name in variables.specs[1] &&
         variables.specs[0][name] == variables.specs[1][name])))) &&
         [variables.metadata, variables.oldMetadata].all(fields, fields.all(name,
@@ -180,6 +189,9 @@ spec:
         variables.annotations.all(fields, fields.all(name, name in {{ include "hippocampus.queueTimes" . }} ||
         name == 'hippocampus.kaidotio.github.io/woken-at' ||
         (name == 'hippocampus.kaidotio.github.io/volume-node' && variables.placesPod) ||
+        {{- if eq .key "exactlyOne" }}
+        (name == '{{ .name }}.kaidotio.github.io/excluded-nodes' && variables.removesDiskGate) ||
+        {{- end }}
         (name in variables.annotations[0] && name in variables.annotations[1] &&
         variables.annotations[0][name] == variables.annotations[1][name])))
       message: {{ .name }} may change only the labels holder and condition of {{ .name }}.kaidotio.github.io, note the queue's times and a wake, remove its own scheduling gate, choose that Pod's node, and fail an outdated Pod of a Job

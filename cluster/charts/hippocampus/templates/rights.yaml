@@ -38,6 +38,12 @@ rules:
   - apiGroups: [""]
     resources: [nodes]
     verbs: [get, list, watch]
+  {{- if and (eq .key "exactlyOne") .Values.revokingDrivers }}
+  # A policy limits this to removing the volumes of some drivers from the volumesInUse of unreachable nodes.
+  - apiGroups: [""]
+    resources: [nodes/status]
+    verbs: [patch]
+  {{- end }}
   # Wakes workloads that are missing Pods. A policy limits `patch` to one annotation and one label of guarded ones.
   - apiGroups: [apps]
     resources: [daemonsets, replicasets, statefulsets]

@@ -60,7 +60,7 @@ struct EvictionRule: KeyRule {
     decision.decideAgain(at: dueAt)
     lastOwner = pod.controller
     let eviction: PodDirective.DeletionReason =
-      pod.eviction == .forced ? .deadNodeForced : .deadNode
+      view.eviction(of: pod) == .forced ? .deadNodeForced : .deadNode
     decision.actions.append(
       .direct(pod.reference, .delete(isEvictable(pod, view) ? eviction : .stuckTerminating)))
     return decision
@@ -79,7 +79,7 @@ struct EvictionRule: KeyRule {
   /// A permit does not stop its application when it expires. An eviction that fails halfway would erase
   /// the condition of a deferred Pod.
   private func isEvictable(_ pod: ManagedPod, _ view: KeyView) -> Bool {
-    view.resource == .lock && view.isOnDeadNode(pod) && pod.eviction != .never
+    view.resource == .lock && view.isOnDeadNode(pod) && view.eviction(of: pod) != .never
       && pod.stage != .stopped && pod.condition != .deferred
       && (!pod.canComplete || pod.hasStatus && pod.application != .succeeded)
   }
@@ -89,6 +89,6 @@ struct EvictionRule: KeyRule {
   /// eviction needs the owner.
   private func isOrphanable(_ pod: ManagedPod, _ view: KeyView) -> Bool {
     pod.isBeingDeleted && view.isStranded(pod) && pod.controller?.kind == "ReplicaSet"
-      && pod.stage != .stopped && (view.resource == .permit || pod.eviction != .forced)
+      && pod.stage != .stopped && (view.resource == .permit || view.eviction(of: pod) != .forced)
   }
 }

@@ -118,7 +118,7 @@ struct NoticeRule: KeyRule {
       }
       if isOverdue {
         actions += Self.stop(pod.reference, view)
-        let willBeForced = view.resource == .lock && pod.eviction == .forced
+        let willBeForced = view.resource == .lock && view.eviction(of: pod) == .forced
         if pod.controller?.kind == "ReplicaSet" || willBeForced { awaitsReplacement = true }
       } else if record.role(of: pod) == .holder {
         actions.append(.post(Notice(.stranded, key: view.key, subject: pod.reference.uid)))

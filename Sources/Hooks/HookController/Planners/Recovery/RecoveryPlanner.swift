@@ -1,3 +1,5 @@
+import Kubernetes
+
 /// Frees the key of Pods that cannot use it, and has those Pods replaced. It takes nothing from a Pod that may
 /// still run its application.
 ///
@@ -9,6 +11,8 @@ struct RecoveryPlanner: Sendable {
   private var notices = NoticeRule()
   private var eviction = EvictionRule()
   private var outdatedPods = OutdatedPodRule()
+  private var diskPlacement = DiskPlacementRule()
+  private var diskRelease = DiskReleaseRule()
   private var condition = ConditionRule()
   private var reminders = LabelReminderRule()
 
@@ -23,6 +27,21 @@ struct RecoveryPlanner: Sendable {
     await applier.apply(&notices)
     await applier.apply(&eviction)
     await applier.apply(&outdatedPods)
+  }
+
+  /// Keeps new Pods away from revoked mounts, and has the disks of dead nodes follow them.
+  mutating func moveDisks(with applier: inout some RuleApplier, adding findings: inout KeyFindings)
+    async
+  {
+    await applier.apply(&diskPlacement)
+    await applier.apply(&diskRelease)
+    for (pod, node) in diskPlacement.waiting {
+      findings.problems[WorkloadReference(.pod, pod)] = .keptOffNode(node)
+    }
+    for (pod, node) in diskRelease.waiting {
+      guard let reason = diskRelease.refusals[node] else { continue }
+      findings.problems[WorkloadReference(.pod, pod)] = .diskNotReleased(node: node, reason: reason)
+    }
   }
 
   /// Makes the Pods yield whose applications cannot run or have finished, and sees that labels arrive.

@@ -81,7 +81,7 @@ import Testing
     #expect(webhookFixture.queue.calls == [] && other.store.calls == [])
   }
 
-  @Test(arguments: ["a/b~c", "ключ/鍵", " padded ", "$(POD_NAME)"])
+  @Test(arguments: ["a/b~c", "ключ/鍵", " padded ", "$POD_NAME"])
   func theSemaphoreIsInTheRequestsNamespace(name: String) async throws {
     let webhookFixture = PermitAdmissionFixture()
     let verdict = try await webhookFixture.create(

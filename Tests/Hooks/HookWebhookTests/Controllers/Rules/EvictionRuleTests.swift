@@ -150,43 +150,90 @@ import Testing
     }
   }
 
-  @Test(
-    arguments: [
-      ["persistentVolumeClaim": ["claimName": "data"]], ["name": "a", "ephemeral": [:]],
-      ["name": "a", "iscsi": [:]],
-    ] as [JSONValue], ["ReplicaSet", "StatefulSet", "Job"])
-  func theAnnotationForcesOutNoPodWithAPersistentVolume(volume: JSONValue, controller: String)
-    throws
-  {
-    let pod = try pod(controller: controller) {
-      $0["metadata"]?["annotations"]?[WatchedPods.identity.forceDeleteAnnotation] = "true"
-      $0["spec"]?["volumes"] = [volume]
+  private static let claim: JSONValue = ["persistentVolumeClaim": ["claimName": "data"]]
+
+  /// The volumes, what their lookup says, and what happens to a ReplicaSet's, a StatefulSet's and a Job's Pod.
+  static let volumeCases: [([JSONValue], Lookup.Answer?, [String?])] = [
+    ([], nil, ["force out a", "force out a", "evict a"]),
+    ([["emptyDir": [:]], ["csi": [:]]], nil, ["force out a", "force out a", "evict a"]),
+    ([claim], .movable, ["force out a", "force out a", "evict a"]),
+    ([claim, claim, ["emptyDir": [:]]], .movable, ["force out a", "force out a", "evict a"]),
+    ([claim], .immovable("not listed"), ["evict a", nil, "evict a"]),
+    ([claim], .no, ["evict a", nil, "evict a"]),
+    ([claim], .message("no attachment"), [nil, nil, nil]),
+    ([claim], .unknown, [nil, nil, nil]), ([claim], nil, [nil, nil, nil]),
+    ([claim, ["name": "a", "ephemeral": [:]]], .movable, ["evict a", nil, "evict a"]),
+    ([claim, ["name": "a", "iscsi": [:]]], .movable, ["evict a", nil, "evict a"]),
+  ]
+
+  @Test(arguments: volumeCases)
+  func aPodIsForcedOutOnlyIfAllItsPersistentVolumesCanMove(
+    volumes: [JSONValue], answer: Lookup.Answer?, expected: [String?]
+  ) throws {
+    for (controller, action) in zip(["ReplicaSet", "StatefulSet", "Job"], expected) {
+      var runner = runner(
+        try pod(controller: controller) { $0["spec"]?["volumes"] = .array(volumes) })
+      runner.view.volumeChecks["uid-a"] = answer
+      #expect(runner.run(until: 17).first == action.map { "16: \($0)" }, "\(controller)")
     }
-    #expect(pod.eviction == (controller == "StatefulSet" ? .never : .graceful))
+  }
+
+  @Test func aTerminatingPodWithAMovableDiskKeepsItsOwnerUntilItIsForcedOut() throws {
+    var runner = runner(try pod(isBeingDeleted: true) { $0["spec"]?["volumes"] = [Self.claim] })
+    runner.view.volumeChecks = ["uid-a": .movable]
+    runner.view.deadNodes = []
+    #expect(runner.run(until: 59) == [])
+    runner.view.deadNodes = ["node-1"]
+    #expect(runner.decide(at: 60) == ["force out a"])
   }
 
   @Test func leavesPodsThatNothingWouldReplace() throws {
-    #expect(try pod(controller: "Job").eviction == .graceful)
     #expect(try pod(controller: nil).eviction == .never)
-    #expect(try pod(controller: "StatefulSet").eviction == .never)
     #expect(try pod(controller: "Job", isBeingDeleted: true).eviction == .never)
-    let forced = try pod(controller: "StatefulSet", isBeingDeleted: true) {
-      $0["metadata"]?["annotations"]?[WatchedPods.identity.forceDeleteAnnotation] = "true"
-    }
-    #expect(forced.eviction == .forced)
+    #expect(try pod(isBeingDeleted: true).eviction == .forced)
+    #expect(try pod(controller: "StatefulSet", isBeingDeleted: true).eviction == .forced)
   }
 
-  @Test func forceDeletesThePodsOfAReplicaSetUnlessTheyHavePersistentVolumes() throws {
-    #expect(try pod().eviction == .forced)
-    #expect(try pod(isBeingDeleted: true).eviction == .forced)
-    let cases: [(JSONValue, ManagedPod.Eviction)] = [
-      (["emptyDir": [:]], .forced), (["persistentVolumeClaim": ["claimName": "data"]], .graceful),
-      (["ephemeral": ["volumeClaimTemplate": [:]]], .graceful),
-      (["name": "a", "iscsi": [:]], .graceful), (["name": "a", "csi": [:]], .forced),
-    ]
-    for (volume, expected) in cases {
-      #expect(try pod { $0["spec"]?["volumes"] = [volume] }.eviction == expected)
+  @Test(arguments: ["containers", "initContainers"], [true, false])
+  func aStatefulSetsPodStaysIfItWritesToAHostPath(list: String, isReadOnly: Bool) throws {
+    let pod = try pod(controller: "StatefulSet") {
+      $0["spec"]?["volumes"] = [
+        ["name": "host", "hostPath": [:]], ["name": "tmp", "emptyDir": [:]],
+      ]
+      $0["spec"]?[list] = [
+        [
+          "name": "app",
+          "volumeMounts": [["name": "tmp"], ["name": "host", "readOnly": .bool(isReadOnly)]],
+        ]
+      ]
     }
+    #expect(pod.eviction == (isReadOnly ? .forced : .never))
+  }
+
+  @Test func unguardedContainersKeepOnlyAStatefulSetsPodWithoutADisk() throws {
+    func eviction(_ controller: String, _ names: JSONValue, _ volumes: JSONValue = []) throws
+      -> ManagedPod.Eviction
+    {
+      try pod(controller: controller) {
+        $0["metadata"]?["annotations"]?[WatchedPods.identity.unguardedContainersAnnotation] = names
+        $0["spec"]?["volumes"] = volumes
+      }.eviction
+    }
+    #expect(try eviction("StatefulSet", "logger") == .never)
+    #expect(try eviction("StatefulSet", " ") == .forced)
+    #expect(try eviction("ReplicaSet", "logger") == .forced)
+    #expect(
+      try eviction("StatefulSet", "logger", [Self.claim]) == .forcedIfMovable(otherwise: .never))
+  }
+
+  @Test func aLongTolerationKeepsAPodWithAMovableDisk() throws {
+    var runner = runner(
+      try pod(controller: "StatefulSet") {
+        $0["spec"]?["volumes"] = [Self.claim]
+        $0["spec"]?["tolerations"] = [["operator": "Exists", "tolerationSeconds": 3600]]
+      })
+    runner.view.volumeChecks = ["uid-a": .movable]
+    #expect(runner.run(until: 60) == [])
   }
 
   @Test func leavesPodsThatTolerateAnUnreachableNodeForLongerThanTheDefault() throws {
@@ -208,7 +255,6 @@ import Testing
   @Test func forceDeletesAPodOnceKubernetesHasEndedItsLongToleration() throws {
     for (isBeingDeleted, expected) in [(false, ManagedPod.Eviction.never), (true, .forced)] {
       let pod = try pod(controller: "StatefulSet", isBeingDeleted: isBeingDeleted) {
-        $0["metadata"]?["annotations"]?[WatchedPods.identity.forceDeleteAnnotation] = "true"
         $0["spec"]?["tolerations"] = [["operator": "Exists", "tolerationSeconds": 3600]]
       }
       #expect(pod.eviction == expected)

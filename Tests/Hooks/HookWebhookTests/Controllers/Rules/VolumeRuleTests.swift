@@ -41,6 +41,18 @@ import Testing
     #expect(runner.rule.answers == ["uid-a": .no])
   }
 
+  @Test func aDiskStopsBeingMovableWhenAnotherPodUsesIt() throws {
+    var runner = RuleRunner(VolumeRule(), [try pod()])
+    runner.view.unreadyNodes = ["node-1"]
+    for (second, answer) in [
+      (5, Lookup.Answer.movable), (15, .immovable("shared")), (25, .movable),
+    ] {
+      runner.unsafeVolume = answer
+      _ = runner.run(until: Double(second))
+      #expect(runner.rule.answers == ["uid-a": answer])
+    }
+  }
+
   @Test func noRuleEndsAPodWhoseVolumesAreNotKnownToBeSafe() throws {
     let pods = try [pod("unsafe"), pod("unchecked"), pod("safe"), pod("plain", hasClaim: false)]
     var view = RuleRunner(VolumeRule(), pods).view
@@ -70,11 +82,12 @@ import Testing
     #expect(runner.decide() == expected)
   }
 
-  @Test func theReportNamesTheClaimAndItsDriver() throws {
+  @Test(arguments: [Lookup.Answer.message(problem), .immovable(problem)])
+  func theReportNamesTheClaimAndItsDriver(answer: Lookup.Answer) throws {
     var runner = RuleRunner(StatusRule(), [try pod()])
     runner.view.queue = KeyQueue()
     runner.view.unreadyNodes = ["node-1"]
-    runner.view.volumeChecks = ["uid-a": .message(Self.problem)]
+    runner.view.volumeChecks = ["uid-a": answer]
     runner.decide()
     let problems = try #require(runner.reports["demo"]).problems
     #expect(problems.map(\.object) == ["Pod/a"])

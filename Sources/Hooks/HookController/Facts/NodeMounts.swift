@@ -1,0 +1,32 @@
+import Kubernetes
+
+/// The disks of a node that may have a *revoked mount*: one of a disk that was detached while it was mounted.
+///
+/// A kubelet unmounts such a disk once it sees that the Pod is gone. If another Pod with that disk reaches the node
+/// first, the kubelet keeps the mount and gives it to that Pod, with caches from before the detach.
+struct NodeMounts: Sendable, Hashable {
+  enum Contact: Sendable {
+    /// The kubelet is silent. Its list lacks the disks that were released.
+    case lost
+    /// The kubelet has just returned, and may not have restored its list yet.
+    case regained
+    case steady
+  }
+
+  var contact: Contact
+  /// The disks in its `volumesInUse`. With steady contact, only those that are not attached.
+  var inUse: Set<String> = []
+  /// Those of them that are attached.
+  var attached: Set<String> = []
+
+  /// Whether a new Pod with these disks could get a revoked mount here, now or later.
+  ///
+  /// - Parameter shared: The disks that a Pod on this node uses. Kubernetes does not detach those.
+  func endangers(_ disks: Set<String>, shared: Set<String>) -> Bool {
+    switch contact {
+    case .lost: !disks.isEmpty
+    case .regained: !disks.isSubset(of: shared)
+    case .steady: !disks.intersection(inUse).isSubset(of: shared)
+    }
+  }
+}
