@@ -79,12 +79,15 @@ package struct PodPlanner {
     }
     var plan = PodPlan(containers: try unsupervisedContainers(), standby: annotations.standby)
     try selectContainers(&plan)
+    if plan.standby == .ready { try checkReadyStandby(plan) }
+    if role == .standbyOnTrial {
+      // Its supervisors must not pass its readiness probes while they wait.
+      plan = PodPlan(containers: try unsupervisedContainers(), standby: .unready, isOnTrial: true)
+      try selectContainers(&plan)
+    }
     pinned?.apply(to: &plan.containers)
     plan.helperContainers = try ContainerRoles.helpers(
       among: plan.containers.filter(\.isSupervised).map(\.container), in: pod)
-    if plan.standby == .ready { try checkReadyStandby(plan) }
-    plan.isOnTrial = role == .standbyOnTrial
-    if plan.isOnTrial { plan.standby = .unready }
     if template.usesNativeSidecar {
       plan.startupGate = try startupGate(plan)
       // A native sidecar gets SIGTERM only after the other containers have stopped.

@@ -77,7 +77,9 @@ struct SuccessorTests {
       history.wasAvailable = wasAvailable
       return history
     }
-    let admitted = try await fixture.admit(successor(annotations: ["standby": "ready"]))
+    let admitted = try await fixture.admit(
+      successor(["readinessProbe": Self.startupProbe], annotations: ["standby": "ready"]))
+    #expect(admitted.pod.command(of: "app")?.contains("--probe") == !isOnTrial)
     #expect(isDeferred(admitted.pod) == isOnTrial)
     #expect((admitted.sidecar["readinessProbe"] != nil) == isOnTrial)
     #expect(
