@@ -1,10 +1,12 @@
 #ifndef C_SUPERVISOR_H
 #define C_SUPERVISOR_H
 
+#include <linux/sched.h>
 #include <signal.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
+#include <sys/syscall.h>
 #include <sys/timerfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -13,6 +15,12 @@
 
 /// `fork`. The child may run any code, because the supervisor has only one thread.
 static inline pid_t supervisor_fork(void) { return fork(); }
+
+/// Like `fork`, but the child is PID 1 of a new PID namespace, and optionally in a new user namespace.
+static inline pid_t supervisor_fork_as_init(int with_user_namespace) {
+  unsigned long flags = SIGCHLD | CLONE_NEWPID | (with_user_namespace ? CLONE_NEWUSER : 0);
+  return (pid_t)syscall(SYS_clone, flags, 0UL, 0UL, 0UL, 0UL);
+}
 
 /// Creates a process that exits at once. Returns its PID, or -1.
 static inline pid_t supervisor_use_pid(void) {

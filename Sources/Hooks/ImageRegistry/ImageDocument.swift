@@ -14,12 +14,12 @@ package struct ImageConfiguration: Sendable, Hashable {
 ///
 /// See https://github.com/opencontainers/image-spec/blob/main/spec.md.
 enum ImageDocument: Sendable {
-  /// The manifests to compare: those for amd64 and arm64, or else the first that runs on Linux.
-  case index([ContentDigest])
+  case index(ImageIndex)
   case manifest(configuration: ContentDigest)
   case configuration(ImageConfiguration)
 
-  static let maximumBytes = 512 << 10
+  /// What registries accept as a manifest, and CRI-O as a configuration.
+  static let maximumBytes = 4 << 20
   /// Bounds the memory of caches.
   private static let maximumCommandBytes = 16 << 10
 
@@ -34,11 +34,11 @@ enum ImageDocument: Sendable {
   ]
 
   init(parsing bytes: [UInt8]) throws(RegistryError) {
-    guard let root = try? JSONDocument(parsing: bytes, limits: .init(values: 1 << 16)).root else {
+    guard let root = try? JSONDocument(parsing: bytes, limits: .init(values: 1 << 18)).root else {
       throw RegistryError(.invalid, "the registry sent a document that is not JSON")
     }
     if let entries = root["manifests"]?.elements {
-      self = .index(Self.platforms(among: entries))
+      self = .index(ImageIndex(entries))
     } else if root["rootfs"] != nil {
       guard ["linux", ""].contains(root["os"]?.string ?? "") else { throw Self.notForLinux }
       self = .configuration(try Self.configuration(root["config"]))
@@ -55,19 +55,7 @@ enum ImageDocument: Sendable {
   static let notAnImage = RegistryError(
     .invalid, "it is not a container image in OCI or Docker schema 2 format")
 
-  private static func platforms(among entries: [JSONNode]) -> [ContentDigest] {
-    // Attestations have the platform unknown/unknown. An entry without a platform runs anywhere.
-    let linux = entries.filter {
-      ($0["platform"]?["os"]?.string ?? "linux") == "linux"
-        && manifestTypes.contains($0["mediaType"]?.string ?? "")
-    }
-    let common = ["amd64", "arm64"].compactMap { architecture in
-      linux.first { $0["platform"]?["architecture"]?.string == architecture }
-    }
-    return (common.isEmpty ? Array(linux.prefix(1)) : common).compactMap(digest)
-  }
-
-  private static func digest(of descriptor: JSONNode) -> ContentDigest? {
+  static func digest(of descriptor: JSONNode) -> ContentDigest? {
     descriptor["digest"]?.string.flatMap { ContentDigest($0) }
   }
 

@@ -14,12 +14,13 @@ package struct ResolvedImage: Sendable {
 /// Reads images from their mirrors or registries, and caches them.
 ///
 /// A digest is read once. A tag is checked on every call with one `HEAD` request, so a Pod that is
-/// created just after a push gets the new image. If the registry is unavailable, the tag's last
-/// known image is returned. Results are never shared between tenants or credentials.
+/// created just after a push gets the new image. After any failure, the tag's last
+/// known image is returned with the reason. Results are never shared between tenants or credentials.
 package final class ImageResolver: Sendable {
   private struct Key: Hashable {
     let tenant: String
     let image: String
+    let architecture: String?
     let scopes: [ContentDigest]
   }
 
@@ -54,6 +55,7 @@ package final class ImageResolver: Sendable {
   ///
   /// - Parameters:
   ///   - image: The image to read.
+  ///   - architecture: The platform to read of an index. Nil reads amd64 and arm64, which must agree.
   ///   - keyring: The passwords to try before anonymous access and the cloud identity.
   ///   - tenant: Who asks, such as a namespace. Tenants take turns.
   ///   - timeout: How long to wait. The look-up continues afterwards, so that a retry succeeds.
@@ -61,10 +63,13 @@ package final class ImageResolver: Sendable {
   ///   known one, with `staleReason` set.
   /// - Throws: `RegistryError` in those cases if no earlier result is cached.
   package func resolve(
-    _ image: ImageReference, keyring: RegistryKeyring, tenant: String, timeout: Duration
+    _ image: ImageReference, architecture: String? = nil, keyring: RegistryKeyring, tenant: String,
+    timeout: Duration
   ) async throws(RegistryError) -> ResolvedImage {
     let clients = clients(for: image, keyring: keyring, tenant: tenant)
-    let key = Key(tenant: tenant, image: "\(image)", scopes: clients.joined().map(\.scope))
+    let key = Key(
+      tenant: tenant, image: "\(image)", architecture: architecture,
+      scopes: clients.joined().map(\.scope))
     if image.digest != nil, let known = images[key] { return known }
     do throws(RegistryError) {
       let flight = try flight(for: key) {
@@ -73,7 +78,7 @@ package final class ImageResolver: Sendable {
       // With a result to fall back on, later callers do not wait again for the same slow request.
       let wait = images[key] == nil ? timeout : timeout - flight.started.duration(to: .now)
       if let result = await flight.task.value(within: wait) { return try result.get() }
-      let advice = "check the webhook's egress to \(image.registry), or use --registry-mirrors"
+      let advice = "check the webhook's egress to \(image.registry), or set \(Remedy.mirror)"
       throw RegistryError(
         .timeout,
         "the registry did not respond in time, but a retry may succeed; "
@@ -91,7 +96,9 @@ package final class ImageResolver: Sendable {
   ) -> [[RepositoryClient]] {
     var transport = transport
     transport.tenant = tenant
-    return transport.settings.endpoints(for: image).map { endpoint in
+    let endpoints = transport.settings.endpoints(for: image)
+    return endpoints.map { endpoint in
+      transport.isLastServer = endpoint == endpoints.last
       let passwords = keyring.authorizations(registry: endpoint.name, repository: image.repository)
       var logins = passwords.map(RepositoryClient.Login.password) + [.anonymous]
       // It comes last, so that public images do not depend on an identity service.
@@ -152,12 +159,8 @@ package final class ImageResolver: Sendable {
         failures[key] = summary
       }
     }
-    if errors.contains(where: { $0.kind == .unavailable }) {
-      throw RegistryError(.unavailable, summary)
-    }
-    // The image was deleted, or access to it was revoked.
-    images[key] = nil
-    throw RegistryError(errors.first?.kind ?? .invalid, summary)
+    let kind = errors.contains(where: \.isOutage) ? .unavailable : errors.first?.kind ?? .invalid
+    throw RegistryError(kind, summary, isTemporary: errors.contains(where: \.isTemporary))
   }
 
   private func read(
@@ -170,10 +173,9 @@ package final class ImageResolver: Sendable {
         let digest =
           if let pinned = image.digest { pinned } else { try await client.digest(ofTag: image.tag) }
         if let known = images[key], known.digest == digest { return known }
-        // The tag has moved, so its previous image is no longer a fallback.
-        images[key] = nil
         return ResolvedImage(
-          digest: digest, configuration: try await client.configuration(of: digest))
+          digest: digest,
+          configuration: try await client.configuration(of: digest, for: key.architecture))
       } catch let error as RegistryError where [.denied, .notFound].contains(error.kind) {
         // Some registries hide private images behind a 404.
         if case .anonymous = client.login {

@@ -18,14 +18,22 @@ package struct RegistryError: Error, CustomStringConvertible {
 
   package let kind: Kind
   package let description: String
+  /// Whether the same look-up may succeed later, although nobody has changed a setting or an image.
+  package let isTemporary: Bool
 
-  init(_ kind: Kind, _ description: String) {
+  /// Whether the registry has said nothing about the image.
+  package var isOutage: Bool { kind == .unavailable || kind == .timeout }
+
+  init(_ kind: Kind, _ description: String, isTemporary: Bool = false) {
+    self.isTemporary = isTemporary || kind == .timeout
     self.kind = kind
     self.description = description
   }
 
   /// Converts any error of a look-up.
   init(_ error: any Error) {
-    self = error as? RegistryError ?? Self(.unavailable, "the registry did not respond in time")
+    self =
+      error as? RegistryError
+      ?? Self(.unavailable, "the registry did not respond in time", isTemporary: true)
   }
 }

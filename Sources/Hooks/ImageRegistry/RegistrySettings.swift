@@ -36,6 +36,8 @@ package struct RegistrySettings: Sendable {
   package var resolver = GuardedResolver()
   /// Logs in to the registries of cloud providers; `nil` does not.
   package var cloudIdentity: CloudIdentity?
+  /// The pause before a request is first repeated. Each further one is twice as long.
+  package var retryPause = Duration.milliseconds(50)
 
   package init() {}
 

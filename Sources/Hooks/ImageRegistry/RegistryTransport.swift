@@ -38,12 +38,27 @@ struct RegistryTransport: Sendable {
     deinit { upstream.shutDown() }
   }
 
+  /// Hands a look-up that has begun to the SSRF guard.
+  private struct PendingAnswer: NameResolver {
+    let answer: EventLoopFuture<[IPAddress]>
+
+    func addresses(of name: String, on eventLoop: any EventLoop) -> EventLoopFuture<[IPAddress]> {
+      answer
+    }
+  }
+
   /// Longer than `getaddrinfo` takes to give up. That call cannot be cancelled, so an earlier
   /// timeout would free a tenant's slot while its thread is still taken.
   private static let resolverTimeout = TimeAmount.minutes(5)
+  /// As many as containerd follows.
+  private static let maximumRedirects = 10
+  /// Few responses are longer. Only a few of those are read at once, which bounds their memory.
+  private static let usualBytes = 512 << 10
 
   /// On whose behalf this copy sends requests. Copies share their connections and limits.
   var tenant = ""
+  /// Whether no other server is tried if this copy's fails.
+  var isLastServer = true
   let settings: RegistrySettings
   let eventLoop: any EventLoop
   /// Clients that are bound to a checked address.
@@ -51,6 +66,7 @@ struct RegistryTransport: Sendable {
   private let listed = BoundedCache<HTTPOrigin, Client>(capacity: 32)
   private let resolverShare = FairShare(
     "DNS lookups", slots: SystemResolver.concurrency, waitingPerKey: 64)
+  private let largeReads = FairShare("reads of large images", slots: 4, waitingPerKey: 64)
 
   init(_ settings: RegistrySettings, eventLoop: any EventLoop) {
     self.settings = settings
@@ -59,8 +75,8 @@ struct RegistryTransport: Sendable {
 
   func send(_ request: Request) async throws(RegistryError) -> Response {
     var request = request
-    for _ in 0...5 {
-      let response = try await sendOnce(request)
+    for _ in 0...Self.maximumRedirects {
+      let response = try await sendRepeating(request)
       guard [301, 302, 303, 307, 308].contains(response.status) else { return response }
       let location = response.headers.first(name: "location") ?? ""
       (request.origin, request.target) = try Self.resolve(location, from: request.origin)
@@ -79,6 +95,21 @@ struct RegistryTransport: Sendable {
     return (origin.lowercased, url.target)
   }
 
+  private func sendRepeating(_ request: Request) async throws(RegistryError) -> Response {
+    var rule = RetryRule(isLastServer: isLastServer)
+    var pause = settings.retryPause
+    while true {
+      do throws(RegistryError) {
+        let response = try await sendOnce(request)
+        guard rule.repeats(after: response.status) else { return response }
+      } catch {
+        guard error.isTemporary, rule.repeats(after: nil) else { throw error }
+      }
+      do { try await Task.sleep(for: pause) } catch { throw RegistryError(error) }
+      pause *= 2
+    }
+  }
+
   private func sendOnce(_ request: Request) async throws(RegistryError) -> Response {
     let origin = request.origin
     let isListed =
@@ -88,7 +119,7 @@ struct RegistryTransport: Sendable {
     // A listed host is connected to by name. Of other hosts, some addresses may be unreachable.
     var addresses: [String?] = [nil]
     let known = clients[origin]
-    if known == nil, !isListed { addresses = try await publicAddresses(of: origin) }
+    if known == nil, !isListed { addresses = try await targets(of: origin) }
     var reason = ""
     for address in addresses.prefix(3) {
       do throws(HTTPUpstreamError) {
@@ -108,38 +139,48 @@ struct RegistryTransport: Sendable {
         }
         reason = "\(error)".oneLine()
         guard error.kind == .notConnected else {
-          throw RegistryError(error.kind == .malformed ? .invalid : .unavailable, reason)
+          let isInvalid = error.kind == .malformed
+          throw RegistryError(isInvalid ? .invalid : .unavailable, reason, isTemporary: !isInvalid)
         }
       }
     }
     throw RegistryError(
       .unavailable,
-      "\(reason) (check the webhook's egress, or use --registry-mirrors; "
-        + "a private CA needs --registry-ca-file)")
+      "\(reason) (check the webhook's egress, or set \(Remedy.mirror); "
+        + "a private CA needs \(Remedy.authority))")
   }
 
   private static func advice(_ url: String) -> String {
-    "to allow it, add \(url) to --private-registries, by installing the hooks again with that in "
-      + "the value registries.private"
+    "to allow it, add \(url) to \(Remedy.listing)"
   }
 
-  private func publicAddresses(of origin: HTTPOrigin) async throws(RegistryError) -> [String] {
+  /// Returns the addresses at which to reach a host that is not listed. Nil stands for its name.
+  ///
+  /// A proxy may allow only names, and may be alone in resolving them. So it gets the name, unless that has a
+  /// private address here.
+  private func targets(of origin: HTTPOrigin) async throws(RegistryError) -> [String?] {
     let advice = Self.advice("\(origin)")
     guard origin.usesTLS else { throw RegistryError(.blocked, "\(origin) is not HTTPS; \(advice)") }
+    let hasProxy = settings.proxies?.proxy(forHost: origin.host, port: origin.port) != nil
     do {
       return try await resolverShare.run(for: tenant, deadline: SystemTime().now + .seconds(10)) {
-        let addresses = settings.resolver.resolve(
-          origin.host, deadline: .now() + Self.resolverTimeout, on: eventLoop)
-        return try await addresses.get().map(\.description)
+        let all = settings.resolver.resolver.addresses(of: origin.host, on: eventLoop)
+        var checker = settings.resolver
+        checker.resolver = PendingAnswer(answer: all)
+        let allowed = try await checker.resolve(
+          origin.host, deadline: .now() + Self.resolverTimeout, on: eventLoop
+        ).get()
+        let isPublic = try await all.get().count == allowed.count
+        return hasProxy && isPublic ? [nil] : allowed.map(\.description)
       }
     } catch is AddressGuard.BlockedAddressError {
       throw RegistryError(
         .blocked,
         "\(origin.host) has no public address; \(advice), or with http:// if it has no TLS")
     } catch {
+      if hasProxy, error is NameResolutionError { return [nil] }
       throw RegistryError(
-        .unavailable,
-        "\(origin.host): \(error) (if the nodes use a mirror, set --registry-mirrors)")
+        .unavailable, "\(origin.host): \(error) (if the nodes use a mirror, set \(Remedy.mirror))")
     }
   }
 
@@ -169,9 +210,35 @@ struct RegistryTransport: Sendable {
     }
     let response = try await client.send(
       HTTPUpstreamRequest(request.method, request.target, headers: headers))
-    let body = try await response.collect(upTo: ImageDocument.maximumBytes)
     return Response(
       origin: request.origin, status: response.status, headers: response.headers,
-      body: Array(body.readableBytesView))
+      body: try await body(of: response, from: request.origin))
+  }
+
+  private func body(of response: HTTPUpstreamResponse, from origin: HTTPOrigin)
+    async throws(HTTPUpstreamError) -> [UInt8]
+  {
+    var bytes: [UInt8] = []
+    func read(beyond limit: Int) async throws(HTTPUpstreamError) -> Bool {
+      while bytes.count <= limit {
+        guard let part = try await response.next() else { return false }
+        bytes += part.readableBytesView
+      }
+      return true
+    }
+    guard try await read(beyond: Self.usualBytes) else { return bytes }
+    do {
+      let deadline = SystemTime().now + .seconds(10)
+      let isTooLong = try await largeReads.run(for: tenant, deadline: deadline) {
+        try await read(beyond: ImageDocument.maximumBytes)
+      }
+      guard isTooLong else { return bytes }
+      let message = "got a response of more than \(ImageDocument.maximumBytes) bytes"
+      throw HTTPUpstreamError(.malformed, origin, message, mayHaveBeenProcessed: true)
+    } catch {
+      response.close()
+      throw error as? HTTPUpstreamError
+        ?? .init(.busy, origin, "\(error)", mayHaveBeenProcessed: true)
+    }
   }
 }

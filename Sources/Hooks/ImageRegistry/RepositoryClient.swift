@@ -66,24 +66,28 @@ struct RepositoryClient: Sendable {
     return digest
   }
 
-  /// Returns the configuration of a manifest, or the one that an index's platforms share.
-  func configuration(of digest: ContentDigest, depth: Int = 0) async throws -> ImageConfiguration {
+  /// Returns the configuration of a manifest. Of an index, returns that of one architecture, or else the one that
+  /// its platforms share.
+  func configuration(of digest: ContentDigest, for architecture: String?, depth: Int = 0)
+    async throws -> ImageConfiguration
+  {
     switch try await document(digest, in: "manifests") {
     case .manifest(let blob):
       if case .configuration(let found) = try await document(blob, in: "blobs") { return found }
     case .index(let platforms) where depth < 2:
-      return try await commonConfiguration(of: platforms, depth: depth + 1)
+      return try await commonConfiguration(
+        of: platforms.manifests(for: architecture), for: architecture, depth: depth + 1)
     default: break
     }
     throw ImageDocument.notAnImage
   }
 
   private func commonConfiguration(
-    of platforms: [ContentDigest], depth: Int
+    of platforms: [ContentDigest], for architecture: String?, depth: Int
   ) async throws -> ImageConfiguration {
     try await withThrowingTaskGroup(of: ImageConfiguration.self) { group in
       for platform in platforms {
-        group.addTask { try await configuration(of: platform, depth: depth) }
+        group.addTask { try await configuration(of: platform, for: architecture, depth: depth) }
       }
       var found: Set<ImageConfiguration> = []
       var failure = ImageDocument.notForLinux
@@ -100,7 +104,7 @@ struct RepositoryClient: Sendable {
         throw RegistryError(
           .invalid,
           "its command or stop signal differs between linux/amd64 and linux/arm64; "
-            + "name one platform's image by its digest")
+            + "select one with the nodeSelector kubernetes.io/arch")
       }
       return configuration
     }
@@ -193,7 +197,7 @@ struct RepositoryClient: Sendable {
         throw RegistryError(
           .denied,
           "\(endpoint.name) needs credentials: if the webhook's cloud identity should log in to "
-            + "it, add it to --private-registries")
+            + "it, add it to \(Remedy.listing)")
       }
       return try await identity.authorization(for: registry)
     }
@@ -201,13 +205,12 @@ struct RepositoryClient: Sendable {
 
   private func check(_ response: RegistryTransport.Response) throws(RegistryError) {
     let event = "\(response.origin) responded with status \(response.status)"
-    let options = "--registry-config or --read-pull-secrets"
     switch response.status {
     case 200: return
     case 401, 403:
       let reason =
         switch login {
-        case .anonymous: "needs credentials from \(options)"
+        case .anonymous: "needs credentials from \(Remedy.login)"
         case .password: "the credentials for \(endpoint.name) do not allow it"
         case .cloud(_, let registry): "the webhook's cloud identity lacks \(registry.permission)"
         }
@@ -215,8 +218,10 @@ struct RepositoryClient: Sendable {
     case 404: throw RegistryError(.notFound, "\(event): it has no such image")
     case 429:
       throw RegistryError(
-        .unavailable, "\(event), a rate limit: use --registry-mirrors, or log in with \(options)")
-    case 408, 500...: throw RegistryError(.unavailable, event)
+        .unavailable,
+        "\(event), a rate limit: set \(Remedy.mirror), or log in with \(Remedy.login)",
+        isTemporary: true)
+    case 408, 500...: throw RegistryError(.unavailable, event, isTemporary: true)
     default: throw RegistryError(.invalid, event)
     }
   }

@@ -16,11 +16,14 @@ struct Command {
     program = CommandLine.arguments[index]
   }
 
+  /// Whether the command runs another hook's supervisor.
+  var isSupervisor: Bool { program.hasSuffix("/" + SupervisorDirectory.programName) }
+
   /// The options of another hook's supervisor, if the command runs one. A program of another size
   /// is from another release, and does not count.
   var nestedSupervisor: Options? {
-    guard program.hasSuffix("/" + SupervisorDirectory.programName),
-      let size = Self.size(of: program), size == Self.size(of: CommandLine.arguments[0]),
+    guard isSupervisor, let size = Self.size(of: program),
+      size == Self.size(of: CommandLine.arguments[0]),
       case .run(let options)? = try? Invocation(CommandLine.arguments[index...])
     else { return nil }
     return options

@@ -4,8 +4,8 @@ import GrantFile
 /// The parsed command line.
 enum Invocation {
   case install(SupervisorDirectory)
-  case prepare
-  case pause
+  case prepare(triesNamespace: Bool)
+  case pause(triesNamespace: Bool)
   case terminating(SupervisorDirectory)
   case run(Options)
   case exec(Options)
@@ -15,10 +15,11 @@ enum Invocation {
 
     pod-supervisor install DIR
       Copies this program into the directory that the sidecar shares.
-    pod-supervisor prepare
+    pod-supervisor prepare [--pid-namespace true]
       Exits with 0. That shows that the kubelet has the container's image and variables.
-    pod-supervisor pause
+    pod-supervisor pause [--pid-namespace true]
       Runs until it gets a stop signal. That takes the place of the application in a placeholder.
+      With the option, both first try to create a PID namespace, and exit with 1 if they cannot.
     pod-supervisor terminating DIR
       Tells the sidecar that the Pod is terminating, so that it leaves the wait queue.
     pod-supervisor run --directory DIR --container NAME [OPTION VALUE]... -- COMMAND...
@@ -28,6 +29,8 @@ enum Invocation {
       --termination-log PATH      Default: /dev/termination-log.
       --probe http|tcp|grpc:PORT  Responds to the kubelet's probes while waiting. Repeatable.
       --probe-user-agent VALUE    Identifies an HTTP probe, besides kube-probe/*. Repeatable.
+      --pid-namespace true        Runs COMMAND as PID 1 of a new namespace. Without SYS_ADMIN,
+                                  that is inside a new user namespace.
       --after-wait restart        After more than 2 s of waiting, exits with 75 instead of
                                   running COMMAND, so that the kubelet restarts the container.
       --after-fence wait          Delays the exit with 42 until there is a new grant, so that one
@@ -46,12 +49,12 @@ enum Invocation {
     case "install":
       guard arguments.count == 3 else { throw .usage("install takes one directory") }
       self = .install(SupervisorDirectory(path: arguments[arguments.endIndex - 1]))
-    case "prepare":
-      guard arguments.count == 2 else { throw .usage("prepare takes no argument") }
-      self = .prepare
-    case "pause":
-      guard arguments.count == 2 else { throw .usage("pause takes no argument") }
-      self = .pause
+    case let name? where name == "prepare" || name == "pause":
+      let isTrying = arguments.dropFirst(2).elementsEqual(["--pid-namespace", "true"])
+      guard isTrying || arguments.count == 2 else {
+        throw .usage("\(name) takes no argument but --pid-namespace true")
+      }
+      self = name == "pause" ? .pause(triesNamespace: isTrying) : .prepare(triesNamespace: isTrying)
     case "terminating":
       guard arguments.count == 3 else { throw .usage("terminating takes one directory") }
       self = .terminating(SupervisorDirectory(path: arguments[arguments.endIndex - 1]))
@@ -80,6 +83,8 @@ struct Options {
   private(set) var restartsAfterWait = false
   private(set) var waitsAfterFence = false
   private(set) var failsWhileWaiting = false
+  /// Whether this supervisor runs the command as PID 1. Of nested ones, only the innermost does.
+  private(set) var needsPIDNamespace = false
 
   fileprivate init(_ words: ArraySlice<String>, _ command: Command, isRun: Bool) throws(Failure) {
     self.command = command
@@ -99,6 +104,9 @@ struct Options {
           throw .usage("--stop-signal must be a signal such as SIGQUIT or 3, not '\(value)'")
         }
         stopSignal = number
+      case "--pid-namespace" where isRun:
+        guard value == "true" else { throw .usage("--pid-namespace must be true, not '\(value)'") }
+        needsPIDNamespace = !command.isSupervisor
       case "--after-wait" where isRun:
         guard value == "restart" else {
           throw .usage("--after-wait must be restart, not '\(value)'")

@@ -11,8 +11,10 @@ enum PodSupervisor {
     do {
       switch try Invocation(CommandLine.arguments[...]) {
       case .install(let directory): try Installer.install(into: directory)
-      case .prepare: break
-      case .pause: try waitForStopSignal()
+      case .prepare(let triesNamespace): try prepare(triesNamespace: triesNamespace)
+      case .pause(let triesNamespace):
+        try prepare(triesNamespace: triesNamespace)
+        try waitForStopSignal()
       case .terminating(let directory): try beginTermination(directory)
       case .run(let options): try supervise(options)
       case .exec(let options): try executeUnlessWaiting(options)
@@ -28,6 +30,14 @@ enum PodSupervisor {
       try Supervisor(options, signals: Signals()).run()
     } catch {
       Log.writeTerminationMessage(error.message, to: options.terminationLog)
+      throw error
+    }
+  }
+
+  private static func prepare(triesNamespace: Bool) throws(Failure) {
+    guard triesNamespace else { return }
+    do { try PIDNamespace.check() } catch {
+      Log.writeTerminationMessage(error.message, to: nil)
       throw error
     }
   }

@@ -21,6 +21,8 @@ struct Supervisor {
     storage = options.directory.grantFile
     self.signals = signals
     try ProcessTree.adoptOrphans()
+    // A Pod that could never start its application must not pass for a standby.
+    if options.needsPIDNamespace { try PIDNamespace.check() }
     watchdog = try Watchdog(options, signals: signals)
     options.command.hideFromProcessList()
   }

@@ -83,7 +83,7 @@ struct Watchdog {
   private static func startApplication(
     _ options: Options, _ launch: Launch, _ signals: Signals
   ) throws(Failure) -> pid_t {
-    let pid = supervisor_fork()
+    let pid = options.needsPIDNamespace ? try PIDNamespace.fork() : supervisor_fork()
     guard pid >= 0 else { throw .cannot("start the application") }
     guard pid == 0 else { return pid }
     setsid()

@@ -21,7 +21,9 @@ enum RegistryTarget {
   private static func checkDocument(_ input: [UInt8]) throws -> Bool {
     guard let document = try? ImageDocument(parsing: input) else { return false }
     switch document {
-    case .index(let digests):
+    case .index(let index):
+      try require(index.entries.count <= ImageIndex.maximumEntries, "an index is bounded")
+      let digests = index.manifests(for: nil)
       try require(digests.count <= 2, "an index leads to at most two manifests")
       for digest in digests { try check(digest: digest) }
     case .manifest(let digest): try check(digest: digest)

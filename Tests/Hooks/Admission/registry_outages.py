@@ -85,10 +85,14 @@ class RegistryOutages(ChartCase):
         self.restart()
         self.assertIn(UNKNOWN, self.refusal(self.pod()))
 
-    def test_a_denial_removes_the_saved_command(self):
+    def test_after_a_denial_the_saved_command_serves_only_pods_that_need_no_pull(self):
         self.cluster.patch("secrets", self.namespace_a, "login", login("revoked"))
-        self.assertIn(UNKNOWN, self.refusal(self.pod()))
-        poll(lambda: not self.saved(), "the command is removed")
+        pulling = self.pod()
+        pulling["spec"]["containers"][0]["imagePullPolicy"] = "Always"
+        self.assertIn(UNKNOWN, self.refusal(pulling))
+        self.assert_admitted()
+        self.restart()
+        self.assert_admitted()
 
     def test_the_commands_of_another_owner_are_ignored_and_replaced(self):
         def owners():

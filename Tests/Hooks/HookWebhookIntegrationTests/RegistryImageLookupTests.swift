@@ -51,7 +51,8 @@ import Testing
   ) async -> String {
     do {
       return try await lookup.command(
-        ofImage: image, pullSecrets: secrets, namespace: namespace, timeout: .seconds(120)
+        ofImage: image, architecture: nil, pullSecrets: secrets, namespace: namespace,
+        timeout: .seconds(120)
       ).pinnedImage
     } catch {
       return error.description

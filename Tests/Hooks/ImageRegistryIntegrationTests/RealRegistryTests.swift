@@ -158,20 +158,23 @@ import Testing
         try await ImageResolver { $0.privateOrigins = listed }.resolve("\(host)/app:1")
       }
       try await ConnectProxy.with { proxy in
-        for isListed in [true, false] {
+        let open = "93.184.216.34"
+        for (isListed, addresses) in [
+          (true, []), (false, [open]), (false, []), (false, ["10.0.0.7", open]),
+        ] {
           let resolver = ImageResolver {
             $0.tls = RegistrySettings.tls(trusting: certificates.authorityPath)
             $0.proxies = HTTPProxy("http://127.0.0.1:\(proxy.port)").map { ProxyRules($0) }
             $0.privateOrigins = isListed ? listed : []
             // The proxy leads every address to this machine.
-            $0.resolver.resolver = ScriptedResolver(["localhost": [["93.184.216.34"]]])
+            $0.resolver.resolver = ScriptedResolver(["localhost": [addresses]])
           }
           let found = try await resolver.resolve("\(host)/app:1")
           #expect(found.configuration.entrypoint == ["/app"])
         }
-        // One connection each. A host that is not listed is reached at its checked address.
+        // One connection each. A host that also has a private address is reached at its public one.
         let targets = proxy.requests.map { String($0.split(separator: " ")[1]) }
-        #expect(targets == [host, "93.184.216.34:\(registry.port)"])
+        #expect(targets == [host, host, host, "\(open):\(registry.port)"])
       }
     }
   }

@@ -36,7 +36,7 @@ import Testing
     } _: { port in
       let secure = try #require(RegistrySettings.origin("127.0.0.1:\(port)"))
       let resolver = ImageResolver { $0.privateOrigins = [secure] }
-      let advice = "add http://127.0.0.1:\(port) to --private-registries"
+      let advice = "add http://127.0.0.1:\(port) to the chart's value registries.private"
       let message = await expectFailure(.unavailable, advice) {
         try await resolver.resolve("127.0.0.1:\(port)/app")
       }
@@ -176,25 +176,7 @@ import Testing
         let found = try await resolver.resolve(name)
         #expect(found.digest == image.digest)
       }
-      #expect(server.requests.map(\.method) == [.HEAD, .GET, .GET, .HEAD, .GET, .HEAD])
-    }
-  }
-
-  @Test(arguments: [401, 403, 404])
-  func aRefusalEndsTheUseOfAKnownTag(refusal: Int) async throws {
-    let status = Observed(200)
-    try await ScriptedServer.responding { request in
-      var reply = image.reply(to: request)
-      reply.status = status.current
-      return reply
-    } _: { server in
-      let resolver = ImageResolver(listing: server.port)
-      var outcomes: [Bool] = []
-      for next in [200, 429, refusal, 429] {
-        status.update { $0 = next }
-        outcomes.append((try? await resolver.resolve("\(server.address)/app")) != nil)
-      }
-      #expect(outcomes == [true, true, false, false])
+      #expect(server.requests.map(\.method) == [.HEAD, .GET, .GET, .GET, .HEAD, .GET, .HEAD])
     }
   }
 
@@ -224,7 +206,7 @@ import Testing
     ("not JSON", .init(body: "private text")),
     ("not a container image", .init(body: #"{"schemaVersion": 1, "name": "private text"}"#)),
     ("status 400", .init(status: 400, body: "private text")),
-    ("more than", .init(body: String(repeating: " ", count: 513 << 10))),
+    ("more than", .init(body: String(repeating: " ", count: (4 << 20) + 1))),
     ("too often", .init(status: 302, headers: ["Location: /again"])),
     ("invalid URL", .init(status: 302, headers: ["Location: ftp://example.com/"])),
   ]

@@ -15,6 +15,7 @@ extension ImageResolver {
     var settings = RegistrySettings()
     settings.privateOrigins = ports.compactMap { RegistrySettings.origin("http://127.0.0.1:\($0)") }
     settings.mirrors = mirrors.compactMap { RegistrySettings.Mirror($0) }
+    settings.retryPause = .zero
     // No test reaches the internet.
     settings.resolver.resolver = ScriptedResolver([
       "registry-1.docker.io": [[]], "internal.example": [["10.0.0.7"]],
@@ -27,9 +28,11 @@ extension ImageResolver {
 
   func resolve(
     _ image: String, _ keyring: RegistryKeyring = RegistryKeyring(), tenant: String = "default",
-    timeout: Duration = .seconds(120)
+    architecture: String? = nil, timeout: Duration = .seconds(120)
   ) async throws -> ResolvedImage {
-    try await resolve(ImageReference(image), keyring: keyring, tenant: tenant, timeout: timeout)
+    try await resolve(
+      ImageReference(image), architecture: architecture, keyring: keyring, tenant: tenant,
+      timeout: timeout)
   }
 }
 

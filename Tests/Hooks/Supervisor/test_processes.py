@@ -181,7 +181,7 @@ class Namespace(SupervisorTest):
         init = self.volume.path / "init"
         init.write_text("#!/bin/sh\ntrap 'echo stop; exit 0' TERM; [ $$ = 1 ] && echo started; sleep 1000 & wait\n")
         init.chmod(0o755)
-        command = [word.replace("/init", str(init)) for word in command]
+        command = [word.replace("/entrypoint.sh", str(init)) for word in command]
         container = self.start_holding(command)
         container.signal(signal.SIGTERM)
         self.assertEqual(container.finish(), (0, "stop\n"))

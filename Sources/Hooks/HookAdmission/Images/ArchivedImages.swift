@@ -16,8 +16,11 @@ struct ArchivedImages {
   init(_ data: [String: String]) { self.data = data }
 
   /// Returns the key of an image for Pods that name these pull Secrets, in any order.
-  static func key(image: String, pullSecrets: [String]) -> String {
-    let words: [String] = [image] + pullSecrets.sorted()
+  ///
+  /// - Parameter architecture: The one that they select, if any. No Secret's name has a slash.
+  static func key(image: String, pullSecrets: [String], architecture: String? = nil) -> String {
+    var words: [String] = [image] + pullSecrets.sorted()
+    if let architecture { words.append("linux/\(architecture)") }
     return SHA256.hash(data: JSONValue.array(words.map(JSONValue.string)).encoded).hexString
   }
 

@@ -59,8 +59,8 @@ package final class ImageArchive: Service {
     share = FairShare("reads of saved images", slots: Self.reads, waitingPerKey: 512, time: time)
   }
 
-  /// Returns the saved command, or nil if there is none or it cannot be read in time.
-  func command(for key: String, in namespace: String, timeout: Duration) async -> ImageCommand? {
+  /// Returns the saved command of the first key that has one, or nil if there is none or it cannot be read in time.
+  func command(for keys: [String], in namespace: String, timeout: Duration) async -> ImageCommand? {
     let deadline = time.now + min(timeout, Self.readTimeout)
     do {
       let snapshot: TenantConfigMaps.Snapshot? = try await share.run(
@@ -68,15 +68,15 @@ package final class ImageArchive: Service {
       ) {
         try await self.configMaps.read(namespace, timeout: deadline - self.time.now)
       }
-      return ArchivedImages(snapshot?.data ?? [:]).command(for: key)
+      return keys.compactMap(ArchivedImages(snapshot?.data ?? [:]).command(for:)).first
     } catch {
       if let failure = error as? KubernetesError { report(failure) }
       return nil
     }
   }
 
-  /// Saves a command in the background, or removes the entry if `command` is nil.
-  func save(_ command: ImageCommand?, for key: String, in namespace: String) {
+  /// Saves a command in the background.
+  func save(_ command: ImageCommand, for key: String, in namespace: String) {
     let now = time.now
     let hash = command.hashValue
     let isNew = state.withLock { state -> Bool in
@@ -87,7 +87,7 @@ package final class ImageArchive: Service {
       return state.recent.updateValue(hash, forKey: "\(namespace)/\(key)") != hash
     }
     guard isNew else { return }
-    let value = command.map { ArchivedImages.encode($0, savedAt: time.unixSeconds) }
+    let value = ArchivedImages.encode(command, savedAt: time.unixSeconds)
     let change = PendingImageChanges.Change(value: value, expiry: now + Self.retryTimeout)
     enqueue(change, for: key, in: namespace)
   }

@@ -8,11 +8,13 @@ package protocol ImageLookup: Sendable {
   ///
   /// - Parameters:
   ///   - image: The container's `image`.
+  ///   - architecture: The one that the Pod selects. Nil requires a command that amd64 and arm64 share.
   ///   - pullSecrets: The names in the Pod's `imagePullSecrets`.
   ///   - namespace: The Pod's namespace.
   ///   - timeout: The time limit for the whole look-up.
   func command(
-    ofImage image: String, pullSecrets: [String], namespace: String, timeout: Duration
+    ofImage image: String, architecture: String?, pullSecrets: [String], namespace: String,
+    timeout: Duration
   ) async throws(ImageLookupError) -> ImageCommand
 
   /// The names in a ServiceAccount's `imagePullSecrets`; empty if it cannot be read.
@@ -30,7 +32,7 @@ extension ImageLookup {
   ///
   /// - Parameter deadline: When all look-ups must have ended, on `time`.
   func commands(
-    ofImages images: Set<String>, pullSecrets: [String], namespace: String,
+    ofImages images: Set<String>, architecture: String?, pullSecrets: [String], namespace: String,
     time: any TimeSource, deadline: Duration
   ) async -> PodPlanner.ImageResults {
     let results = Mutex<PodPlanner.ImageResults>([:])
@@ -39,7 +41,8 @@ extension ImageLookup {
       do throws(ImageLookupError) {
         result = .success(
           try await command(
-            ofImage: image, pullSecrets: pullSecrets, namespace: namespace,
+            ofImage: image, architecture: architecture, pullSecrets: pullSecrets,
+            namespace: namespace,
             timeout: max(deadline - time.now, .zero)))
       } catch {
         result = .failure(error)

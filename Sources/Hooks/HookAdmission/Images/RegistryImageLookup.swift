@@ -61,53 +61,56 @@ package struct RegistryImageLookup: ImageLookup {
   }
 
   package func command(
-    ofImage image: String, pullSecrets: [String], namespace: String, timeout: Duration
+    ofImage image: String, architecture: String?, pullSecrets: [String], namespace: String,
+    timeout: Duration
   ) async throws(ImageLookupError) -> ImageCommand {
     let deadline = ContinuousClock.now + timeout
     let (keyring, problems) = await keyring(pullSecrets, in: namespace, before: .now + timeout / 2)
-    let key = ArchivedImages.key(image: image, pullSecrets: pullSecrets)
+    // A command that all platforms share also serves a Pod that selects one.
+    let keys = [architecture, nil].map {
+      ArchivedImages.key(image: image, pullSecrets: pullSecrets, architecture: $0)
+    }
     // A registry that hangs must leave time to read the archive.
     let reserve: Duration = archive == nil ? .zero : min(ImageArchive.readTimeout, timeout / 4)
     let registryDeadline = deadline - reserve
+    let failure: RegistryError
+    var known: ImageCommand?
     do throws(RegistryError) {
       let reference = try ImageReference(image)
       let resolved = try await resolver.resolve(
-        reference, keyring: keyring, tenant: namespace, timeout: registryDeadline - .now)
-      outcomes[resolved.staleReason == nil ? "resolved" : "stale"]?.increment()
-      if let reason = resolved.staleReason {
-        logger.warning(
-          "using the last known digest of an image",
-          metadata: ["image": "\(image)", "digest": "\(resolved.digest)", "reason": "\(reason)"])
-      }
+        reference, architecture: architecture, keyring: keyring, tenant: namespace,
+        timeout: registryDeadline - .now)
       let found = ImageCommand(
         entrypoint: resolved.configuration.entrypoint, arguments: resolved.configuration.arguments,
         stopSignal: resolved.configuration.stopSignal,
-        pinnedImage: reference.digest == nil ? "\(image)@\(resolved.digest)" : image,
-        staleReason: resolved.staleReason?.description)
-      if updatesArchive, found.staleReason == nil { archive?.save(found, for: key, in: namespace) }
-      return found
+        pinnedImage: reference.digest == nil ? "\(image)@\(resolved.digest)" : image)
+      guard let reason = resolved.staleReason else {
+        outcomes["resolved"]?.increment()
+        if updatesArchive { archive?.save(found, for: keys[0], in: namespace) }
+        return found
+      }
+      known = found
+      throw reason
     } catch {
-      // A denial proves nothing if a pull Secret could not be read.
-      if updatesArchive, problems.isEmpty, error.kind == .denied || error.kind == .notFound {
-        archive?.save(nil, for: key, in: namespace)
-      }
-      if error.kind == .unavailable || error.kind == .timeout,
-        var saved = await archive?.command(for: key, in: namespace, timeout: deadline - .now),
-        // An attacker with the webhook's token can write the archive.
-        saved.pins(image)
-      {
-        outcomes["stale"]?.increment()
-        logger.warning(
-          "using the saved digest of an image",
-          metadata: ["image": "\(saved.pinnedImage)", "reason": "\(error.description)"])
-        saved.staleReason = error.description
-        return saved
-      }
-      outcomes[error.kind.rawValue]?.increment()
-      throw ImageLookupError(
-        description: ([error.description] + problems).joined(separator: "; "),
-        isTimeout: error.kind == .timeout)
+      failure = error
     }
+    if known == nil {
+      let saved = await archive?.command(for: keys, in: namespace, timeout: deadline - .now)
+      // An attacker with the webhook's token can write the archive.
+      if saved?.pins(image) == true { known = saved }
+    }
+    known?.staleReason = failure.description
+    if let known, failure.isOutage {
+      outcomes["stale"]?.increment()
+      logger.warning(
+        "using the last known digest of an image",
+        metadata: ["image": "\(known.pinnedImage)", "reason": "\(failure)"])
+      return known
+    }
+    outcomes[failure.kind.rawValue]?.increment()
+    throw ImageLookupError(
+      description: ([failure.description] + problems).joined(separator: "; "),
+      isTemporary: failure.isTemporary, lastKnown: known)
   }
 
   package func pullSecrets(ofAccount name: String, in namespace: String, timeout: Duration) async

@@ -83,6 +83,7 @@ struct ContainerPatch {
     }
     options += probes.listeners.flatMap { ["--probe", $0] }
     options += probes.userAgents.flatMap { ["--probe-user-agent", $0.escapingDollars] }
+    if plan.needsPIDNamespace { options += PIDNamespace.options }
     if probes.isWaitSensitive { options += ["--after-wait", "restart"] }
     if probes.isWaitSensitive, plan.restarts { options += ["--after-fence", "wait"] }
     return options
@@ -105,7 +106,9 @@ struct ContainerPatch {
       let hidesOwn = [identity.grantDirectory, volumes.runsPath].contains {
         path.hasPrefix($0 + "/")
       }
-      guard isOwn || hidesOwn else { continue }
+      guard isOwn || hidesOwn, try !Velero.isRestoreMount(mount, in: plan.container) else {
+        continue
+      }
       if let position = missing.firstIndex(of: try JSONValue(mount)) {
         missing.remove(at: position)
       } else {

@@ -66,18 +66,10 @@ struct SidecarContainer {
       "resources": try JSONValue(parsing: resources.bytes),
       "volumeMounts": [SidecarVolumes.grantMount(ofSidecar: identity.containerName)],
     ]
-    let node = original.container.node
-    for name in ["imagePullPolicy", "securityContext", "envFrom"] {
-      if let value = try node.field(name) { prePull[name] = try JSONValue(value) }
+    let empty = try EmptyContainer.make(from: original, keepsRunning: false, identity)
+    for name in ["args", "imagePullPolicy", "securityContext", "envFrom", "env"] {
+      prePull[name] = empty[name]
     }
-    var variables: [JSONValue] = []
-    for variable in try node.field("env")?.elements ?? [] {
-      let source = try variable.field("valueFrom")?.members.first?.key
-      if source == "secretKeyRef" || source == "configMapKeyRef" {
-        variables.append(try JSONValue(variable))
-      }
-    }
-    if !variables.isEmpty { prePull["env"] = .array(variables) }
     return prePull
   }
 

@@ -241,7 +241,17 @@ package struct SidecarInjection {
     try writeAnnotation(
       identity.bypassedProxiesAnnotation, proxies.isEmpty ? nil : proxies, to: &patch)
     try writeVolumes(to: &patch)
-    if plan.keptData == .onDisk { try allowScaleDown(in: &patch) }
+    if plan.keptData == .onDisk {
+      // The cluster autoscaler keeps a node for each `emptyDir` on disk that this annotation does not name.
+      let annotation = "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"
+      try add([volumes.runsName], toAnnotation: annotation, in: &patch)
+    }
+    // They have a token for the store, and grants that a restored Pod does not hold.
+    let emptyDirs = requiredVolumes.filter { $0["emptyDir"] != nil }.compactMap {
+      $0["name"]?.string
+    }
+    try add(emptyDirs, toAnnotation: Velero.excludesAnnotation, in: &patch)
+    if plan.opensLowPorts { try PIDNamespace.openLowPorts(of: pod, in: &patch) }
     plan.resources.writePodLevel(to: &patch)
     // A copy of the holder must not receive its traffic.
     if try pod.labels?.field(identity.holderLabel) != nil {
@@ -249,13 +259,15 @@ package struct SidecarInjection {
     }
   }
 
-  /// The cluster autoscaler keeps a node for each `emptyDir` on disk that this annotation does not name.
-  private func allowScaleDown(in patch: inout JSONPatch) throws(JSONError) {
-    let annotation = "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"
-    let names = (try pod.annotations?.field(annotation)?.string ?? "").split(separator: ",").map(
-      String.init)
-    if names.contains(volumes.runsName) { return }
-    try writeAnnotation(annotation, (names + [volumes.runsName]).joined(separator: ","), to: &patch)
+  /// Adds the names that an annotation's comma-separated list lacks.
+  private func add(_ names: [String], toAnnotation annotation: String, in patch: inout JSONPatch)
+    throws(JSONError)
+  {
+    let text = try pod.annotations?.field(annotation)?.string ?? ""
+    let listed = text.split(separator: ",").map(String.init)
+    let missing = names.filter { !listed.contains($0) }
+    if missing.isEmpty { return }
+    try writeAnnotation(annotation, (listed + missing).joined(separator: ","), to: &patch)
   }
 
   /// Sets an annotation, or removes it if `value` is `nil`.
@@ -350,6 +362,7 @@ package struct SidecarInjection {
   /// is replaced if it differs, and removed if it is no longer needed.
   private func writeVolumes(to patch: inout JSONPatch) throws(JSONError) {
     let list = try pod.spec?.field("volumes")
+    let restored = try Velero.restoredVolumes(of: pod)
     var missing = requiredVolumes
     var stale: [Int] = []
     for (index, volume) in (list?.elements ?? []).enumerated() {
@@ -363,7 +376,7 @@ package struct SidecarInjection {
         if present != required, !hasOwnSidecar || name == volumes.runsName {
           patch.replace(JSONPointer("spec", "volumes", String(index)), required.write)
         }
-      } else if volumes.removableNames.contains(name) {
+      } else if volumes.removableNames.contains(name), !restored.contains(name) {
         stale.append(index)
       }
     }

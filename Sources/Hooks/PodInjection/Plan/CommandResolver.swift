@@ -8,7 +8,7 @@ struct CommandResolver {
   struct Unknown {
     let name: String
     let reason: String
-    var isTimeout = false
+    var isTemporary = false
   }
 
   /// Limits what look-ups add to one Pod, so that a small request cannot cause a large response.
@@ -40,11 +40,19 @@ struct CommandResolver {
     let secrets = try (pod.spec?.field("imagePullSecrets")?.elements ?? []).compactMap {
       try $0.field("name")?.string
     }
-    let results = await lookUp(Set(pending.map { plans[$0].command.image }), secrets)
+    let results = await lookUp(
+      Set(pending.map { plans[$0].command.image }), secrets, try NodeArchitecture.selected(by: pod))
     var bytes = 0
     for index in pending {
       let name = plans[index].container.name
-      switch results[plans[index].command.image] {
+      var result = results[plans[index].command.image]
+      // The kubelet runs an image that its node has, whatever the registry says.
+      if case .failure(let error) = result, let known = error.lastKnown,
+        try plans[index].container.node.field("imagePullPolicy")?.string == "IfNotPresent"
+      {
+        result = .success(known)
+      }
+      switch result {
       case .success(let command):
         bytes += command.encodedSize
         if bytes <= Self.maximumBytes {
@@ -54,7 +62,8 @@ struct CommandResolver {
           unknown.append(Unknown(name: name, reason: reason))
         }
       case .failure(let error):
-        unknown.append(Unknown(name: name, reason: error.description, isTimeout: error.isTimeout))
+        unknown.append(
+          Unknown(name: name, reason: error.description, isTemporary: error.isTemporary))
       case nil: unknown.append(Unknown(name: name, reason: "this webhook does not look up images"))
       }
     }

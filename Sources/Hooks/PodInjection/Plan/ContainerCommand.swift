@@ -74,9 +74,6 @@ struct ContainerCommand {
     return Self.initSystems.first { $0 == name }
   }
 
-  /// Whether the whole command is s6-overlay's `/init`, without a script or arguments.
-  var isOnlyS6Overlay: Bool { chain.words + arguments == ["/init"] }
-
   /// The `command` if this hook does not supervise the container; empty to use the image's.
   var unsupervised: [String] {
     needsResolution && chain.otherWrappers.isEmpty ? [] : chain.unwrapped

@@ -6,7 +6,7 @@ package enum InjectedContainers {
       "istio-validation", "enable-core-dump", "linkerd-network-validator", "linkerd-debug",
       "kuma-validation", "vault-agent-init", "vault-agent", "openbao-agent-init", "openbao-agent",
       "copy-vault-env", "copy-secret-init", "azwi-proxy-init", "azwi-proxy", "gke-gcsfuse-sidecar",
-      "dynatrace-operator", "install-oneagent", "elastic-java-agent",
+      "dynatrace-operator", "install-oneagent", "elastic-java-agent", Velero.restoreHelper,
     ])
 
   /// The rest of these names is a language or a service.

@@ -1,22 +1,16 @@
-import GrantFile
 import JSON
 import PodContract
 
 /// Takes the application out of a Pod that is to replace one without the key.
 ///
 /// Kubernetes ends such a Pod only for a successor that is Ready, and an application may not start before that.
-/// A placeholder has the images, variables, volumes and resources of the real Pod. So when it is Ready, it has
+/// A placeholder has the images, Secrets, ConfigMaps, volumes and resources of the real Pod. So when it is Ready, it has
 /// shown that such a Pod can be created, scheduled and started, and can get the key.
 struct Placeholder {
   /// The Pod without its application.
   let manifest: PodManifest
   /// The fields that differ from those of the original. Nil removes one.
   private var changes: [(pointer: JSONPointer, value: JSONValue?)] = []
-
-  /// What would wait for the application, or send clients to it.
-  private static let removedFields = [
-    "startupProbe", "livenessProbe", "readinessProbe", "lifecycle", "ports",
-  ]
 
   /// - Parameter containers: The containers to empty, as planned for the real Pod.
   /// - Throws: If a field appears twice.
@@ -34,9 +28,9 @@ struct Placeholder {
         var list = spec[container.list.rawValue]?.array
       else { continue }
       let old = list[container.index]
-      let new = try Self.emptied(old, entry, identity)
-      for field in Self.removedFields + ["command", "args", "volumeMounts"]
-      where new[field] != old[field] {
+      let new = try EmptyContainer.make(
+        from: entry, keepsRunning: !container.runsToCompletion(), identity)
+      for field in EmptyContainer.changedFields where new[field] != old[field] {
         changes.append((container.pointer([field]), new[field]))
       }
       list[container.index] = new
@@ -51,31 +45,5 @@ struct Placeholder {
     for (pointer, value) in changes {
       if let value { patch.add(pointer, value.write) } else { patch.remove(pointer) }
     }
-  }
-
-  private static func emptied(
-    _ original: JSONValue, _ entry: ContainerPlan, _ identity: HookIdentity
-  ) throws(JSONError) -> JSONValue {
-    var container = original
-    for field in removedFields { container[field] = nil }
-    let subcommand = try entry.container.runsToCompletion() ? "prepare" : "pause"
-    let words = entry.command.chain.words + entry.command.arguments
-    let isEmpty =
-      words.count == 2 && words[0].hasPrefix(HookIdentity.grantRoot)
-      && words[0].hasSuffix("/" + SupervisorDirectory.programName) && words[1] == subcommand
-    // Either hook may have been here already.
-    if isEmpty { return container }
-    container["command"] = [.string(identity.supervisorPath), .string(subcommand)]
-    container["args"] = nil
-    // The kubelet would create a directory for a file that an init container is to write.
-    container["volumeMounts"] = container["volumeMounts"]?.array.map { mounts in
-      .array(
-        mounts.enumerated().map { index, mount in
-          guard mount["subPath"] ?? mount["subPathExpr"] != nil else { return mount }
-          let path = JSONValue.string("\(HookIdentity.grantRoot)volume-\(index)")
-          return ["name": mount["name"] ?? "", "mountPath": path, "readOnly": true]
-        })
-    }
-    return container
   }
 }

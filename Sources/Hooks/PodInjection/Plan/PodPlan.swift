@@ -12,6 +12,8 @@ package struct PodPlan {
   /// Whether a container can keep the native sidecar from its stop signal after the guarded ones have ended.
   var hasUnguardedContainers = false
   var keptData = KeptData.none
+  /// Whether the Pod gets the sysctl without which a program in a ``PIDNamespace`` has no ports below 1024.
+  var opensLowPorts = false
   /// The names of other hooks' sidecars before this hook's. It holds its lock or permit only
   /// while they hold theirs, so two Pods cannot each hold what the other waits for.
   var prerequisites: [String] = []
@@ -51,6 +53,7 @@ package struct PodPlan {
     case always
   }
 
+  var needsPIDNamespace: Bool { containers.contains(where: \.needsPIDNamespace) }
   var prerequisiteDirectories: [String] { prerequisites.map { HookIdentity.grantRoot + $0 } }
 
   func hasStartupGate(hasClaim: Bool) -> Bool {
@@ -68,6 +71,8 @@ struct ContainerPlan {
   var isDependentSidecar = false
   /// Whether the kubelet starts it again after a failure.
   var restarts = true
+  /// Whether its program must be PID 1, so that its supervisor gives it a ``PIDNamespace``.
+  var needsPIDNamespace = false
 
   var isSupervised: Bool { probes != nil }
 }

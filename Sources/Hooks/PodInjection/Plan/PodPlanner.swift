@@ -5,8 +5,9 @@ package import PodContract
 package struct PodPlanner {
   /// The result of each look-up, by image. An image is missing if look-ups are off.
   package typealias ImageResults = [String: Result<ImageCommand, ImageLookupError>]
-  /// Finds out what images run, given the names in the Pod's `imagePullSecrets`.
-  package typealias LookUp = (_ images: Set<String>, _ pullSecrets: [String]) async -> ImageResults
+  /// Finds out what images run, given the names in the Pod's `imagePullSecrets`, and the architecture that it selects.
+  package typealias LookUp =
+    (_ images: Set<String>, _ pullSecrets: [String], _ architecture: String?) async -> ImageResults
 
   /// What the other Pods of its Deployment make of a new Pod.
   package enum Role: Sendable {
@@ -135,8 +136,8 @@ package struct PodPlanner {
   private func resolveCommands(_ plan: inout PodPlan, lookUp: LookUp) async throws {
     let unknown = try await CommandResolver(annotated: annotations.imageCommands, pod: pod)
       .resolve(&plan.containers, lookUp: lookUp)
-    if let first = unknown.first(where: { !$0.isTimeout }) ?? unknown.first {
-      let separator = first.isTimeout ? " for now: wait, or" : ":"
+    if let first = unknown.first(where: { !$0.isTemporary }) ?? unknown.first {
+      let separator = first.isTemporary ? " for now: wait, or" : ":"
       let names = unknown.map(\.name)
       let problem =
         "the command of \(Self.list(names)) is unknown\(separator) set command, or an annotation "
@@ -146,7 +147,7 @@ package struct PodPlanner {
         containers: plan.containers.filter { names.contains($0.container.name) })
       throw PodRefusal(
         .cannotFence, ([problem] + advice.lines).joined(separator: "\n"),
-        isTemporary: first.isTimeout)
+        isTemporary: first.isTemporary)
     }
     for container in plan.containers where container.isSupervised {
       let name = container.container.name
@@ -155,17 +156,29 @@ package struct PodPlanner {
           .cannotFence,
           "container \(name) has nothing to run: it has no ENTRYPOINT or CMD; set command")
       }
-      if let system = container.command.initSystem, try !pod.sharesProcessNamespace() {
-        var message =
-          "container \(name) runs \(system), which must be PID 1: set command to the application "
-          + "itself, or write /.\(system) if that is not an init system"
-        if container.command.isOnlyS6Overlay {
-          message +=
-            "; for s6-overlay, add the capability SYS_ADMIN and set command to "
-            + #"["unshare", "--pid", "sh", "-c", "/init & trap 'kill $!' TERM; wait $! || wait $!"]"#
-        }
-        throw PodRefusal(.cannotFence, message)
+    }
+    if try !pod.sharesProcessNamespace() { try planInitSystems(&plan) }
+  }
+
+  /// Gives s6-overlay a PID namespace. systemd also needs the container's cgroup and `/proc` for itself.
+  private func planInitSystems(_ plan: inout PodPlan) throws {
+    for (index, entry) in plan.containers.enumerated() where entry.isSupervised {
+      guard let system = entry.command.initSystem else { continue }
+      let problem = "container \(entry.container.name) runs \(system), which must be PID 1"
+      let otherwise = "write /.\(system) if that is not an init system"
+      guard system == "/init" else {
+        throw PodRefusal(
+          .cannotFence, "\(problem): set command to the application itself, or \(otherwise)")
       }
+      let namespace = try PIDNamespace(for: entry.container, in: pod)
+      if let obstacle = namespace.obstacle {
+        throw PodRefusal(
+          .cannotFence,
+          "\(problem) and so gets a user namespace, but \(obstacle) add the capability SYS_ADMIN; "
+            + "or set command, and \(otherwise)")
+      }
+      plan.containers[index].needsPIDNamespace = true
+      if namespace.losesLowPorts { plan.opensLowPorts = true }
     }
   }
 
@@ -370,7 +383,7 @@ package struct PodPlanner {
     var plan = try await PodPlanner(
       identity: identity, template: template, canLabelHolders: canLabelHolders,
       pod: placeholder.manifest, annotations: annotations
-    ).plan(as: .adopter) { _, _ in [:] }
+    ).plan(as: .adopter) { _, _, _ in [:] }
     plan.placeholder = placeholder
     return plan
   }
@@ -381,7 +394,13 @@ package struct PodPlanner {
     plan.awaitsStore = role == .adopter && plan.standby == .ready
     let mayWait = obstacle == nil || annotations.policy == .wait || role == .adopter
     plan.isSuccessor = role != .ordinary && mayWait && plan.standby == .unready
-    guard plan.isSuccessor else { return }
+    guard plan.isSuccessor else {
+      // A standby's supervisor would be Ready for a moment before it finds that its node allows no namespace.
+      if role != .ordinary, template.usesNativeSidecar, plan.needsPIDNamespace {
+        try planPrePullContainers(&plan)
+      }
+      return
+    }
     plan.awaitedContainers = try plan.containers.filter(\.isSupervised).map(\.container)
       .filter { try $0.list == .containers && $0.node.field("readinessProbe") == nil }.map(\.name)
     if template.usesNativeSidecar { try planPrePullContainers(&plan) }
@@ -407,7 +426,7 @@ package struct PodPlanner {
         && !$0.container.isHookHelper() && !InjectedContainers.contains($0.container.name)
     }
     // The kubelet also waits for an unguarded container's hook, which may wait for the application.
-    if plan.startupGate == .never,
+    if plan.isSuccessor, plan.startupGate == .never,
       try later.contains(where: { try $0.container.node.field("lifecycle", "postStart") != nil })
     {
       plan.startupGate = .whenWaiting
@@ -416,6 +435,9 @@ package struct PodPlanner {
       || later.contains(where: { $0.isSupervised && $0.container.list == .initContainers })
     {
       plan.prepared = later
+    } else {
+      // Only a try shows whether the node allows the namespace.
+      plan.prepared = later.filter(\.needsPIDNamespace)
     }
   }
 

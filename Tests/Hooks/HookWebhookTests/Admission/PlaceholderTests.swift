@@ -74,6 +74,32 @@ struct PlaceholderTests {
     #expect(app?["volumeMounts"]?[0]?["subPath"] == nil)
   }
 
+  @Test(arguments: ["fileKeyRef", "futureRef"])
+  func aPlaceholderNeedsNothingThatAnInitContainerProvides(source: String) async throws {
+    let secret: JSONValue = [
+      "name": "A", "valueFrom": ["secretKeyRef": ["name": "s", "key": "a"]],
+    ]
+    var unknown: JSONValue = [:]
+    unknown[source] = ["volumeName": "settings"]
+    var pod = pod()
+    pod.editContainer("app") {
+      $0["env"] = [secret, ["name": "B", "valueFrom": unknown]]
+      $0["envFrom"] = [unknown]
+    }
+    let app = try await fixture(wanted: 1).admit(pod).pod.container("app")
+    #expect(app?["env"] == [secret])
+    #expect(app?["envFrom"] == nil)
+  }
+
+  @Test func aPlaceholderTriesThePIDNamespace() async throws {
+    var pod = pod()
+    pod.editContainer("app") { $0["command"] = ["/init"] }
+    let fixture = fixture(wanted: 1)
+    let admitted = try await fixture.admit(pod).pod
+    #expect(admitted.container("app")?["args"] == ["--pid-namespace", "true"])
+    #expect(try await fixture.admit(admitted).pod == admitted)
+  }
+
   @Test(arguments: [(1, 0), (0, 1)])
   func aSecondCallChangesNothing(before: Int, after: Int) async throws {
     let first = try await fixture(wanted: before, leaving: after).admit(pod()).pod

@@ -174,6 +174,11 @@ struct SuccessorTests {
     #expect(prePull["volumeMounts"] == [Pods.grantMount])
   }
 
+  @Test func aPrePullContainerTriesThePIDNamespace() async throws {
+    let pod = try await fixture().admit(successor(["command": ["/init"]])).pod
+    #expect(pod.container("exactly-one-pod-prepare-0")?["args"] == ["--pid-namespace", "true"])
+  }
+
   @Test func withTwoHooksOnlyTheFirstSidecarKeepsPrePullContainers() async throws {
     var pod = successor(["startupProbe": Self.startupProbe])
     for member in Pods.pod(variant: "v")["metadata"]?["annotations"]?.object?.members ?? [] {

@@ -134,35 +134,59 @@ import Testing
     #expect(warnings.map { $0.contains("last known digest") && $0.hasSuffix("503") } == [true])
   }
 
+  @Test func aTagThatIsGoneStillRunsWhereTheKubeletNeedNotPullIt() async throws {
+    let admitted = try await fixture().admit(
+      Pods.withoutCommand(["image": "deleted", "imagePullPolicy": "IfNotPresent"]))
+    #expect(admitted.pod.command() == Pods.wrapper() + ["/known"])
+    #expect(admitted.verdict.response.warnings.first?.contains("last known digest") == true)
+  }
+
+  private static func affinity(_ terms: [JSONValue]) -> [String: JSONValue] {
+    let list: [JSONValue] = terms.map {
+      ["matchExpressions": [["key": "kubernetes.io/arch", "operator": "In", "values": $0]]]
+    }
+    let required: JSONValue = ["nodeSelectorTerms": .array(list)]
+    return [
+      "affinity": ["nodeAffinity": ["requiredDuringSchedulingIgnoredDuringExecution": required]]
+    ]
+  }
+
+  private static let selections: [([String: JSONValue], String?)] = [
+    (["nodeSelector": ["kubernetes.io/arch": "arm64"]], "arm64"),
+    (["nodeSelector": ["a": "b"]], nil),
+    (affinity([["amd64"], ["amd64"]]), "amd64"), (affinity([["amd64"], ["arm64"]]), nil),
+    (affinity([["amd64", "arm64"]]), nil),
+  ]
+
+  @Test(arguments: selections)
+  func theLookUpGetsTheArchitectureThatThePodSelects(spec: [String: JSONValue], expected: String?)
+    async throws
+  {
+    let images = StubImages(["nginx": (["/ep"], [])])
+    _ = try await AdmissionFixture(images: images).admit(
+      Pods.app(["image": "nginx", "command": []], spec: spec))
+    #expect(images.calls.map(\.architecture) == [expected])
+  }
+
   // MARK: - Pods that cannot be supervised
 
   private static let obstacles: [(JSONValue, String)] = [
     (Pods.withoutCommand(["image": "missing"]), "app: no such image"),
     (Pods.withoutCommand(["imagePullPolicy": "Never"]), "imagePullPolicy is Never"),
-    (Pods.withoutCommand(["image": "s6"]), "container app runs /init"),
-    (Pods.withoutCommand(["command": ["/sbin/init"]]), "must be PID 1"),
-    (Pods.withoutCommand(["command": ["sh", "-c", "setup; exec /init"]]), "must be PID 1"),
-    (Pods.withoutCommand(["command": ["/init"]]), "/./init if that is not an init system"),
+    (Pods.withoutCommand(["image": "deleted", "imagePullPolicy": "Always"]), "app: no such image"),
+    (
+      Pods.withoutCommand(["command": ["/sbin/init"]]), "/./sbin/init if that is not an init system"
+    ),
+    (Pods.withoutCommand(["command": ["sh", "-c", "setup; exec /sbin/init"]]), "must be PID 1"),
   ]
 
   private func fixture() -> AdmissionFixture {
-    AdmissionFixture(images: StubImages(["nginx": (["/ep"], []), "s6": (["/init"], [])]))
+    AdmissionFixture(images: StubImages(["nginx": (["/ep"], [])]))
   }
 
   @Test(arguments: obstacles)
   func podIsRefusedWithWhatToChange(pod: JSONValue, reason: String) async throws {
     try await fixture().expectRefusal(of: pod, .cannotFence, mentioning: reason, "set command")
-  }
-
-  @Test(
-    arguments: [
-      (["/init"], true), (["/init", "serve"], false), (["/sbin/init"], false),
-      (["sh", "-c", "setup; exec /init"], false),
-    ] as [(JSONValue, Bool)])
-  func unshareIsAdvisedOnlyForPlainS6Overlay(command: JSONValue, isAdvised: Bool) async throws {
-    let verdict = try await fixture().create(Pods.withoutCommand(["command": command]))
-    let message = try #require(verdict.response.denial?.message)
-    #expect(message.contains("unshare") == isAdvised)
   }
 
   @Test func withoutLookUpsTheRefusalSaysWhatToSet() async throws {

@@ -45,7 +45,7 @@ private let app = #""name":"app","command":["/app"]"#
     "/metadata/labels/exactly-one-pod-hook.kaidotio.github.io~1managed",
     "/metadata/labels/exactly-one-pod-hook.kaidotio.github.io~1lock-id",
     "/spec/containers/0/command", "/spec/containers/0/volumeMounts", "/spec/volumes",
-    "/spec/initContainers",
+    "/metadata/annotations/backup.velero.io~1backup-volumes-excludes", "/spec/initContainers",
   ]
 
   @Test(arguments: [

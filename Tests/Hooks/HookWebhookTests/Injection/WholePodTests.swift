@@ -67,6 +67,7 @@ import Testing
         ["name": volume, "mountPath": .string(directory), "readOnly": true]
       ]
     }
+    pod["metadata"]?["annotations"]?["backup.velero.io/backup-volumes-excludes"] = volume
     pod["spec"]?["volumes"] = [
       ["name": volume, "emptyDir": ["medium": "Memory", "sizeLimit": "32Mi"]],
       Pods.infoVolume(of: identity),
@@ -132,6 +133,8 @@ import Testing
     let volume: JSONValue = ["name": runs, "emptyDir": ["sizeLimit": "1Mi", "medium": "Memory"]]
     let volumes = expected["spec"]?["volumes"]?.array ?? []
     expected["spec"]?["volumes"] = .array(volumes + [volume])
+    expected["metadata"]?["annotations"]?["backup.velero.io/backup-volumes-excludes"] =
+      "exactly-one-pod-sidecar-grant,exactly-one-pod-sidecar-runs"
     #expect(after.pod.differences(from: expected) == [])
     #expect(after.verdict.pod == "singleton-web-56bd5d6bd6-…")
   }
