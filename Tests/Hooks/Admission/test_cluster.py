@@ -2,6 +2,7 @@
 
 import unittest
 
+import argo_rollouts
 import bare_pods
 import holder_label
 import leases
@@ -25,7 +26,7 @@ WITHOUT_HOOKS = (uninstall.Finalizers,)
 # The first needs a cluster without guarded Pods. The last leave many semaphores, which the webhook keeps reading.
 WITH_THE_CHART = (
     uninstall.Check, bare_pods.Pods, workloads.Workloads, rollouts.Rollouts, rollouts.Releases, stopped_pods.Stopped,
-    removals.Removals, opt_in.OptIn,
+    removals.Removals, opt_in.OptIn, argo_rollouts.ArgoRollouts,
     holder_label.LabelPolicy, outages.Outages, leases.Leases, leases.Variants, rights.Renewals, rights.Evictions,
     rights.QueuedJobs, rights.StolenToken, marks.Marks,
     private_images.PrivateImages, registry_outages.RegistryOutages, tenants.Tenants, rights.Tenants,

@@ -9,7 +9,7 @@ import celpy
 
 MIRROR = "kubernetes.io/config.mirror"
 # celpy lacks the optional syntax of these policies. Tests/Hooks/Admission runs them on a real API server.
-NEED_A_SERVER = ("-opt-in", "-overlap", "-removal")
+NEED_A_SERVER = ("-argo-rollouts", "-opt-in", "-overlap", "-removal")
 
 
 def problems(group: list, root, hooks: list) -> list:

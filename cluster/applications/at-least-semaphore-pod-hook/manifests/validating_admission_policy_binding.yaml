@@ -2,6 +2,18 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
+  name: at-least-semaphore-pod-hook-argo-rollouts
+  labels:
+    app.kubernetes.io/name: at-least-semaphore-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  policyName: at-least-semaphore-pod-hook-argo-rollouts
+  validationActions: [Deny]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
   name: at-least-semaphore-pod-hook-config-map
   labels:
     app.kubernetes.io/name: at-least-semaphore-pod-hook

@@ -1,4 +1,59 @@
 # Generated from cluster/charts/hippocampus by `make hook-manifests`. Do not edit.
+# Refuses a release of an Argo Rollout that could never finish. Argo ends an old Pod only for a new one that is Ready,
+# and the hook hands a key over only in a Deployment.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: exactly-one-pod-hook-argo-rollouts
+  labels:
+    app.kubernetes.io/name: exactly-one-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  failurePolicy: Ignore
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [argoproj.io]
+        apiVersions: ["*"]
+        operations: [UPDATE]
+        resources: [rollouts]
+        scope: "*"
+  matchConditions:
+    - name: changes-a-guarded-template
+      expression: >-
+        object.spec.?template.?metadata.?annotations[?'exactly-one-pod-hook.kaidotio.github.io/exactly-one-pod'].orValue('') == 'true' &&
+        oldObject.spec.?template != object.spec.?template
+  variables:
+    - name: annotations
+      expression: object.spec.template.metadata.annotations
+    - name: replicas
+      expression: object.spec.?replicas.orValue(1)
+    - name: hasRoom
+      expression: >-
+        variables.replicas < 1 ||
+        variables.annotations[?'exactly-one-pod-hook.kaidotio.github.io/standby'].orValue('') == 'ready'
+    - name: unguarded
+      expression: variables.annotations[?'exactly-one-pod-hook.kaidotio.github.io/unguarded-containers'].orValue('').findAll('[^,\\s]+')
+    - name: guardsOnlyInitContainers
+      expression: >-
+        object.spec.template.spec.containers.all(each, each.name in variables.unguarded) &&
+        object.spec.template.spec.?initContainers.orValue([]).all(each,
+        each.name in variables.unguarded || each.?restartPolicy.orValue('') != 'Always')
+    - name: endsAnOldPodFirst
+      expression: >-
+        has(object.spec.strategy.canary) && !has(object.spec.strategy.canary.trafficRouting) &&
+        size(object.spec.strategy.canary.?steps.orValue([])) == 0 &&
+        !(string(object.spec.strategy.canary.?maxUnavailable.orValue('25%')).matches('^0+%?$')) &&
+        [object.spec.strategy.canary.?maxUnavailable.orValue('25%')].all(limit, !string(limit).endsWith('%') ||
+        int(string(limit).replace('%', '')) * variables.replicas >= 100)
+  validations:
+    - expression: variables.hasRoom || variables.guardsOnlyInitContainers || variables.endsAnOldPodFirst
+      message: >-
+        this release would never finish, because the old Pod keeps the key of exactly-one-pod-hook until a new one is Ready: use a
+        Deployment, or the strategy canary with maxUnavailable: 1 and without steps, or annotate the Pod template with
+        exactly-one-pod-hook.kaidotio.github.io/standby: ready
+      reason: Forbidden
+---
 # RBAC cannot limit a right to a prefix. Without this policy, the webhook's service account could change an
 # administrator's limits, and the CAs that the webhook trusts.
 apiVersion: admissionregistration.k8s.io/v1
