@@ -202,6 +202,7 @@ e2e: ## Run the core scenarios on two real kubelets; ONLY=all or ONLY=… select
 	@$(if $(PROGRAMS),,scripts/build/dist $(E2E_PROGRAMS))
 	@$(if $(call e2e_selects,upgrade),FROM='$(FROM)' scripts/build/revision >/dev/null)
 	@scripts/setup/tools kubectl openssl gcc e2fsck busybox sqlite3 redis-server redis-8-server etcd-3.5 etcdctl etcdutl crane curl docker-registry helm promtool \
+	  s6-svscan $(if $(call e2e_selects,migrations),alembic postgresql) \
 	  $$(docker info >/dev/null 2>&1 && echo kind || echo $(NAMESPACE_CLUSTER))
 	@$(E2E)
 

@@ -37,6 +37,7 @@ nav:
       - Demo/README.md
       - docs/concepts/alternatives.md
       - docs/tutorials/cronjob.md
+      - docs/tutorials/migration.md
       - docs/tutorials/hot-standby.md
       - docs/tutorials/stateful-set.md
       - docs/tutorials/licences.md

@@ -150,6 +150,11 @@ package struct GuardedApplication {
     return !hasHelper || left.allSatisfy { InjectedContainers.contains($0.status.name) }
   }
 
+  /// Whether each guarded container has exited with 0, and none has started again.
+  var haveAllSucceeded: Bool {
+    !guarded.isEmpty && guarded.allSatisfy { $0.status.state == .terminated(exitCode: 0) }
+  }
+
   /// The name of a guarded container whose last run ended in a crash.
   var crashedContainer: String? { (mainCrash ?? guarded.last(where: hasCrashed))?.status.name }
 

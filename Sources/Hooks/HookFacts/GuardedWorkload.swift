@@ -42,6 +42,8 @@ package struct GuardedWorkload: Sendable, Equatable {
   package let isPastDeadline: Bool
   /// Whether its controller has seen the last change of its spec.
   package let isObserved: Bool
+  /// Whether its template's Pods need the key only to start.
+  package let isInitOnly: Bool
   /// Whether it is a StatefulSet that creates a Pod only once those before it are Ready.
   private let isOrdered: Bool
   /// Set if it is a StatefulSet with a key for each Pod.
@@ -100,7 +102,9 @@ package struct GuardedWorkload: Sendable, Equatable {
     let valid = try? PodAnnotations(
       reading: annotations, in: key.namespace, of: identity, by: rules,
       member: isPerPod ? reference.name + "-0" : nil)
-    policy = valid?.policy
+    isInitOnly = InitOnlyGuard.applies(toWorkload: object, of: identity)
+    let pod = try object.field("spec", "template").flatMap { try? PodManifest($0) }
+    policy = pod.flatMap { try? valid?.applied(to: $0) }?.policy
     let management = try object.field("spec", "podManagementPolicy")?.string
     isOrdered = kind == .statefulSet && management != "Parallel"
     availableCount = try count("availableReplicas")
@@ -148,6 +152,11 @@ package struct GuardedWorkload: Sendable, Equatable {
     try metadata?.field("annotations", "deployment.kubernetes.io/revision")?.string.flatMap {
       Int($0)
     }
+  }
+
+  /// Whether its status shows that its controller would create a Pod now.
+  package var lacksPod: Bool {
+    kind != .deployment && podCount < replicas && (!isOrdered || availableCount >= podCount)
   }
 
   /// Whether its controller would create a Pod now.

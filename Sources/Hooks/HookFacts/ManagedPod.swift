@@ -33,6 +33,15 @@ package struct ManagedPod: Sendable, Hashable {
     indirect case forcedIfMovable(otherwise: Eviction)
   }
 
+  /// For how long the Pod needs its key.
+  package enum Need: Sendable, Hashable {
+    case whileItRuns
+    /// Only init containers are guarded, and one of them has yet to succeed.
+    case toStart
+    /// They have all succeeded. It needs the key again if the kubelet runs them again.
+    case over
+  }
+
   /// A planner that can give a Pod the label `withdrawn`, and take it away.
   package enum Withdrawer: Sendable { case recovery, queue, rollout }
 
@@ -56,6 +65,7 @@ package struct ManagedPod: Sendable, Hashable {
   /// The public ID of the token that the webhook gave to the sidecar.
   package let claimID: String
   package let stage: Stage
+  package let need: Need
   /// Whether it has `standby: ready`.
   package let isStandbyReady: Bool
   /// Whether it is Ready only as the holder although it has that. See `PodPlanner.Role.standbyOnTrial`.
@@ -152,7 +162,8 @@ package struct ManagedPod: Sendable, Hashable {
     jobUID = try pod.jobUID()
     let sidecar = pod.containers.first { $0.name == identity.containerName }
     // The containers run even while the Pod waits, so their state says nothing.
-    let isHolding = isStandbyReady ? hasHolderLabel : sidecar?.isReady == true
+    let isInitOnly = settings?.isInitOnly == true
+    let isHolding = isStandbyReady ? hasHolderLabel : !isInitOnly && sidecar?.isReady == true
     stage =
       if pod.hasStopped {
         .stopped
@@ -181,6 +192,7 @@ package struct ManagedPod: Sendable, Hashable {
     capacity = if case .permit(let terms) = settings?.terms { terms.length } else { 1 }
     isGuest = settings?.key.namespace ?? reference.namespace != reference.namespace
     let guarded = try GuardedApplication(pod, supervisor: identity.supervisorPath)
+    need = !isInitOnly ? .whileItRuns : guarded.haveAllSucceeded ? .over : .toStart
     activity = guarded.activity
     isPrepared = guarded.isPrepared
     isReady = pod.isReady
@@ -209,7 +221,7 @@ package struct ManagedPod: Sendable, Hashable {
     hasPersistentVolume = try pod.hasPersistentVolume()
     volumeNode = try pod.annotation(Placement.nodeAnnotation)?.truncated(toBytes: 253)
     diskPlacement = try DiskPlacement(pod, of: identity)
-    eviction = try Self.eviction(of: pod, identity)
+    eviction = try Self.eviction(of: pod, isInitOnly: isInitOnly, identity)
   }
 
   package var hasEnded: Bool { stage == .stopped || stage == .rejected }
@@ -224,7 +236,9 @@ package struct ManagedPod: Sendable, Hashable {
     isUnschedulable || (waitingReason != nil && waitingReason != "CrashLoopBackOff")
   }
   /// Whether it is Ready because its application runs with the key, unlike a standby or a placeholder.
-  package var isReadyHolder: Bool { isReady && stage == .started && !lacksApplication }
+  package var isReadyHolder: Bool {
+    isReady && (stage == .started || need == .over) && !lacksApplication
+  }
   /// Whether a guarded container runs, apart from native sidecars. Its supervisor may still hold it back.
   package var hasRunningContainer: Bool { activity == .running || activity == .mainFailed }
   /// Whether a guarded process runs, provided that the Pod holds its key.
@@ -233,9 +247,9 @@ package struct ManagedPod: Sendable, Hashable {
     let isBarred = condition == .withdrawn && stage != .started
     return hasRunningContainer && !lacksOtherKey && !isBarred
   }
-  /// Whether it is not failing, and will run until it is deleted.
+  /// Whether it is not failing, and will need its key until it is deleted.
   package var isPermanent: Bool {
-    !canComplete && !isBeingDeleted && stage != .stopped && !isFailing
+    need == .whileItRuns && !canComplete && !isBeingDeleted && stage != .stopped && !isFailing
   }
   /// Whether it fills a place of its key for good, as a Deployment's Pod that has started does.
   package var isPermanentHolder: Bool { isPermanent && stage == .started }
@@ -273,7 +287,7 @@ package struct ManagedPod: Sendable, Hashable {
   }
 
   private static func eviction(
-    of pod: KubernetesPod, _ identity: HookIdentity
+    of pod: KubernetesPod, isInitOnly: Bool, _ identity: HookIdentity
   ) throws(JSONError) -> Eviction {
     guard let controller = try pod.controller() else { return .never }
     // A longer toleration is the owner's decision to wait for the node, until the Pod is deleted.
@@ -282,7 +296,8 @@ package struct ManagedPod: Sendable, Hashable {
     // A StatefulSet waits until the Pod is gone.
     let isStateful = controller.kind == "StatefulSet"
     let unforced: Eviction = isStateful || pod.isBeingDeleted ? .never : .graceful
-    guard controller.replacesPods else { return unforced }
+    // An expired lock says nothing about an application that runs without it.
+    guard controller.replacesPods, !isInitOnly else { return unforced }
     // Kubernetes detaches the volumes of a Pod that is gone, even from a node that still writes to them.
     if try pod.hasPersistentVolume() {
       return try pod.hasOnlyNamedClaims() ? .forcedIfMovable(otherwise: unforced) : unforced

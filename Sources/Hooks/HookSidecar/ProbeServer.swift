@@ -14,6 +14,7 @@ struct ProbeServer: Service {
   let socket: ListenSocket
   let routes: MonitorRoutes
   let logger: Logger
+  var restartWatch: RestartWatch?
 
   /// Serves until graceful shutdown or cancellation. Call it only once.
   func run() async throws {
@@ -37,6 +38,8 @@ struct ProbeServer: Service {
 
   private func handle(_ exchange: HTTPExchange) async throws {
     let request = MonitorRequest(method: exchange.request.method, uri: exchange.request.uri)
+    restartWatch?.didReceive(
+      uri: exchange.request.uri, userAgent: exchange.request.headers.first(name: "user-agent"))
     // No route reads a body.
     let body = try await exchange.nextBodyChunk(deadline: .now() + Self.monitor.bodyTimeout)
     if body != nil { exchange.closeAfterResponse() }

@@ -25,6 +25,8 @@ struct SidecarConfiguration: Sendable {
   var helperContainers: [String] = []
   /// Whether the Pod has containers that can run on after the guarded ones have ended.
   var hasUnguardedContainers = false
+  /// Whether only init containers are guarded: see ``InitTurns``.
+  var isInitOnly = false
   /// This Pod, including its UID.
   let holder: Holder
 

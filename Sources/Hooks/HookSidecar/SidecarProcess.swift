@@ -59,21 +59,24 @@ struct SidecarProcess {
       directory: directory,
       prerequisites: configuration.prerequisiteDirectories.map(SupervisorDirectory.init(path:)),
       helpers: configuration.helperContainers, time: SystemTime(), logger: logger)
-    let sidecar = makeSidecar(
-      SidecarEffects(
-        supervisors: supervisors, notices: notices,
-        readPodInfo: { file in
-          (try? SmallFile.read(file.path, limit: 1024)).map { String(decoding: $0, as: UTF8.self) }
-        }, didStart: ResidentCode.release,
-        setTerminationMessage: { Self.writeTerminationMessage($0) }))
+    let effects = SidecarEffects(
+      supervisors: supervisors, notices: notices,
+      readPodInfo: { file in
+        (try? SmallFile.read(file.path, limit: 1024)).map { String(decoding: $0, as: UTF8.self) }
+      }, didStart: ResidentCode.release,
+      setTerminationMessage: { Self.writeTerminationMessage($0) })
+    let sidecar = makeSidecar(effects)
+    let restartWatch = RestartWatch(effects: effects, time: time)
     let probes = ProbeServer(
       socket: try ListenSocket(probeAddress, option: "probe-address"),
-      routes: sidecar.routes(registry: telemetry.registry), logger: logger)
+      routes: sidecar.routes(registry: telemetry.registry), logger: logger,
+      restartWatch: restartWatch)
     // Services stop in reverse order, so the store and probes still work during the release.
     let runner = ServiceRunner(
       [
         .init(CriticalService(service: store, name: "store", logger: logger), name: "store"),
         .init(CriticalService(service: probes, name: "probes", logger: logger), name: "probes"),
+        .init(CriticalService(service: restartWatch, name: "watch", logger: logger), name: "watch"),
         .init(sidecar, name: "sidecar", whenFinished: .stop),
       ], grace: configuration.shutdownLimit, logger: logger)
     // A timer or a response then wakes only one thread.

@@ -99,15 +99,21 @@ struct SidecarRuntime: Sendable {
       try await waitWhileDeferred()
       try await takeTurns(hold)
     }
+    let orderedTurns: @Sendable () async throws -> Void = {
+      if configuration.prerequisiteDirectories.isEmpty { return try await turns() }
+      try await supervision.run(turns) { mayRelease in
+        if mayRelease { await release() } else { recordNotHeld() }
+        let reason = "another hook's lock or permit"
+        reportWaiting("after \(reason)", ahead: 0, metadata: ["after": "\(reason)"])
+      }
+    }
+    let initTurns =
+      configuration.isInitOnly ? InitTurns(supervisors: effects.supervisors, time: time) : nil
     do {
       try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask {
-          if configuration.prerequisiteDirectories.isEmpty { return try await turns() }
-          try await supervision.run(turns) { mayRelease in
-            if mayRelease { await release() } else { recordNotHeld() }
-            let reason = "another hook's lock or permit"
-            reportWaiting("after \(reason)", ahead: 0, metadata: ["after": "\(reason)"])
-          }
+          guard let initTurns else { return try await orderedTurns() }
+          try await initTurns.run(orderedTurns) { await revokeAndRelease() }
         }
         group.addTask {
           try await gracefulShutdown()
@@ -121,6 +127,7 @@ struct SidecarRuntime: Sendable {
     } catch is Outdated {
       try await exitAsOutdated()
     }
+    if initTurns?.hasTurn == false { return }
     guard await supervision.prepareForFinalRelease() else {
       return logger.warning("\(resource) not released, because an application may still be running")
     }

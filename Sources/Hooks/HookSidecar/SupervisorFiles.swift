@@ -27,6 +27,7 @@ struct SupervisorFiles: SupervisorLink {
   var hasRunningApplication: Bool { directory.hasRunningApplication }
   var runsOnlyHelpers: Bool { !directory.hasRunningApplication(besides: helpers) }
   var hasWaitingApplication: Bool { directory.hasWaitingApplication }
+  var awaitsNextContainer: Bool { InitSequence(in: directory).continues }
   var isTerminating: Bool { directory.isTerminating }
   var hasPrerequisites: Bool {
     prerequisites.allSatisfy { directory in

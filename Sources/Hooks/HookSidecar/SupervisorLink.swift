@@ -15,6 +15,8 @@ protocol SupervisorLink: Sendable {
   var runsOnlyHelpers: Bool { get }
   /// Whether any supervisor waits for a grant.
   var hasWaitingApplication: Bool { get }
+  /// Whether a guarded init container has succeeded, and the next one has yet to start.
+  var awaitsNextContainer: Bool { get }
   /// Whether the Pod is known to be terminating. This can precede the sidecar's SIGTERM.
   var isTerminating: Bool { get }
   /// Whether the grants of the sidecars that start before this one are all in force.
@@ -45,6 +47,7 @@ protocol SupervisorLink: Sendable {
 }
 
 extension SupervisorLink {
+  var awaitsNextContainer: Bool { false }
   var runsOnlyHelpers: Bool { !hasRunningApplication }
   func hasSettled(container: String) -> Bool { hasRunningApplication }
 }

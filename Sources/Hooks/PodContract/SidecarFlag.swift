@@ -13,5 +13,6 @@ enum SidecarFlag: String, CaseIterable {
   case issuer = "--issuer"
   case helperContainer = "--helper-container"
   case unguardedContainers = "--unguarded-containers"
+  case initOnly = "--init-only"
   case withdrawable = "--withdrawable"
 }

@@ -54,6 +54,8 @@ package struct SidecarSettings: Sendable, Hashable {
   package var helperContainers: [String] = []
   /// Whether the Pod has containers that can run on after the guarded ones have ended.
   package var hasUnguardedContainers = false
+  /// Whether only init containers are guarded, so that the sidecar holds the key only while they run.
+  package var isInitOnly = false
   /// The arguments that say how to reach the store. They contain no secrets.
   package var storeArguments: [String] = []
 
@@ -88,6 +90,7 @@ package struct SidecarSettings: Sendable, Hashable {
     for directory in prerequisiteDirectories { add(.prerequisiteDirectory, directory) }
     if let issuer { add(.issuer, issuer) }
     for name in helperContainers { add(.helperContainer, name) }
+    if isInitOnly { add(.initOnly, true) }
     if isWithdrawable { add(.withdrawable, true) }
     if hasUnguardedContainers { list += Self.unguardedContainersArguments }
     return (list + storeArguments).map(\.escapingDollars)
@@ -149,6 +152,7 @@ package struct SidecarSettings: Sendable, Hashable {
       case (.prerequisiteDirectory, _): prerequisiteDirectories.append(value)
       case (.helperContainer, _): helperContainers.append(value)
       case (.issuer, _): issuer = value
+      case (.initOnly, _): isInitOnly = value == "true"
       case (.withdrawable, _): isWithdrawable = value == "true"
       case (.unguardedContainers, _): hasUnguardedContainers = value == "true"
       case (_, nil): return nil

@@ -31,6 +31,8 @@ enum Invocation {
       --probe-user-agent VALUE    Identifies an HTTP probe, besides kube-probe/*. Repeatable.
       --pid-namespace true        Runs COMMAND as PID 1 of a new namespace. Without SYS_ADMIN,
                                   that is inside a new user namespace.
+      --init-container POSITION   In a Pod that holds its key only for its init containers:
+                                  `followed` keeps it after a success, and `last` does not.
       --after-wait restart        After more than 2 s of waiting, exits with 75 instead of
                                   running COMMAND, so that the kubelet restarts the container.
       --after-fence wait          Delays the exit with 42 until there is a new grant, so that one
@@ -83,6 +85,7 @@ struct Options {
   private(set) var restartsAfterWait = false
   private(set) var waitsAfterFence = false
   private(set) var failsWhileWaiting = false
+  private(set) var initPosition: InitSequence.Position?
   /// Whether this supervisor runs the command as PID 1. Of nested ones, only the innermost does.
   private(set) var needsPIDNamespace = false
 
@@ -107,6 +110,11 @@ struct Options {
       case "--pid-namespace" where isRun:
         guard value == "true" else { throw .usage("--pid-namespace must be true, not '\(value)'") }
         needsPIDNamespace = !command.isSupervisor
+      case "--init-container" where isRun:
+        guard let position = InitSequence.Position(rawValue: value) else {
+          throw .usage("--init-container must be followed or last, not '\(value)'")
+        }
+        initPosition = position
       case "--after-wait" where isRun:
         guard value == "restart" else {
           throw .usage("--after-wait must be restart, not '\(value)'")

@@ -32,18 +32,25 @@ struct Supervisor {
   /// - Parameter outerFencingToken: What the application gets if this grant has no fencing token.
   func run(outerFencingToken: UInt64? = nil) throws(Failure) -> Never {
     let watch = GrantWatch(options.directory, signals: signals)
-    let (term, hasWaited) = try waitForGrant(
+    let (term, waitingReport) = try waitForGrant(
       watch, reportsAfter: options.restartsAfterWait ? Self.restartDelay : .zero
     ) { exit(128 + $0) }
-    if hasWaited, options.restartsAfterWait {
+    if waitingReport != nil, options.restartsAfterWait {
       throw Failure(
         "restarting: the Pod now holds its lock or permit; postStart and probes start again",
         exitCode: SupervisorDirectory.restartExitCode)
     }
     let runningReport = try options.report(.running)
+    // A sidecar that saw neither report could take the container for ended.
+    if let waitingReport { close(waitingReport) }
     let grant = try options.confirmGrant(in: term)
-    do { try options.directory.runRecord.recordRun(in: term) } catch {
-      throw Failure(error.description)
+    let sequence = InitSequence(in: options.directory)
+    if options.initPosition == nil {
+      do { try options.directory.runRecord.recordRun(in: term) } catch {
+        throw Failure(error.description)
+      }
+    } else {
+      sequence.setContinues(false)
     }
     watchdog.start(
       Launch(
@@ -59,25 +66,24 @@ struct Supervisor {
       close(runningReport)
       _ = try waitForGrant(watch, reportsAfter: .zero) { _ throws(Failure) in throw fence }
     }
+    if case .success(0) = outcome, options.initPosition == .followed { sequence.setContinues(true) }
     exit(try outcome.get())
   }
 
-  /// Returns the term of the first valid grant, and whether hooks and probes may have seen the wait.
+  /// Returns the term of the first valid grant, and the open report of the wait if hooks and probes may have
+  /// seen that.
   ///
   /// - Parameters:
   ///   - delay: From then on, hooks are skipped and probes succeed without the application.
   ///   - stop: Called with the number of a stop signal.
   private func waitForGrant(
     _ watch: GrantWatch, reportsAfter delay: Duration, stop: (Int32) throws(Failure) -> Never
-  ) throws(Failure) -> (term: UInt64, hasWaited: Bool) {
+  ) throws(Failure) -> (term: UInt64, waitingReport: Int32?) {
     let start = LocalGrant.now
     var responder = ProbeResponder(ports: options.probePorts, userAgents: options.probeUserAgents)
     var waitingReport: Int32?
     var hasLogged = false
-    defer {
-      responder.close()
-      if let waitingReport { close(waitingReport) }
-    }
+    defer { responder.close() }
 
     while true {
       for signal in signals.takePending() where signal.isStopRequest { try stop(signal.number) }
@@ -86,7 +92,7 @@ struct Supervisor {
         throw Failure(
           SupervisorDirectory.hiddenMessage, exitCode: SupervisorDirectory.hiddenExitCode)
       }
-      if let grant { return (grant.term, waitingReport != nil) }
+      if let grant { return (grant.term, waitingReport) }
 
       let now = LocalGrant.now
       if !hasLogged, now - start >= Self.logDelay {

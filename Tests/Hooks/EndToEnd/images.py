@@ -34,6 +34,11 @@ class Images:
         self.folder = folder
         self._address = folder / "address"
 
+    @property
+    def address(self) -> str:
+        """The host:port at which this machine can push."""
+        return self._address.read_text()
+
     @contextlib.contextmanager
     def accepting_pushes(self):
         """Runs a registry on the loopback address, because the one that nodes use may be unreachable from here."""
@@ -51,13 +56,13 @@ class Images:
                    ROOT / "scripts/release/images", *names, timeout=900)
         return dict(line.replace(address, "localhost").split() for line in done.stdout.splitlines())
 
-    def publish(self, name, entrypoint=None, cmd=None, stop_signal=None, files=None):
+    def publish(self, name, entrypoint=None, cmd=None, stop_signal=None, files=None, tag="1"):
         """Publishes an image with the files of `BUSYBOX`, and returns its reference.
 
         `files` maps more paths to the bytes of executables. Nodes cache images, so use a new name for other content.
         """
         layers = [*_busybox_layers(), *([_layer(files)] if files else [])]
-        return self._push(name, layers, Entrypoint=entrypoint, Cmd=cmd, StopSignal=stop_signal)
+        return self._push(name, layers, tag, Entrypoint=entrypoint, Cmd=cmd, StopSignal=stop_signal)
 
     def publish_programs(self, name, *programs):
         """Publishes `BUSYBOX` with programs of this machine in /bin, and returns its reference."""
@@ -114,6 +119,21 @@ def _installed(name):
     program = pathlib.Path(shutil.which(name))
     libraries = re.findall(r"(/\S+) \(0x", run("ldd", program, check=False).stdout)
     return {path: pathlib.Path(path).read_bytes() for path in libraries} | {f"/bin/{name}": program.read_bytes()}
+
+
+def copies(*patterns: str) -> dict[str, bytes]:
+    """Returns the files of this machine that match, with the libraries that they load, for `Images.publish`."""
+    paths = [path for pattern in patterns for path in pathlib.Path("/").glob(pattern.lstrip("/")) if path.is_file()]
+    files = {str(path): path.read_bytes() for path in paths}
+    programs = [path for path, content in files.items() if content.startswith(b"\x7fELF")]
+    libraries = re.findall(r"(/\S+) \(0x", run("ldd", *programs, check=False).stdout)
+    return files | {path: pathlib.Path(path).read_bytes() for path in set(libraries)}
+
+
+def python(*packages: str) -> dict[str, bytes]:
+    """Returns the files of Debian's /usr/bin/python3, and of some of its packages."""
+    return copies("/usr/bin/python3", "/usr/lib/python3.*/**/*.py", "/usr/lib/python3.*/**/*.pyc",
+                  "/usr/lib/python3.*/lib-dynload/*", *(f"/usr/lib/python3/dist-packages/{name}" for name in packages))
 
 
 def _compiled(source):

@@ -38,6 +38,18 @@ def push(address, repository, tag, configuration, layers):
     _request("PUT", f"{url}/manifests/{tag}", json.dumps(manifest).encode(), MANIFEST_TYPE)
 
 
+def push_index(address: str, repository: str, tag: str, tags: dict[str, str]) -> None:
+    """Pushes an index of images in the same repository. `tags` maps each architecture to the tag of its image."""
+    url, media_type = f"http://{address}/v2/{repository}/manifests", "application/vnd.oci.image.index.v1+json"
+    entries = []
+    for architecture, source in tags.items():
+        headers = _request("HEAD", f"{url}/{source}")
+        entries.append({"mediaType": MANIFEST_TYPE, "digest": headers["Docker-Content-Digest"],
+                        "size": int(headers["Content-Length"]), "platform": {"os": "linux", "architecture": architecture}})
+    index = {"schemaVersion": 2, "mediaType": media_type, "manifests": entries}
+    _request("PUT", f"{url}/{tag}", json.dumps(index).encode(), media_type)
+
+
 def _upload(url, media_type, content):
     digest = f"sha256:{hashlib.sha256(content).hexdigest()}"
     location = _request("POST", f"{url}/blobs/uploads/")["Location"]
@@ -46,6 +58,6 @@ def _upload(url, media_type, content):
 
 
 def _request(method, url, content=b"", media_type="application/octet-stream"):
-    request = urllib.request.Request(url, content, {"Content-Type": media_type}, method=method)
+    request = urllib.request.Request(url, content, {"Content-Type": media_type, "Accept": MANIFEST_TYPE}, method=method)
     with urllib.request.urlopen(request, timeout=60) as response:
         return response.headers

@@ -8,7 +8,7 @@ tables:
       key: "The name of the semaphore, at most 4096 bytes. Keys are scoped to the namespace, unless a limit in the chart's values has `sharedWith`. In a StatefulSet, `$(POD_NAME)` stands for the Pod's name. Any other `$(…)` is refused, and so is that one in any other Pod."
       length: "The number of permits, from 1 to 100000, or to 200 with Leases. It is optional, and ignored, for a key in the chart's `semaphore.limits`."
       expiration: "From 1 to 3600. The default is 10. It does not affect how long a permit lasts. With permits in Redis, the semaphore's internal lock expires 5 seconds after a webhook crash, or after this many if that is less."
-      policy: "`deny` refuses the Pod while no permit is free. `wait` admits and queues it. The default is `wait` for Jobs and for the new Pods of a rolling update, and otherwise `deny`."
+      policy: "`deny` refuses the Pod while no permit is free. `wait` admits and queues it. The default is `wait` for Jobs, for the new Pods of a rolling update and for Pods that guard only init containers, and otherwise `deny`."
   Endpoints:
     note: "The sidecar listens on port 65530, or the next lower free port. In a `hostNetwork` Pod it has no TCP port."
     rows:

@@ -8,7 +8,7 @@ tables:
       key: "The name of the lock, at most 4096 bytes. Keys are scoped to the namespace. In a StatefulSet, `$(POD_NAME)` stands for the Pod's name. Any other `$(…)` is refused, and so is that one in any other Pod."
       expiration: "Seconds from the last renewal until the lock expires, from 1 to 31536000. With Leases, it is reduced to at most 3600. Values above 3600, below 10, or below 60 with Leases and no witness, cause a warning."
       outage-tolerance: "With Leases, seconds from 0 to the webhook's `--outage-tolerance-seconds`, which is the default. The Pod outlasts an outage of the API server of about five sixths of this. If it fails together with its witness, the failover takes up to this long."
-      policy: "`deny` refuses the Pod while another Pod holds the lock. `wait` admits and queues it. The default is `wait` for Jobs and for the new Pods of a rolling update, and otherwise `deny`."
+      policy: "`deny` refuses the Pod while another Pod holds the lock. `wait` admits and queues it. The default is `wait` for Jobs, for the new Pods of a rolling update and for Pods that guard only init containers, and otherwise `deny`."
       excluded-nodes: "Set by the webhook. The nodes that a Pod is kept off, because they may still have its disk mounted."
       fencing-token: "Set by the webhook at admission, and never updated. Read `HIPPOCAMPUS_FENCING_TOKEN` or `/lock` instead."
   Endpoints:

@@ -3,7 +3,7 @@ tables:
     rows:
       standby: "`ready` makes a waiting Pod report Ready, and implies `policy: wait`. The default is `unready`."
       start-timeout: "Seconds from 0 to 86400 for which a queued Job or a gated Pod keeps its turn while it runs no application. With 0 it is never overtaken. The default is 300. Of two hooks' values, the longer applies."
-      unguarded-containers: "Comma-separated names of containers that may run at any time."
+      unguarded-containers: "Comma-separated names of containers that may run at any time. If that leaves only init containers, the key is held only while they run."
       image-commands: "Replaces the registry lookup. JSON by container name, with optional fields: `{\"web\": {\"entrypoint\": [\"/start\"], \"cmd\": [\"serve\"], \"stopSignal\": \"SIGQUIT\"}}`. Each hook reads its own."
   Labels:
     note: "The webhook sets these Pod labels. They have the same prefix as the annotations."

@@ -28,7 +28,8 @@ struct ReplicaSetAdmission: Sendable {
     guard let old = request.oldObject, let new = request.object,
       let before = try? GuardedWorkload(
         old, kind: .replicaSet, of: pods.identity, by: pods.claims.hook.annotationRules),
-      before.availableRevision != nil, let number = before.revision, let size = Self.size(in: old),
+      !before.isInitOnly, before.availableRevision != nil,
+      let number = before.revision, let size = Self.size(in: old),
       Self.size(in: new) ?? (0, 0) == size,
       (try? new.field("spec", "replicas"))?.integer ?? 1 < before.replicas,
       let revisions = try? await pods.searches?.revisions(before.workload, old, deadline),

@@ -43,6 +43,8 @@ struct WorkloadAdmission: Sendable {
       isNewKey && !isPerPod ? await rivals(for: key, request, rollout, annotations, deadline) : nil
     let preview = await preview(
       template, of: request, member: check.member(of: workload), deadline: deadline)
+    let isInitOnly = InitOnlyGuard.applies(toWorkload: workload, of: identity)
+    let limitsReadyPods = annotations?.standby == .unready && !isInitOnly
     if let old, Self.changesTemplate(of: old, to: template, kind) {
       if let refusal = preview.refusal, rollout.stopsOldPodsFirst || !refusal.isTemporary {
         return .denied("the Pods of this template would be refused: \(refusal.message)")
@@ -54,7 +56,15 @@ struct WorkloadAdmission: Sendable {
       {
         return .denied("this would stop the application, because \(reason)")
       }
-      if isNewKey, let capacity = annotations?.length,
+      if kind == .deployment, key != nil, !isNewKey, !isInitOnly, check.replicas(of: old) > 0,
+        InitOnlyGuard.applies(toWorkload: old, of: identity),
+        (try? spec.field("strategy", "type"))?.string != "Recreate"
+      {
+        return .denied(
+          "the old Pods hold the key only for their init containers, so they would run beside the "
+            + "new holder: set spec.strategy to type: Recreate, or change the key too")
+      }
+      if isNewKey, !isInitOnly, let capacity = annotations?.length,
         let message = check.refusal(of: workload, replacing: old, capacity: capacity)
       {
         return .denied(message)
@@ -67,9 +77,9 @@ struct WorkloadAdmission: Sendable {
         ?? .init(patch: try? CopiedMarks(of: identity).removal(fromJob: workload)?.bytes)
     }
     response.warnings += check.warnings(for: workload, replacing: old) + preview.warnings
-    if annotations?.standby == .unready { response.warnings += warnings(rollout, preview.plan) }
+    if limitsReadyPods { response.warnings += warnings(rollout, preview.plan) }
     let readySeconds = (try? spec.field("minReadySeconds"))?.integer ?? 0
-    if isNewKey, annotations?.standby == .unready, rollout.problem == .needsHandover,
+    if isNewKey, limitsReadyPods, rollout.problem == .needsHandover,
       readySeconds > 0
     {
       response.warnings.append(

@@ -62,10 +62,11 @@ struct ClusterState: Sendable {
     lookups[key]?.subtract(view.answers.keys)
     if lookups[key]?.isEmpty == true { lookups[key] = nil }
     guard leaderSince != nil else { return view }
-    view.workloads = workloads[key]
+    let users = KeyUsers(pods: pods[key], workloads: workloads[key])
+    view.workloads = users.workloads
     view.hasAllWorkloads = listedKinds.isSuperset(of: [.deployment, .replicaSet, .statefulSet])
     view.isGuardOff = offSwitches.byKey[key] != nil
-    view.pods = pods[key]
+    view.pods = users.pods
     view.deletedPods = deletedPods.removeValue(forKey: key) ?? []
     view.podsChangedAt = podsChangedAt[key]
     view.podsWithoutSidecar = unguardedPods.annotated[key]

@@ -31,7 +31,9 @@ package struct WorkloadSearch: Sendable {
     pods: UnguardedPods, first: [ObjectReference]
   ) {
     let workloads = WorkloadClient(client)
-    guard let object = try await workloads.object(reference) else { return (.init(), []) }
+    guard let object = try await workloads.object(reference),
+      !InitOnlyGuard.applies(toWorkload: object, of: identity)
+    else { return (.init(), []) }
     let ownKey = key(of: object)
     // The other Pods of such a StatefulSet need other keys.
     if reference.kind == "StatefulSet", KeyTemplate(ownKey ?? "").isPerPod { return (.init(), []) }
@@ -91,6 +93,7 @@ package struct WorkloadSearch: Sendable {
     for kind in [BuiltInKind.deployment, .statefulSet] {
       _ = try await client.list(kind.all(in: namespace)) { workload in
         guard self.key(of: workload) == key, Self.replicas(of: workload) > 0,
+          !InitOnlyGuard.applies(toWorkload: workload, of: identity),
           (try? workload.field("metadata", "deletionTimestamp")) == nil,
           let name = try? workload.field("metadata", "name")?.string
         else { return }

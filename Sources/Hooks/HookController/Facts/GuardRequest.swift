@@ -2,6 +2,7 @@ import HookFacts
 import JSON
 import Kubernetes
 import PodContract
+import PodInjection
 
 /// A workload that names the hook's key or opt-in, in its own metadata or a template's, and does not opt out.
 struct GuardRequest: Sendable, Equatable {
@@ -20,7 +21,7 @@ struct GuardRequest: Sendable, Equatable {
   var workload: WorkloadReference { WorkloadReference(kind, reference) }
 
   /// Returns nil if the workload does not ask for the guard, is a Deployment's ReplicaSet, or has a key for
-  /// each Pod.
+  /// each Pod or only for its start.
   ///
   /// - Throws: `JSONError` if a field that it reads appears twice.
   init?(_ object: JSONNode, kind: BuiltInKind, of identity: HookIdentity) throws(JSONError) {
@@ -36,6 +37,8 @@ struct GuardRequest: Sendable, Equatable {
     if kind == .statefulSet, request.isOptedIn, KeyTemplate(request.key ?? "").isPerPod {
       return nil
     }
+    // Its old Pods have started, and so would not hold the key either.
+    if request.isOptedIn, InitOnlyGuard.applies(toWorkload: object, of: identity) { return nil }
     func text(_ name: String) throws(JSONError) -> String { try metadata.field(name)?.string ?? "" }
     self.kind = kind
     reference = ObjectReference(

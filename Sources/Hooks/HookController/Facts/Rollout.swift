@@ -61,6 +61,10 @@ struct Rollout {
       guard let owner = pod.deployment else { continue }
       all[owner, default: Rollout(workload: owner)].pods.append(pod)
     }
+    // Kubernetes rolls these out. They are in the view only because they lack a Pod.
+    for (owner, rollout) in all where rollout.deployment == nil {
+      all[owner]?.revisions.removeAll(where: \.isInitOnly)
+    }
     return all.values.sorted { $0.workload.name < $1.workload.name }
   }
 }

@@ -69,7 +69,8 @@ struct EventRule: KeyRule {
       // A previous leader has reported anything that happened before the Pod was first seen.
       if last == nil { events = [] }
       if pod.stage == .starting, pod.isSidecarRunning, !pod.isBeingDeleted,
-        pod.condition != .deferred, pod.condition?.forbidsStart != true, !pod.isOutdated
+        pod.condition != .deferred, pod.condition?.forbidsStart != true, !pod.isOutdated,
+        pod.need == .whileItRuns || pod.hasRunningContainer
       {
         let lookup = Lookup.hasObsoleteCA(pod.reference)
         if let answer = view.answers[lookup], answer != .unknown {

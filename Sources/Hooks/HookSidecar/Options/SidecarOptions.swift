@@ -57,6 +57,11 @@ struct SidecarOptions: ParsableArguments, Sendable {
     help: "Whether other containers can run on after the guarded ones, as a mesh's proxy does.")
   private var hasUnguardedContainers = false
 
+  @Option(
+    "init-only", .boolean,
+    help: "Whether to hold the lock or permit only while guarded init containers wait or run.")
+  private var isInitOnly = false
+
   @OptionGroup(title: "Store API") var remote: RemoteStoreOptions
   @OptionGroup var logging: LoggingOptions
 
@@ -94,6 +99,6 @@ struct SidecarOptions: ParsableArguments, Sendable {
       key: key, token: Token(token), gracePeriod: gracePeriod, sharedDirectory: sharedDirectory,
       prerequisiteDirectories: prerequisiteDirectories, isWithdrawable: isWithdrawable,
       helperContainers: helperContainers, hasUnguardedContainers: hasUnguardedContainers,
-      holder: holder)
+      isInitOnly: isInitOnly, holder: holder)
   }
 }

@@ -1,3 +1,4 @@
+import GrantFile
 import JSON
 import PodContract
 
@@ -83,6 +84,7 @@ struct ContainerPatch {
     }
     options += probes.listeners.flatMap { ["--probe", $0] }
     options += probes.userAgents.flatMap { ["--probe-user-agent", $0.escapingDollars] }
+    if let position = plan.initPosition { options += ["--init-container", position.rawValue] }
     if plan.needsPIDNamespace { options += PIDNamespace.options }
     if probes.isWaitSensitive { options += ["--after-wait", "restart"] }
     if probes.isWaitSensitive, plan.restarts { options += ["--after-fence", "wait"] }

@@ -38,7 +38,8 @@ struct SidecarContainer {
       container.array("args") { $0.strings(settings.containerArguments) }
       container.array("env") { writeEnvironment(to: &$0) }
       if template.usesNativeSidecar { writeLifecycle(to: &container) }
-      if plan.standby == .unready || plan.awaitsStore { writeReadinessProbe(to: &container) }
+      let isAlwaysReady = plan.isInitOnly || plan.standby == .ready && !plan.awaitsStore
+      if !isAlwaysReady { writeReadinessProbe(to: &container) }
     }
   }
 
@@ -147,6 +148,7 @@ struct SidecarContainer {
     settings.sharedDirectory = identity.grantDirectory
     settings.prerequisiteDirectories = plan.prerequisiteDirectories
     settings.issuer = template.issuer
+    settings.isInitOnly = plan.isInitOnly
     settings.isWithdrawable = isOfJob
     settings.helperContainers = plan.helperContainers
     settings.hasUnguardedContainers = plan.hasUnguardedContainers

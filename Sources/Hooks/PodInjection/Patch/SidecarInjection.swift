@@ -190,7 +190,7 @@ package struct SidecarInjection {
     let installers = pod.containers(named: identity.installerName).map(\.list)
     let prerequisites = sidecar.settings?.prerequisiteDirectories ?? []
     let needsInstaller = !template.usesNativeSidecar || !plan.prepared.isEmpty
-    return sidecar.list == template.list
+    return sidecar.list == template.list && sidecar.settings?.isInitOnly == plan.isInitOnly
       && installers == (needsInstaller ? [.initContainers] : [])
       && prePullContainers.map { try? $0.node.field("image")?.string }
         == plan.prepared.map(\.command.image)

@@ -61,7 +61,9 @@ package struct PodAnnotations: Sendable, Hashable {
   package let expiration: Int
   /// A lock's outage tolerance in seconds; `nil` leaves the webhook's.
   package let tolerance: Int?
-  package let policy: Policy
+  package private(set) var policy: Policy
+  /// Whether the Pod needs its key only to start: see ``InitOnlyGuard``. Only ``applied(to:)`` can tell.
+  package private(set) var isInitOnly = false
   /// Whether the annotation says `deny`. By default, a Pod may still wait to replace another.
   let forbidsWaiting: Bool
   package let standby: Standby
@@ -152,8 +154,7 @@ package struct PodAnnotations: Sendable, Hashable {
     let stated = try Self.policy(text(identity.policyAnnotation), standby: standby)
     policy = stated ?? defaultPolicy
     forbidsWaiting = stated == .deny
-    let names = try text(identity.unguardedContainersAnnotation) ?? ""
-    unguardedContainers = Set(names.split { $0 == "," || $0.isWhitespace }.map(String.init))
+    unguardedContainers = Self.names(in: try text(identity.unguardedContainersAnnotation))
     imageCommands = try text(identity.imageCommandsAnnotation).map(Self.imageCommands) ?? [:]
   }
 
@@ -177,6 +178,21 @@ package struct PodAnnotations: Sendable, Hashable {
         "with the Pod's name, the key has more than \(NamespacedKey.maximumKeyBytes) bytes")
     }
     return key
+  }
+
+  /// Returns the annotations with what follows from the Pod's containers.
+  ///
+  /// - Throws: `JSONError` if a field that it reads appears twice.
+  package func applied(to pod: PodManifest) throws(JSONError) -> Self {
+    var result = self
+    result.isInitOnly = try InitOnlyGuard.applies(to: pod, besides: unguardedContainers)
+    if result.isInitOnly, !forbidsWaiting { result.policy = .wait }
+    return result
+  }
+
+  /// Parses a list of containers.
+  static func names(in text: String?) -> Set<String> {
+    Set((text ?? "").split { $0 == "," || $0.isWhitespace }.map(String.init))
   }
 
   private static func tolerance(_ text: String) throws -> Int {

@@ -44,6 +44,12 @@ package struct PodManifest {
       return try node.strings("command").contains(SidecarContainer.supervisorProgram)
     }
 
+    /// Whether it is never guarded: the owner has named it, or an injector or a hook has added it.
+    func isExempt(by unguarded: Set<String>) throws(JSONError) -> Bool {
+      if unguarded.contains(name) || InjectedContainers.contains(name) { return true }
+      return isHookSidecar ? true : try isHookHelper()
+    }
+
     /// The ports that the container declares, or serves as a hook's sidecar.
     func declaredPorts() throws(JSONError) -> Set<Int> {
       var ports: Set<Int> = []

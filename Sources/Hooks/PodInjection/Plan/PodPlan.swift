@@ -1,3 +1,4 @@
+import GrantFile
 import PodContract
 
 /// How one Pod is guarded. It is decided before the store is asked for a lock or permit.
@@ -11,6 +12,8 @@ package struct PodPlan {
   var announcesTermination = false
   /// Whether a container can keep the native sidecar from its stop signal after the guarded ones have ended.
   var hasUnguardedContainers = false
+  /// Whether the sidecar holds the key only while the guarded init containers run.
+  var isInitOnly = false
   var keptData = KeptData.none
   /// Whether the Pod gets the sysctl without which a program in a ``PIDNamespace`` has no ports below 1024.
   var opensLowPorts = false
@@ -73,6 +76,8 @@ struct ContainerPlan {
   var restarts = true
   /// Whether its program must be PID 1, so that its supervisor gives it a ``PIDNamespace``.
   var needsPIDNamespace = false
+  /// Its place among several guarded containers of a Pod that is ``PodPlan/isInitOnly``.
+  var initPosition: InitSequence.Position?
 
   var isSupervised: Bool { probes != nil }
 }

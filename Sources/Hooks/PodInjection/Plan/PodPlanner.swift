@@ -1,3 +1,4 @@
+import GrantFile
 import JSON
 package import PodContract
 
@@ -79,6 +80,7 @@ package struct PodPlanner {
           + "selector")
     }
     var plan = PodPlan(containers: try unsupervisedContainers(), standby: annotations.standby)
+    plan.isInitOnly = annotations.isInitOnly
     try selectContainers(&plan)
     if plan.standby == .ready { try checkReadyStandby(plan) }
     if role == .standbyOnTrial {
@@ -103,7 +105,9 @@ package struct PodPlanner {
     try await resolveCommands(&plan, lookUp: lookUp)
     if role == .placeholder { return try await placeholder(for: plan) }
     orderSidecars(&plan)
-    if identity.isLock {
+    if plan.isInitOnly {
+      planInitSequence(&plan)
+    } else if identity.isLock {
       let guarded = plan.containers.filter(\.isSupervised).map(\.container)
       plan.keptData = try KeptData(of: pod, guarded: guarded)
       plan.warnings += try earlyDataWarnings(guarded: guarded)
@@ -216,12 +220,7 @@ package struct PodPlanner {
   private func selectContainers(_ plan: inout PodPlan) throws {
     var early: [String] = []
     for (index, container) in plan.containers.map(\.container).enumerated() {
-      if try annotations.unguardedContainers.contains(container.name)
-        || InjectedContainers.contains(container.name) || container.isHookSidecar
-        || container.isHookHelper()
-      {
-        continue
-      }
+      if try container.isExempt(by: annotations.unguardedContainers) { continue }
       // An ordinary sidecar follows all init containers, but only `last` asks for that.
       let mayRunEarly = template.usesNativeSidecar || template.position == .last
       if container.list == .initContainers, mayRunEarly, precedesSidecar(container) {
@@ -268,14 +267,30 @@ package struct PodPlanner {
   }
 
   /// Makes each hook's sidecar a prerequisite of those that start after it.
+  ///
+  /// A key that is held only for init containers is no prerequisite, and comes after those that are kept. Two such
+  /// keys are requested in the order of their supervisors.
   private func orderSidecars(_ plan: inout PodPlan) {
     for (index, container) in plan.containers.map(\.container).enumerated()
     where container.isHookSidecar {
-      if precedesSidecar(container) {
+      let isInitOnly = container.settings?.isInitOnly == true
+      if isInitOnly, plan.isInitOnly { continue }
+      if plan.isInitOnly || !isInitOnly && precedesSidecar(container) {
         plan.prerequisites.append(container.name)
       } else {
         plan.containers[index].isDependentSidecar = true
       }
+    }
+  }
+
+  /// Lets the sidecar keep the key from one guarded init container to the next. Their supervisors need a volume
+  /// that they can write for that, but record no run in it.
+  private func planInitSequence(_ plan: inout PodPlan) {
+    let guarded = plan.containers.indices.filter { plan.containers[$0].isSupervised }
+    guard guarded.count > 1 else { return }
+    plan.keptData = .untilReboot
+    for index in guarded {
+      plan.containers[index].initPosition = index == guarded.last ? .last : .followed
     }
   }
 
@@ -426,7 +441,7 @@ package struct PodPlanner {
         && !$0.container.isHookHelper() && !InjectedContainers.contains($0.container.name)
     }
     // The kubelet also waits for an unguarded container's hook, which may wait for the application.
-    if plan.isSuccessor, plan.startupGate == .never,
+    if plan.isSuccessor, !plan.isInitOnly, plan.startupGate == .never,
       try later.contains(where: { try $0.container.node.field("lifecycle", "postStart") != nil })
     {
       plan.startupGate = .whenWaiting

@@ -9,6 +9,7 @@ from . import giving_way, documents, timing, ordinary_sidecar, nodes, evictions,
 from . import returns, endings, adoption, on_call, availability, off_switch  # noqa: F401
 from . import releases, fallback, charts, reports, safe_defaults, unguarded_pods, disks  # noqa: F401
 from . import failed_releases, moving_disks  # noqa: F401
+from . import migrations, init_systems, lookups  # noqa: F401
 from . import queueing, idle_keys, witness, maintenance, hostile_load, outages, slow_writes  # noqa: F401
 from . import chaos, cortex_api, stores, recovery, upgrade, install  # noqa: F401
 # isort: on

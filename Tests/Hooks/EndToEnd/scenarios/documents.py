@@ -113,6 +113,12 @@ def stateful_set(case):
 
 
 @page_scenario
+def migration(case):
+    require_in_order(follow(case, "docs/tutorials/migration.md"))
+    return "as documented, overlap 0"
+
+
+@page_scenario
 def licences(case):
     follow(case, "docs/tutorials/licences.md")
     return "as documented"

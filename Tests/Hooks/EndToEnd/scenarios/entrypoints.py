@@ -80,18 +80,17 @@ def unknown_image(case):
 
 @scenario()
 def image_that_must_be_pid_1(case):
-    image = case.cluster.images.publish("s6", entrypoint=["/init"],
-                                        files={"/init": b"#!/bin/sh\nexec sleep 600\n"})
+    image = case.cluster.images.publish("systemd", entrypoint=["/sbin/init"],
+                                        files={"/sbin/init": b"#!/bin/sh\nexec sleep 600\n"})
     return expect_refusal(case, image, advice="PID 1")
 
 
 @scenario()
 def init_system_in_its_own_pid_namespace(case):
-    """The command that the refusal recommends runs /init as PID 1, and it is still fenced."""
+    """A command of the owner's that runs /init as PID 1 is still fenced."""
     script = f"#!/bin/sh\n[ $$ = 1 ] && exec {beat_script('app')}\n"
     image = case.cluster.images.publish("only-pid-1", entrypoint=["/init"], files={"/init": script.encode()})
-    refusal = case.expect_refusal(container(image=image), words=["PID 1"])
-    command, _ = json.JSONDecoder().raw_decode(refusal[refusal.index('["unshare"'):])
+    command = ["unshare", "--pid", "sh", "-c", "/init & trap 'kill $!' TERM; wait $! || wait $!"]
     case.start_pair(container(image=image, command=command, securityContext={"capabilities": {"add": ["SYS_ADMIN"]}}))
     return case.expect_fencing()
 

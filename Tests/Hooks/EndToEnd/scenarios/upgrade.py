@@ -13,6 +13,7 @@ from workloads import KEY, application, deployment, lock, permit, shell
 
 from .evictions import EXPIRATION, start
 from .fallback import failures, revision_of
+from .migrations import wait_until_serving
 from .queueing import finish, job_of, lasting_job, named_job, wait_for_completion
 from .witness import wait_for_witnesses
 
@@ -167,6 +168,29 @@ def upgrade(case, install):
     return (f"the upgrade and {OUTAGE:.0f} s without the API server stopped no holder, overlap 0; "
             f"{len(standing) + len(moving)} Jobs ran in order, {len(moved)} of them with old sidecars; "
             "a release that crashed fell back")
+
+
+@scenario(alone=True, store="leases", limit=LIMIT)
+def replicas_that_migrate(case):
+    """The earlier release lets one of them keep the lock. A restart hands it over, and then all run."""
+    hooks = case.cluster.hooks
+    case.cleanup.callback(hooks.install)
+    hooks.make("uninstall")
+    with hooks.on_first_node():
+        with_make(case, earlier_installation(case), "earlier")
+        hooks.wait_until_ready()
+    case.apply(deployment(case.template(application(key="serving"), annotations=lock(unguarded_containers="app"),
+                                        initContainers=[application("--lifetime 2", name="migrate")]), replicas=3))
+    first = case.wait_for_heartbeat(key="serving", timeout=120).pod
+    with hooks.on_first_node():
+        with_make(case, hooks, "later")
+        hooks.wait_until_ready()
+    case.require_undisturbed(first, key="serving")
+    restarted = case.note("restart")
+    case.kubectl("rollout", "restart", "deployment/workload")
+    wait_until_serving(case, 3, timeout=400)
+    case.history().require_no_overlap(pods=4)
+    return f"all three ran {time.time() - restarted:.0f} s after the restart, overlap 0"
 
 
 @scenario(alone=True, store="leases", limit=LIMIT)

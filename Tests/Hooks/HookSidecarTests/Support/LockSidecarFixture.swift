@@ -35,7 +35,7 @@ struct LockSidecarFixture: SidecarFixture {
     grace: Duration = .seconds(10), uid: String = Self.uid,
     prerequisites: [String] = [], compensatesForDrift: Bool = false, hedges: Bool = false,
     podInfo: Observed<[PodInfoFile: String]> = Observed([:]), isWithdrawable: Bool = false,
-    hasUnguardedContainers: Bool = false,
+    hasUnguardedContainers: Bool = false, isInitOnly: Bool = false,
     beside other: LockSidecarFixture? = nil,
     time: ManualTime = ManualTime(unixSeconds: LockSidecarFixture.today),
     store: ScriptedStore? = nil
@@ -46,6 +46,7 @@ struct LockSidecarFixture: SidecarFixture {
       key: Self.key, token: token ?? Token("never-taken"),
       gracePeriod: grace, sharedDirectory: "", prerequisiteDirectories: prerequisites,
       isWithdrawable: isWithdrawable, hasUnguardedContainers: hasUnguardedContainers,
+      isInitOnly: isInitOnly,
       holder: Holder(pod: "app-0", podUID: uid, node: "node-1", since: Self.today))
     let capture = logs
     let samePod = other?.configuration.podUID == uid ? other : nil

@@ -14,6 +14,7 @@ final class MemorySupervisors: SupervisorLink {
     var isRunning = false
     var areHelpers = false
     var isWaiting = true
+    var awaitsNextContainer = false
     var isTerminating = false
     var hasPrerequisites = true
     var firstTerm: UInt64?
@@ -40,6 +41,10 @@ final class MemorySupervisors: SupervisorLink {
   var hasWaitingApplication: Bool {
     get { state.current.isWaiting }
     set { state.update { $0.isWaiting = newValue } }
+  }
+  var awaitsNextContainer: Bool {
+    get { state.current.awaitsNextContainer }
+    set { state.update { $0.awaitsNextContainer = newValue } }
   }
 
   var isTerminating: Bool {

@@ -61,7 +61,9 @@ struct PlaceholderTests {
 
   @Test func theOwnersUnguardedContainersRunNothingEither() async throws {
     let fixture = fixture(wanted: 1)
-    let admitted = try await fixture.admit(pod(annotations: ["unguarded-containers": "app"])).pod
+    var original = pod(annotations: ["unguarded-containers": "app"])
+    original.insertContainer(Pods.container("worker"), in: "containers")
+    let admitted = try await fixture.admit(original).pod
     #expect(admitted.container("app")?["command"]?.words?.last == "pause")
     #expect(try await fixture.admit(admitted).pod == admitted)
   }

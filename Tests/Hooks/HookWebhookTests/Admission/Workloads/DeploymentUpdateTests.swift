@@ -62,6 +62,23 @@ struct DeploymentUpdateTests {
     }
   }
 
+  private static let initOnly = Pods.pod(
+    annotations: ["unguarded-containers": "app"],
+    spec: ["initContainers": [Pods.container("migrate")]])
+
+  @Test func podsThatNeedTheKeyOnlyToStartCanHaveAnyNumberOfReplicas() async throws {
+    let response = try await update(
+      from: Self.unguarded, to: Self.initOnly, replicas: 3, fixture: .init())
+    #expect(response.denial == nil)
+    #expect(!response.warnings.contains { $0.contains("rollouts") })
+  }
+
+  @Test(arguments: [rolling, recreate])
+  func suchPodsMustStopBeforeTheirApplicationIsGuarded(strategy: JSONValue) async throws {
+    let response = try await update(from: Self.initOnly, to: Self.guarded, strategy: strategy)
+    #expect((response.denial != nil) == (strategy == Self.rolling))
+  }
+
   @Test(arguments: refused, [0, 2] as [JSONValue])
   func scalingAlwaysPasses(template: JSONValue, replicas: JSONValue) async throws {
     #expect(try await update(from: template, to: template, replicas: replicas).denial == nil)
