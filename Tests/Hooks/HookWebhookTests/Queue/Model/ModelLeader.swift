@@ -137,6 +137,8 @@ struct ModelLeader {
       let wording = Wording(key: key, namespace: entry.reference.namespace)
       cluster.events.append(wording.event(about: entry, failure))
     case .export(let name, let values): hook.gauges[name.rawValue] = values.values.first
+    // The model's kubelets miss no label.
+    case .remind: break
     default: preconditionFailure("the model cannot perform \(action)")
     }
   }
