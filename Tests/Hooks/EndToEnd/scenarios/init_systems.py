@@ -10,17 +10,18 @@ from workloads import FOLDER, KEY, beat_script, container, deployment, lock, pro
 from .releases import expect_successor, replace, web
 from .rollouts import start
 
-# Like s6-overlay, this refuses to be another process, and gives files to the user of a service.
+# Like s6-overlay, this refuses to be another process, and gives files to the user of a service. Its daemon
+# listens on a port that needs a capability.
 INIT = f"""#!/bin/sh
 [ $$ = 1 ] || {{ echo "can only run as pid 1"; exit 100; }}
 set -e
 mkdir /config && chown 911:911 /config
 touch {FOLDER}/{KEY} && chmod 666 {FOLDER}/{KEY}
 grep CapBnd /proc/self/status > {FOLDER}/$POD.capabilities
-setsid {beat_script("daemon", "--ignore-term")} &
+setsid {beat_script("daemon", "--ignore-term --listen 80")} &
 exec s6-svscan /etc/services
 """
-SERVICE = f"#!/bin/sh\nexec s6-applyuidgid -u 911 -g 911 {beat_script('app', '--listen 80')}\n"
+SERVICE = f"#!/bin/sh\nexec s6-applyuidgid -u 911 -g 911 {beat_script('app')}\n"
 FINISH = f"#!/bin/sh\necho $1 >> {FOLDER}/$POD.exits\n"
 CLONE_NEWUSER = 0x1000_0000
 
@@ -74,7 +75,7 @@ def adopted_and_released(case):
 @scenario(limit=300)
 def fenced(case):
     sources = ("app", "daemon")
-    case.start_pair(app(case), sources=sources, annotations=lock(), terminationGracePeriodSeconds=5)
+    case.start_pair(app(case), sources=sources, annotations=lock(expiration=30), terminationGracePeriodSeconds=5)
     figures = case.expect_fencing(sources)
     left = [process.status()["Name"] for process in case.cluster.processes(case.pod("holder"), "app")]
     require(set(left) <= {"pod-supervisor"}, f"these processes outlived the fence: {left}")
