@@ -129,7 +129,8 @@ def three_replicas(case):
     require(restarts == 1, f"{restarts} migrations failed instead of one")
 
     log = case.folder / "responses"
-    client = f"while :; do wget -q -T 20 -O - http://workload:{PORT}/ || echo failed; sleep 0.2; done >> {FOLDER}/{log.name}"
+    address = case.get("service", "workload")["spec"]["clusterIP"]
+    client = f"while :; do wget -q -T 20 -O - http://{address}:{PORT}/ || echo failed; sleep 0.2; done >> {FOLDER}/{log.name}"
     case.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "client"},
                 "spec": case.template(container(command=shell(client)))["spec"]})
 
