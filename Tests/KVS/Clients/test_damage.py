@@ -83,9 +83,19 @@ class Damage(ServerTest):
             self.assertEqual(statuses, [500] * 4)
         self.server.wait_until(lambda: "values/top/sub is" in self.server.output, "the log names the obstacle")
 
+    def test_a_delete_is_not_acknowledged_while_its_directory_is_away(self):
+        self.assertEqual(self.server.status("PUT", "/away/key", b"value"), 200)
+        place, elsewhere = self.store / "values/away", self.store / "elsewhere"
+        place.rename(elsewhere)
+        place.symlink_to("unmounted")
+        self.assertGreaterEqual(self.server.status("DELETE", "/away/key"), 500)
+        place.unlink()
+        elsewhere.rename(place)
+        self.assertEqual(self.server.request("GET", "/away/key").body, b"value")
+
     def test_the_files_that_systems_leave_in_a_directory_fail_no_listing(self):
         self.assertEqual(self.server.status("PUT", "/shared/key", b"value"), 200)
-        for name in ".DS_Store", ".nfs000000000001", ".fuse_hidden0001":
+        for name in ".DS_Store", ".nfs000000000001", ".fuse_hidden0001", "._shared", "Thumbs.db", ".gitkeep":
             (self.store / "values/shared" / name).touch()
         self.assertEqual(self.server.keys("shared/"), ["shared/key"])
 

@@ -283,6 +283,11 @@ class RefusedReads(OnStandardBucket):
         self.assertEqual([unprobed.status(method, "/key") for method in ("GET", "DELETE")], [502, 200])
         self.assertNotIn("key", self.store.objects)
 
+    def test_credentials_that_have_lost_every_right_report_no_value_as_missing(self):
+        self.store.objects["key"] = Object(b"value", {"etag": '"0"'})
+        self.store.refuse = lambda *_: error(403, "AccessDenied")
+        self.assertEqual(self.replica(probe="/healthz").status("GET", "/key"), 502)
+
     def test_credentials_that_can_read_but_not_list_still_find_keys_missing_and_replace_expired_values(self):
         server = self.replica()
         self.assertEqual(server.status("PUT", "/expired", b"old"), 200)

@@ -5,8 +5,9 @@ enum PathObstacle: CustomStringConvertible {
   case brokenLink(String)
   case notADirectory(String)
 
-  /// Files that NFS, FUSE and macOS put into any directory.
-  private static let systemFilePrefixes = [".nfs", ".fuse_hidden", ".DS_Store"]
+  /// Files that NFS, FUSE, macOS, Windows and Git put into any directory.
+  private static let systemFilePrefixes = [".nfs", ".fuse_hidden", "._"]
+  private static let systemFiles: Set = [".DS_Store", "Thumbs.db", "desktop.ini", ".gitkeep"]
 
   /// Returns nil if a path that could not be opened is simply missing.
   ///
@@ -26,7 +27,8 @@ enum PathObstacle: CustomStringConvertible {
     let needsDirectory = isDirectory || name != path
     guard needsDirectory, status.st_mode & S_IFMT != S_IFDIR else { return nil }
     let fileName = name.split(separator: "/").last ?? ""
-    if Self.systemFilePrefixes.contains(where: { fileName.hasPrefix($0) }) { return nil }
+    let hasSystemPrefix = Self.systemFilePrefixes.contains { fileName.hasPrefix($0) }
+    if hasSystemPrefix || Self.systemFiles.contains(String(fileName)) { return nil }
     self = .notADirectory(name)
   }
 

@@ -51,6 +51,9 @@ struct ValueFileTree: Sendable {
         try removeEmptyDirectory(at: path)
       } else if !error.isMissing {
         throw error
+      } else if PathObstacle(at: path.text, isDirectory: false, in: root) != nil {
+        // The value would return with its directory.
+        throw FileError(code: ENOTDIR)
       }
     }
     prune(path.directories)

@@ -101,7 +101,9 @@ struct S3Deleter: Sendable {
   private func remove(_ marker: S3Marker, attempts: Int?) async throws(ObjectStoreError) {
     let key = marker.write.key
     let lookup = try await metadata.lookUp(key, attempts: attempts)
-    if lookup.isRefused {
+    if case .refused(let refusal) = lookup {
+      // After a server error, the marker stays. It has expired, and so is no value.
+      guard refusal.error.kind == .denied else { return }
       // A policy that denies every read of this name also denies `If-Match`.
       _ = try await remove(key, nil, attempts: attempts)
       return

@@ -25,9 +25,15 @@ final class S3ReadRefusals: Sendable {
     _ key: ObjectKey, after refusal: S3Refusal, in bucket: S3Bucket
   ) async throws(ObjectStoreError) {
     guard try await bucket.isListingAllowed() else {
-      guard refusal.mayHideAbsence, try await recentPermission(bucket) != .denied else {
-        throw refusal.error
+      guard refusal.mayHideAbsence else { throw refusal.error }
+      // A false miss costs a build cache only a rebuild. Elsewhere it could pass for an empty state.
+      let isMissing: Bool
+      if bucket.configuration.rebuildableKeys.contains(key) {
+        isMissing = try await recentPermission(bucket) != .denied
+      } else {
+        isMissing = try await permission(bucket) == .allowed
       }
+      guard isMissing else { throw refusal.error }
       return
     }
     // An outdated permission would have a build cache's values removed after a change of policy.
