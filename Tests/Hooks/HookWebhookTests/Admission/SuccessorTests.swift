@@ -64,7 +64,7 @@ struct SuccessorTests {
   static let standbys: [(@Sendable () throws -> ManagedPod, Bool, Bool)] = [
     ({ try .standby(1, "old", holds: true) }, false, true),
     ({ try .standby(1, "old", holds: true) }, true, false),
-    ({ try .standby(1, "old") }, false, false),
+    ({ try .standby(1, "old") }, false, true),
     ({ try .standby(2, "first", holds: true) }, false, false),
   ]
 
@@ -84,6 +84,12 @@ struct SuccessorTests {
     #expect((admitted.sidecar["readinessProbe"] != nil) == isOnTrial)
     #expect(
       (admitted.pod["metadata"]?["annotations"]?[Pods.domain + "/on-trial"] != nil) == isOnTrial)
+  }
+
+  @Test func aStandbyIsNotOnTrialWhileAnotherWorkloadHasTheKey() async throws {
+    let fixture = try fixture(beside: .standby(1, "old"))
+    try await fixture.occupy()
+    #expect(!isDeferred(try await fixture.admit(successor(annotations: ["standby": "ready"])).pod))
   }
 
   @Test func otherPodsAreNoSuccessors() async throws {

@@ -11,17 +11,13 @@ enum TrialStandbys {
     guard let capacity = waiting.first?.capacity, let record = try view.record(allowsCached: true),
       record.usedCount >= capacity
     else { return [] }
-    // A grant can outlast its Pod.
-    let owners = record.holders.compactMap(\.owner).map {
-      WorkloadReference($0, in: rollout.workload.namespace).workload
-    }
-    let hasHolder = rollout.pods.contains { record.role(of: $0) == .holder || $0.stage == .started }
-    let hasKey = hasHolder || (view.issuer == nil && owners.contains(rollout.workload))
+    let isKeyLost = record.isFilledByOthers(
+      than: rollout.workload, among: view.pods, issuer: view.issuer)
     return waiting.filter { pod in
       let revision = rollout.revisions.first { $0.workload == pod.controller }
       let isAlone = rollout.pods.allSatisfy { $0.controller == pod.controller }
       let hasPassed = revision.map(rollout.isAvailable) == true
-      return (hasPassed || isAlone || !hasKey) && record.role(of: pod) != .holder
+      return (hasPassed || isAlone || isKeyLost) && record.role(of: pod) != .holder
     }
   }
 }
