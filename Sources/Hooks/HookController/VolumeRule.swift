@@ -25,7 +25,10 @@ struct VolumeRule: KeyRule {
     for pod in view.pods where view.needsVolumeCheck(pod) {
       var check = known[pod.reference.uid] ?? Check()
       let lookup = Lookup.unsafeVolume(pod.reference)
-      if let answer = view.answers[lookup], answer != .unknown { check.answer = answer }
+      // Another Pod may have come to a disk that was movable.
+      if let answer = view.answers[lookup], answer != .unknown || check.answer == .movable {
+        check.answer = answer
+      }
       if Self.mayChange(check.answer, for: pod), decision.hasReached(check.dueAt, now: view.now) {
         decision.actions.append(.lookUp(lookup))
         check.dueAt = view.now + Self.interval

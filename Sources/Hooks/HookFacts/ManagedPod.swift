@@ -89,6 +89,7 @@ package struct ManagedPod: Sendable, Hashable {
   package let hasPrerequisite: Bool
   /// Whether such a sidecar is not ready yet.
   package let lacksPrerequisite: Bool
+  package let hasOtherSidecar: Bool
   /// Whether any other hook's sidecar is not ready.
   package let lacksOtherKey: Bool
   /// How many Pods of its key may run.
@@ -185,9 +186,11 @@ package struct ManagedPod: Sendable, Hashable {
     hasStatus = !pod.containers.isEmpty
     isSidecarRunning = sidecar?.state == .running
     hasPrerequisite = settings?.prerequisiteDirectories.isEmpty == false
-    lacksOtherKey = pod.containers.contains {
-      HookIdentity.isSidecarName($0.name) && $0.name != identity.containerName && !$0.isReady
+    let otherSidecars = pod.containers.filter {
+      HookIdentity.isSidecarName($0.name) && $0.name != identity.containerName
     }
+    hasOtherSidecar = !otherSidecars.isEmpty
+    lacksOtherKey = otherSidecars.contains { !$0.isReady }
     lacksPrerequisite = hasPrerequisite && lacksOtherKey
     capacity = if case .permit(let terms) = settings?.terms { terms.length } else { 1 }
     isGuest = settings?.key.namespace ?? reference.namespace != reference.namespace
@@ -306,6 +309,6 @@ package struct ManagedPod: Sendable, Hashable {
     // A StatefulSet promises that a Pod never runs twice. Nothing would stop these on a node that is cut off.
     let unguarded = try pod.annotation(identity.unguardedContainersAnnotation) ?? ""
     if unguarded.contains(where: { $0 != "," && !$0.isWhitespace }) { return .never }
-    return try pod.writesToHostPath() ? .never : .forced
+    return try pod.writesOutsideItself() ? .never : .forced
   }
 }

@@ -38,8 +38,9 @@ struct AnnotationCheck {
     // A workload's status omits terminating Pods, so it cannot show that none is left.
     let oldKey = old.flatMap(guardedKey)
     // A StatefulSet's Pod is gone before the next of its name is created.
-    let isPerPod = kind == .statefulSet && KeyTemplate(key).isPerPod
-    if old != nil, oldKey != key, !isPerPod, !canDefer || oldKey != nil && kind != .deployment {
+    let adoptsEachPod = kind == .statefulSet && KeyTemplate(key).isPerPod && oldKey == nil
+    let changesKeyInPlace = oldKey != nil && kind != .deployment
+    if old != nil, oldKey != key, !adoptsEachPod, !canDefer || changesKeyInPlace {
       warnings.append(
         "existing Pods are not guarded by this key, and can overlap with new Pods until they "
           + "have terminated; ignore this warning if the workload has no Pods left")

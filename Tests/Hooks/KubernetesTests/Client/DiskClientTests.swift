@@ -13,7 +13,13 @@ struct DiskClientTests {
   private static let claim = Response.json(#"{"spec":{"volumeName":"pv"}}"#)
   private static let owner =
     #""ownerReferences":[{"kind":"StatefulSet","name":"db","controller":true}]"#
-  private static let workload = Response.json(#"{"spec":{"template":{"spec":{}}}}"#)
+  private static let workload = template(spec: "{}")
+
+  private static func template(spec: String, isGuarded: Bool = true) -> Response {
+    .json(
+      #"{"spec":{"template":{"metadata":{"annotations":{"guard":"\#(isGuarded)"}},"spec":\#(spec)}}}"#
+    )
+  }
 
   private static func pod(
     _ name: String = "a", node: String = "n", claim: String = "data", metadata: String = owner,
@@ -46,7 +52,9 @@ struct DiskClientTests {
   private static func client(_ client: KubernetesClient) -> DiskClient {
     DiskClient(
       client, drivers: ["disk.example"],
-      marks: .init(managedLabel: "managed", gate: "gate", excludedNodesAnnotation: "excluded"))
+      marks: .init(
+        guardAnnotation: "guard", managedLabel: "managed", gate: "gate",
+        excludedNodesAnnotation: "excluded"))
   }
 
   private static let guarded = owner + #","labels":{"managed":"true"}"#
@@ -75,10 +83,15 @@ struct DiskClientTests {
     (
       [
         node(), claim, volume(), list(), list(),
-        .json(#"{"spec":{"template":{"spec":{"nodeName":"n"}}}}"#),
+        template(spec: #"{"nodeName":"n"}"#),
       ],
       "sets nodeName"
     ),
+    (
+      [node(), claim, volume(), list(), list(), template(spec: "{}", isGuarded: false)],
+      "would not be guarded"
+    ),
+    ([node(), claim, volume(), list(), list(), .json(404, "{}")], "would not be guarded"),
   ]
 
   @Test(arguments: cases)

@@ -34,7 +34,7 @@ struct DiskReleaseRule: KeyRule {
         // A Pod that someone else has force-deleted can still run there, and hold the lock.
         guard !disks.isEmpty, disks.isDisjoint(with: usage.shared[node] ?? []),
           let record = try view.record(allowsCached: false),
-          !record.holders.contains(where: { $0.node == node })
+          !record.grants.contains(where: { !$0.isStale && $0.holder?.node == node })
         else { continue }
         waiting[result.pod.reference] = node
         decision.actions.append(.releaseDisks(disks, from: node))

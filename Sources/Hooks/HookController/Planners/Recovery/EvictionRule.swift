@@ -88,7 +88,12 @@ struct EvictionRule: KeyRule {
   /// ends. Unlike a forced deletion, leaving the ReplicaSet keeps the Pod's volumes attached. A forced
   /// eviction needs the owner.
   private func isOrphanable(_ pod: ManagedPod, _ view: KeyView) -> Bool {
-    pod.isBeingDeleted && view.isStranded(pod) && pod.controller?.kind == "ReplicaSet"
-      && pod.stage != .stopped && (view.resource == .permit || view.eviction(of: pod) != .forced)
+    guard pod.isBeingDeleted, view.isStranded(pod), pod.controller?.kind == "ReplicaSet",
+      pod.stage != .stopped
+    else { return false }
+    if view.resource == .lock { return view.eviction(of: pod) != .forced }
+    // The lock's hook decides about a Pod whose disks it may move.
+    if case .forcedIfMovable = pod.eviction { return !pod.hasOtherSidecar }
+    return true
   }
 }
