@@ -130,7 +130,7 @@ def three_replicas(case):
 
     log = case.folder / "responses"
     address = case.get("service", "workload")["spec"]["clusterIP"]
-    client = f"while :; do wget -q -T 20 -O - http://{address}:{PORT}/ || echo failed; sleep 0.2; done >> {FOLDER}/{log.name}"
+    client = f"while :; do timeout 20 wget -q -O - http://{address}:{PORT}/ || echo failed; sleep 0.2; done >> {FOLDER}/{log.name}"
     case.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "client"},
                 "spec": case.template(container(command=shell(client)))["spec"]})
 

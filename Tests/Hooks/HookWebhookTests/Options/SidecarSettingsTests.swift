@@ -126,7 +126,7 @@ import Testing
     return try #require(SidecarSettings(containerArguments: arguments))
   }
 
-  @Test(arguments: [("k$(NODE_NAME)", true), ("team a/b~c", false)])
+  @Test(arguments: [("k$$(NAME", true), ("team a/b~c", false)])
   func aLocksSidecarGetsThePodsAndTheWebhooksSettings(key: String, isHostNetwork: Bool) async throws
   {
     let webhook = try LockWebhookCommand.read(["--redis-addresses", "a:1,b:2"])
