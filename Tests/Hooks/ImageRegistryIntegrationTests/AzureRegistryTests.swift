@@ -36,7 +36,7 @@ import Testing
               eventLoop: MultiThreadedEventLoopGroup.singleton.next(), time: ManualTime(),
               logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
           }
-          await expectFailure(.denied, isListed ? "got none" : "add it to --private-registries") {
+          await expectFailure(.denied, isListed ? "got none" : "registries.private") {
             try await resolver.resolve("\(host)/app:1")
           }
           #expect(metadata.requests.count == (isListed ? 1 : 0))

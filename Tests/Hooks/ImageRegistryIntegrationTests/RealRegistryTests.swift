@@ -130,7 +130,7 @@ import Testing
         let registry = try await RegistryServer(in: processes, authentication: ["token": settings])
         let name = "\(registry.address)/app:1"
         let keyring = try RegistryKeyring(registry.address, "secret")
-        await expectFailure(.blocked, "add http://\(realm.address) to --private-registries") {
+        await expectFailure(.blocked, "add http://\(realm.address) to the chart's value") {
           try await ImageResolver(listing: registry.port).resolve(name, keyring)
         }
         let resolver = ImageResolver(listing: registry.port, realm.port)
