@@ -112,6 +112,8 @@ class PrivateImages(ChartCase):
         role = ROLE.replace("webhook", "wrong")
         self.serve_with_workload_identities(role)
         content = self.pod(f"{ECR}/app:1")
+        # Another test has left a saved command, which would serve a Pod that needs no pull.
+        content["spec"]["containers"][0]["imagePullPolicy"] = "Always"
         problem, *lines = self.refusal(content).splitlines()
         self.assertIn("got none from its cloud identity", problem)
         self.assertNotIn(role, problem)
