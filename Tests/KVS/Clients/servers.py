@@ -69,9 +69,9 @@ class ServerTest(unittest.TestCase):
         self.tokens_file.write_text(json.dumps({"tokens": tokens}))
         return self.start("--tokens-file", self.tokens_file, *options, **settings)
 
-    def run_client(self, *command, status=0, **options):
+    def run_client(self, *command, status=0, timeout=TIMEOUT, **options):
         """Runs a command, checks its exit status, and returns its output."""
         done = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                              text=True, timeout=TIMEOUT, **options)
+                              text=True, timeout=timeout, **options)
         self.assertEqual(done.returncode, status, done.stdout)
         return done.stdout

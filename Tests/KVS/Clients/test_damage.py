@@ -126,6 +126,23 @@ class Damage(ServerTest):
             self.assertEqual(os.listdir(folder), [])
         self.start("--store", self.folder(), environment={"S3_BUCKET": ""})
 
+    def test_an_empty_variable_does_not_stand_for_all_keys(self):
+        for variable, options in [("BUILD_CACHE_PREFIX", ["--max-store-bytes", "64MiB"]),
+                                  ("ANONYMOUS_READ_PREFIX", ["--allow-anonymous-reads", "--trust-header", "x-user"])]:
+            output = self.run_client(PROGRAMS / "http-kvs", *options, status=64, cwd=self.folder(), env={variable: ""})
+            self.assertIn(f"{variable} is set and empty", output)
+
+    def test_a_restore_under_a_running_server_hides_no_value(self):
+        store = self.folder()
+        server = self.start("--store", store)
+        self.assertEqual(server.status("PUT", "/a", b"a"), 200)
+        (store / "values").rename(store / "old")
+        (store / "values").mkdir()
+        (store / "old/a=").rename(store / "values/a=")
+        requests = [("GET", "/a"), ("GET", "/?prefix="), ("PUT", "/b", b"b")]
+        self.assertEqual([server.status(*request) for request in requests], [503] * 3)
+        self.assertEqual(self.start("--store", store).keys(""), ["a"])
+
     def test_a_version_that_cannot_be_read_stops_the_start_and_is_kept(self):
         for make, reason in (lambda path: path.write_text("three"), "is not a number"), (os.mkdir, "cannot read"):
             store = self.folder()

@@ -58,6 +58,10 @@ struct AccessOptions: ParsableArguments {
         "allow-anonymous-reads", value: "true",
         allowed: "only together with --tokens-file or --trust-header, which authenticate writes")
     }
+    if allowsAnonymousReads, readPrefix == nil {
+      OptionContext.rejectEmpty(
+        "ANONYMOUS_READ_PREFIX", of: "anonymous-read-prefix", "let anyone read all keys")
+    }
     if let readPrefix, !allowsAnonymousReads {
       OptionContext.reject(
         "anonymous-read-prefix", value: readPrefix,

@@ -1,7 +1,6 @@
 import Core
 import ArgumentParser
 import CloudCredentials
-import Glibc
 import ObjectStore
 import ServiceKit
 
@@ -148,13 +147,11 @@ struct StoreOptions: ParsableArguments {
       }
     }
     if !OptionContext.isSet("store"), !OptionContext.isSet("s3-bucket") {
-      // An empty variable counts as unset elsewhere. Here it is likely a broken Secret or template.
-      for (name, variable) in [("store", "STORE"), ("s3-bucket", "S3_BUCKET")]
-      where getenv(variable)?.pointee == 0 {
-        OptionContext.reject(
-          name, value: nil,
-          allowed: "a value, because \(variable) is set and empty; unset it to use ./data")
-      }
+      OptionContext.rejectEmpty("STORE", of: "store", "use ./data")
+      OptionContext.rejectEmpty("S3_BUCKET", of: "s3-bucket", "use ./data")
+    }
+    if maximumBytes != nil, buildCachePrefixes.isEmpty {
+      OptionContext.rejectEmpty("BUILD_CACHE_PREFIX", of: "build-cache-prefix", "evict any value")
     }
     if case .directory = configuration.location { return }
     if let maximumBytes {

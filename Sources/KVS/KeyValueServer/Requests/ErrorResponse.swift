@@ -73,7 +73,7 @@ struct ErrorResponse: Error, Sendable, Hashable {
       case .corrupt: ErrorResponse(.internalServerError, "the value is corrupt")
       case .format: ErrorResponse(.internalServerError, error.message)
       }
-    if status == .serviceUnavailable { retryAfter = 1 }
+    if status == .serviceUnavailable { retryAfter = error.retryAfter }
     if error.mayHaveRun { message += "; the change may have been applied, or may still be" }
   }
 }

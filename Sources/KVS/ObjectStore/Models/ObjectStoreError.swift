@@ -38,6 +38,8 @@ package struct ObjectStoreError: Error, Sendable, CustomStringConvertible {
   /// Whether the change may have been applied, or may still be.
   package let mayHaveRun: Bool
   package let cause: (any Error)?
+  /// In how many seconds a retry can succeed.
+  package var retryAfter = 1
 
   package init(
     _ kind: Kind, _ message: String, mayHaveRun: Bool = false, cause: (any Error)? = nil

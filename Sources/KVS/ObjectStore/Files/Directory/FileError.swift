@@ -18,6 +18,7 @@ struct FileError: Error, Hashable {
       case ENOSPC, EDQUOT, EFBIG: (.full, "free some disk space")
       case EACCES, EPERM, EROFS: (.denied, "let this user read and write the directory")
       case EMFILE, ENFILE, ENOMEM: (.busy, "too many files are open at once")
+      case ESTALE: (.unavailable, "if the directory was replaced, restart http-kvs")
       default: (.unavailable, "check the disk")
       }
     return ObjectStoreError(

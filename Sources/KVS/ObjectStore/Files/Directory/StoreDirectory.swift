@@ -42,9 +42,19 @@ final class StoreDirectory: Sendable {
     if let own = own.withLock({ $0 }) { unlinkat(temporary.rawValue, own.name, AT_REMOVEDIR) }
   }
 
+  /// Throws `ESTALE` if `values/` has been removed or replaced, as by a restore. It would look empty.
+  func checkIsInPlace() throws(FileError) {
+    var named = stat()
+    let opened = try values.status()
+    guard stat("\(path)/values", &named) == 0, named.st_ino == opened.st_ino,
+      named.st_dev == opened.st_dev
+    else { throw FileError(code: ESTALE) }
+  }
+
   /// Returns this process's directory in `temporary/`, and creates it if necessary.
   func processDirectory() throws(FileError) -> Descriptor {
-    try own.withLock { (own) throws(FileError) in
+    try checkIsInPlace()
+    return try own.withLock { (own) throws(FileError) in
       if let own { return own.directory }
       let created = try Self.makeProcessDirectory(in: temporary)
       own = created

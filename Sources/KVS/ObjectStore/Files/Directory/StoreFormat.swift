@@ -41,7 +41,9 @@ enum StoreFormat {
       if error.isMissing { return nil }
       throw error.storeError("cannot read \(name)")
     }
-    guard let bytes, let version = Int(String(buffer: bytes).filter { !$0.isWhitespace }) else {
+    let text = bytes.flatMap { try? SmallFile.contents(of: Array($0.readableBytesView)) } ?? []
+    guard let version = Int(String(decoding: text, as: UTF8.self).filter { !$0.isWhitespace })
+    else {
       throw ObjectStoreError(.format, "the directory's format is not a number: restore \(name)")
     }
     return version

@@ -38,7 +38,11 @@ final class BlockingFileStore: Sendable {
   ///
   /// - Throws: `corrupt`, or an I/O error.
   func open(_ key: ObjectKey, blocking: Bool) throws(ObjectStoreError) -> ValueFile.OpenResult {
-    try ValueFile.open(key, in: directory.values, access: access, blocking: blocking)
+    let result = try ValueFile.open(key, in: directory.values, access: access, blocking: blocking)
+    if case .missing = result {
+      try withStoreError("cannot read a value", directory.checkIsInPlace)
+    }
+    return result
   }
 
   /// Returns a value's metadata, or nil if it is missing or has expired.

@@ -110,7 +110,9 @@ package final class FileObjectStore: ObjectStore {
     let (page, errors) = try await FileThreadPool.scans.runCancellable(timeout: timeout) {
       [files] (cancellation) throws(ObjectStoreError) in
       var listing = FileListing(files, request, cancellation)
-      return (try listing.page(), listing.errors)
+      let page = try listing.page()
+      try withStoreError("cannot list a directory", files.directory.checkIsInPlace)
+      return (page, listing.errors)
     }
     if let first = errors.first {
       logger.error(

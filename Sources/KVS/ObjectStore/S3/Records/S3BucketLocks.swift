@@ -159,7 +159,11 @@ final class S3BucketLocks: Sendable {
         let change = abandoned.withLock { $0[other] }
         await change?.verify()
         if change == nil { rivals.append(other) }
-        if change?.isPending == true { throw Self.unanswered }
+        // Another replica keeps a record beyond its work only for such a change, or because it has died.
+        let secondsLeft = other.time - bucket.clock.objectTime
+        if change?.isPending ?? (.seconds(Self.lifetimeSeconds - secondsLeft) > Self.workLimit) {
+          throw Self.unanswered(forSeconds: secondsLeft)
+        }
       }
       // A listing that is cut off, or lacks this record, proves nothing.
       if rivals.isEmpty {
@@ -220,7 +224,7 @@ final class S3BucketLocks: Sendable {
     // A request that may still reach the server must not overlap the next holder's.
     if change.isPending {
       bucket.logger.warning(
-        "a change got no response from S3; its key is locked for up to a minute")
+        "a change has no certain outcome at S3; its key is locked for up to a minute")
     } else if case .success = await cleanUp({ [records] in
       try await records.delete(record, version: stored.header("x-amz-version-id"))
     }), !stored.mayHaveRunBefore {
@@ -229,9 +233,11 @@ final class S3BucketLocks: Sendable {
     abandoned.withLock { $0[record] = change }
   }
 
-  private static var unanswered: ObjectStoreError {
-    ObjectStoreError(
-      .busy, "an earlier change of the key got no response from S3, and may still arrive")
+  private static func unanswered(forSeconds seconds: Int64) -> ObjectStoreError {
+    var error = ObjectStoreError(
+      .busy, "an earlier change of the key has no certain outcome, and may still reach S3")
+    error.retryAfter = Int(min(seconds, lifetimeSeconds)) + 1
+    return error
   }
 
   private static var notPermitted: ObjectStoreError {

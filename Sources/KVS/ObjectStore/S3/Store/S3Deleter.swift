@@ -80,7 +80,8 @@ struct S3Deleter: Sendable {
     _ key: ObjectKey, _ record: S3ObjectRecord?, _ capabilities: S3Capabilities,
     attempts: Int? = nil
   ) async throws(ObjectStoreError) -> Bool {
-    if capabilities.needsLocks || bucket.configuration.rebuildableKeys.contains(key) {
+    let isMarker = record?.info.expires == S3Marker.expiry
+    if capabilities.needsLocks || isMarker || bucket.configuration.rebuildableKeys.contains(key) {
       return try await remove(key, record, attempts: attempts)
     }
     let marker = S3Marker(key)

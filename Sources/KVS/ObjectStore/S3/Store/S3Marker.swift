@@ -7,10 +7,12 @@ import NIOHTTP1
 /// object is first replaced by a marker in a multipart upload, which can take effect only once, and
 /// not at all after its abort. The delete then names the marker's ETag.
 struct S3Marker: Sendable {
+  static let expiry: Int64 = 0
+
   let write: S3Write
 
   init(_ key: ObjectKey, if condition: WriteCondition = .none) {
-    write = S3Write(key, WriteRequest(length: nil, expires: 0, condition: condition))
+    write = S3Write(key, WriteRequest(length: nil, expires: Self.expiry, condition: condition))
   }
 
   var body: S3Body { S3Body(write.id) }
