@@ -69,7 +69,7 @@ struct WebhookReplica: Sendable {
     guard
       let control = ClusterServices(
         makeClient: { _, _ in api.makeClient(for: process) }, clientID: "cluster", server: "api",
-        nodes: nodes, identity: identity, claims: claims, storePorts: [],
+        nodes: nodes, identity: identity, claims: claims, storePorts: [], drivers: [],
         replica: process.name, isTrusted: { _ in true }, metrics: ControllerMetrics(),
         time: process,
         logger: logger)
