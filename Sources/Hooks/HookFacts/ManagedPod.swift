@@ -99,7 +99,8 @@ package struct ManagedPod: Sendable, Hashable {
   package let isReady: Bool
   package let activity: GuardedApplication.Activity
   package let application: GuardedApplication.Progress
-  /// Whether its guarded containers have ended for good, while others run on.
+  /// Whether its guarded containers have ended for good, while others run on. Init containers never have, because
+  /// a reboot runs them again.
   package let hasFinished: Bool
   /// A guarded container whose log shows a crash.
   package let crashedContainer: String?
@@ -200,7 +201,7 @@ package struct ManagedPod: Sendable, Hashable {
     isPrepared = guarded.isPrepared
     isReady = pod.isReady
     application = guarded.progress
-    hasFinished = guarded.hasFinished
+    hasFinished = !isInitOnly && guarded.hasFinished
     crashedContainer = guarded.crashedContainer
     unrecoveredContainer = guarded.unrecoveredContainer
     slowContainer = guarded.slowContainer

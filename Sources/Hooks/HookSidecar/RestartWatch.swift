@@ -63,7 +63,7 @@ struct RestartWatch: Service {
     let supervisors = effects.supervisors
     while true {
       try await probes.first { $0.hasStartupProbe && $0.isAffectedKubelet ? () : nil }
-      let isActive = supervisors.hasWaitingApplication || supervisors.hasRunningApplication
+      let isActive = supervisors.hasWaitingApplication || !supervisors.runsOnlyHelpers
       if timer.isOverdue(isActive: isActive, now: time.now), !supervisors.isTerminating,
         effects.readPodInfo(.condition).flatMap(PodCondition.init)?.forbidsStart != true
       {

@@ -178,10 +178,17 @@ struct RegistryTransport: Sendable {
         .blocked,
         "\(origin.host) has no public address; \(advice), or with http:// if it has no TLS")
     } catch {
-      if hasProxy, error is NameResolutionError { return [nil] }
+      if hasProxy, error is NameResolutionError, Self.isName(origin.host) { return [nil] }
       throw RegistryError(
         .unavailable, "\(origin.host): \(error) (if the nodes use a mirror, set \(Remedy.mirror))")
     }
+  }
+
+  /// False for what a proxy could read as an address, such as `10.0.0.1.` or `0xa000001`, or as its own name.
+  static func isName(_ host: String) -> Bool {
+    guard let last = host.split(separator: ".").last else { return false }
+    return last.first?.isLetter == true && last != "localhost"
+      && !host.contains { ":%".contains($0) }
   }
 
   private func makeClient(

@@ -20,19 +20,26 @@ class ArgoRollouts(ChartCase):
             "apiVersion": "argoproj.io/v1alpha1", "kind": "Rollout", "metadata": {"name": "web"},
             "spec": {"template": template}}).status == 201, "the resource is served")
 
-        def is_refused(strategy, annotations, **spec):
-            change = {"strategy": strategy, "template": {"metadata": {"annotations": annotations}}, **spec}
+        def is_refused(strategy, annotations, before=None, **spec):
+            # Without replicas, any change passes.
+            old = {"replicas": 0, "strategy": {"blueGreen": None, "canary": None}, "template": {"metadata": None}}
+            for step in (old, {"template": {"metadata": {"annotations": before or annotations}}}):
+                self.assertEqual(self.api.send("PATCH", f"{rollouts}/web", {"spec": step}).status, 200)
+            metadata = {"annotations": annotations, "labels": {"release": "2"}}
+            change = {"replicas": 1, "strategy": strategy, "template": {"metadata": metadata}, **spec}
             response = self.api.send("PATCH", f"{rollouts}/web?dryRun=All", {"spec": change})
             self.assertTrue(response.status == 200 or REFUSAL in response.text, response.text)
             return response.status != 200
 
         lock, blue_green = guards([LOCK], "key"), {"blueGreen": {}}
-        permits = guards([SEMAPHORE], "key") | {f"{SEMAPHORE}.kaidotio.github.io/length": "2"}
+        permits = guards([SEMAPHORE], "key") | {f"{SEMAPHORE}.kaidotio.github.io/length": "3"}
         poll(lambda: is_refused(blue_green, lock), "the policy applies")
-        for canary, refused in [({}, True), ({"maxUnavailable": 0}, True), ({"maxUnavailable": 1}, False),
+        for canary, refused in [({}, True), ({"maxUnavailable": 0}, True), ({"maxUnavailable": 1}, False), ({"maxSurge": 0}, False),
                                 ({"maxUnavailable": "100%"}, False), ({"maxUnavailable": 1, "steps": [{"setWeight": 5}]}, True)]:
             self.assertEqual(is_refused({"canary": canary}, lock), refused, canary)
         for name, value in [("standby", "ready"), ("unguarded-containers", "log, app")]:
             self.assertFalse(is_refused(blue_green, lock | {f"{LOCK}.kaidotio.github.io/{name}": value}), name)
         self.assertFalse(is_refused(blue_green, {"other": "annotation"}))
-        self.assertEqual([is_refused(blue_green, permits, replicas=count) for count in (1, 2)], [False, True])
+        self.assertFalse(is_refused(blue_green, lock, before=guards([LOCK], "other")))
+        for strategy, expected in [(blue_green, [False, True, True]), ({"canary": {}}, [False, False, True])]:
+            self.assertEqual([is_refused(strategy, permits, replicas=count) for count in (1, 2, 3)], expected)

@@ -101,6 +101,12 @@ import Testing
     }
   }
 
+  @Test(arguments: ["10.0.0.1.", "0xa000001", "10.0.0.0x1", "fe80::a%eth0", "a.localhost.", "."])
+  func onlyANameIsLeftToAProxyToResolve(host: String) {
+    #expect(!RegistryTransport.isName(host))
+    #expect(RegistryTransport.isName("1.registry.example."))
+  }
+
   @Test(arguments: ["internal.example", "127.0.0.1"])
   func aProxyIsNotAskedForAPrivateAddress(host: String) async throws {
     try await ScriptedServer.responding { _ in

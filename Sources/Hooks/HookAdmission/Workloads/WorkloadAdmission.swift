@@ -56,13 +56,14 @@ struct WorkloadAdmission: Sendable {
       {
         return .denied("this would stop the application, because \(reason)")
       }
-      if kind == .deployment, key != nil, !isNewKey, !isInitOnly, check.replicas(of: old) > 0,
+      if let annotations, !isNewKey, !isInitOnly, !isPerPod,
         InitOnlyGuard.applies(toWorkload: old, of: identity),
-        (try? spec.field("strategy", "type"))?.string != "Recreate"
+        outlastsNewPod(annotations.key, request, rollout)
       {
+        let remedy = kind == .deployment ? "set spec.strategy to type: Recreate, or " : ""
         return .denied(
           "the old Pods hold the key only for their init containers, so they would run beside the "
-            + "new holder: set spec.strategy to type: Recreate, or change the key too")
+            + "new holder: \(remedy)change the key too")
       }
       if isNewKey, !isInitOnly, let capacity = annotations?.length,
         let message = check.refusal(of: workload, replacing: old, capacity: capacity)
@@ -88,6 +89,21 @@ struct WorkloadAdmission: Sendable {
     }
     if let rivals { response.warnings.append("the new Pods cannot run, because \(rivals)") }
     return response
+  }
+
+  /// Whether a Pod of the workload that has started without keeping the key would still run when a new one starts.
+  /// None has after a failed migration, so that can be rolled back.
+  private func outlastsNewPod(
+    _ key: NamespacedKey, _ request: AdmissionRequest, _ rollout: RolloutCheck
+  ) -> Bool {
+    let count = pods.existingPods(key).count { pod in
+      let workload = pod.controller?.workload
+      return pod.need == .over && pod.isStaying && pod.reference.namespace == request.namespace
+        && workload?.kind == request.kind.kind && workload?.name == request.name
+    }
+    guard rollout.kind == .deployment else { return count > (rollout.kind == .statefulSet ? 1 : 0) }
+    return count > 0
+      && (try? request.object?.field("spec", "strategy", "type"))?.string != "Recreate"
   }
 
   /// Returns nil if the workload is not guarded, or its annotations are invalid.

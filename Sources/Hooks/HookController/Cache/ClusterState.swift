@@ -67,6 +67,7 @@ struct ClusterState: Sendable {
     view.hasAllWorkloads = listedKinds.isSuperset(of: [.deployment, .replicaSet, .statefulSet])
     view.isGuardOff = offSwitches.byKey[key] != nil
     view.pods = users.pods
+    view.settledPods = users.settledPods
     view.deletedPods = deletedPods.removeValue(forKey: key) ?? []
     view.podsChangedAt = podsChangedAt[key]
     view.podsWithoutSidecar = unguardedPods.annotated[key]

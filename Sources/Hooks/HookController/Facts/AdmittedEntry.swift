@@ -76,7 +76,7 @@ struct AdmittedEntry: Sendable {
     self.entry = entry
     // A Pod that is deleted stops its containers, whether or not its application has run.
     let kept = all.filter { !$0.isBeingDeleted }
-    let live = kept.filter { $0.application < .failed && !$0.hasFinished }
+    let live = kept.filter { $0.application < .failed && !$0.hasFinished && $0.need != .over }
     holders = live.filter(holds)
     lingeringPod = kept.first(where: \.hasFinished)
     waitingPods = live.filter { !holds($0) }
@@ -94,12 +94,14 @@ struct AdmittedEntry: Sendable {
       let succeeded = kept.count {
         $0.application == .succeeded || ($0.hasFinished && $0.application != .failed)
       }
-      left = job.remainingCount(succeededCount: succeeded)
+      // These need the key no longer, but count against the Job's parallelism.
+      let started = kept.count { $0.need == .over && $0.application < .failed }
+      left = job.remainingCount(succeededCount: succeeded + started)
       // The Job controller counts no failure while an unguarded container runs on.
       if kept.count(where: { $0.hasFinished && $0.application == .failed }) > job.retriesLeft {
         left = 0
       }
-      wanted = min(max(left, live.count), job.parallelism, entry.length)
+      wanted = min(max(left, live.count), max(job.parallelism - started, 0), entry.length)
     }
     demand = entry.obstacle == .earlierQueue ? 0 : wanted
     hasFurtherPods = left > wanted

@@ -10,6 +10,8 @@ import PodContract
 struct KeyUsers {
   let pods: [ManagedPod]
   let workloads: [GuardedWorkload]
+  /// The Pods that are left out.
+  let settledPods: [ManagedPod]
 
   init(pods: [ManagedPod], workloads: [GuardedWorkload]) {
     // A handover can leave a label that only its rollout removes.
@@ -17,11 +19,13 @@ struct KeyUsers {
     let keepers = Set(
       steered.filter { !$0.hasEnded }.compactMap(\.deployment)
         + workloads.filter { !$0.isInitOnly }.map { $0.owner ?? $0.workload })
-    self.pods = pods.filter { pod in
+    func isSettled(_ pod: ManagedPod) -> Bool {
       // The queue follows a Job's Pods to their end, and a planner must remove its label.
-      let isSettled = pod.need == .over && !pod.canComplete && pod.condition == nil && !pod.hasEnded
-      return !isSettled || pod.deployment.map(keepers.contains) == true
+      pod.need == .over && !pod.canComplete && pod.condition == nil && !pod.hasEnded
+        && pod.deployment.map(keepers.contains) != true
     }
+    self.pods = pods.filter { !isSettled($0) }
+    settledPods = pods.filter(isSettled)
     self.workloads = workloads.filter {
       !$0.isInitOnly || $0.lacksPod || keepers.contains($0.owner ?? $0.workload)
     }

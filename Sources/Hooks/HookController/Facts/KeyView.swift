@@ -35,6 +35,8 @@ struct KeyView: Sendable {
   var leaderSince: Duration?
 
   var pods: [ManagedPod] = []
+  /// The Pods that needed the key only to start, and are left to Kubernetes. ``pods`` lacks them.
+  var settledPods: [ManagedPod] = []
   /// The last states of the Pods that have left the watch since the previous view. A Pod also leaves
   /// it if it only loses its label.
   var deletedPods: [ManagedPod] = []

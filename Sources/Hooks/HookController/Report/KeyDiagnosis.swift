@@ -35,13 +35,15 @@ struct KeyDiagnosis {
     self.facts = facts
     let running = facts.pods.filter(facts.isRunning)
     steadyCount = running.count { $0.isReady || $0.runs.crash == nil }
-    let isRunning = !running.isEmpty || facts.holders.contains(where: view.isOfOtherCluster)
+    let started = facts.startedPods
+    let isRunning =
+      !running.isEmpty || !started.isEmpty || facts.holders.contains(where: view.isOfOtherCluster)
     var isUnguarded = steadyCount == 0 && facts.isServedUnguarded
     if !isRunning, !isUnguarded, facts.isWanted {
       isUnguarded = facts.podsWithoutSidecar.sorted { $0.name < $1.name }
         .prefix(Self.maximumUnguardedLookups).contains { explain(.isServing($0), true) == .yes }
     }
-    isServedElsewhere = isUnguarded || facts.isHeldElsewhere
+    isServedElsewhere = isUnguarded || facts.isHeldElsewhere || started.contains(where: \.isReady)
     if facts.isFailoverDelayed {
       state = .down
     } else if isRunning {
@@ -78,7 +80,8 @@ struct KeyDiagnosis {
       let isListed =
         facts.record?.hasWaiter(pod.reference.uid) == true
         || view.queue?.entries[pod.reference.uid] != nil
-      return pod.isStaying && pod.condition != .withdrawn && !facts.holds(pod) && !isListed
+      return pod.isStaying && pod.need != .over && pod.condition != .withdrawn && !facts.holds(pod)
+        && !isListed
     }
     let missing = facts.missing
     var queue = facts.waiters.prefix(Self.limits.queue).map { Self.name(of: $0) }
@@ -160,7 +163,7 @@ struct KeyDiagnosis {
 
   /// Whether something other than the key keeps a Pod from running, or from being Ready.
   private func isStalled(_ pod: ManagedPod) -> Bool {
-    guard pod.isStaying, !pod.isGated else { return false }
+    guard pod.isStaying, !pod.isGated, pod.need != .over else { return false }
     if facts.isRunning(pod) {
       return !pod.isReady && (!pod.canComplete || pod.unrecoveredContainer != nil)
     }

@@ -67,6 +67,12 @@ struct NamespaceView {
     }
   }
 
+  /// The Pods that needed the key only to start, and whose applications have started.
+  var startedPods: [ManagedPod] {
+    (view.settledPods.filter { $0.reference.namespace == namespace } + pods)
+      .filter { $0.need == .over && $0.isStaying && !view.isStranded($0) }
+  }
+
   /// Whether something would run but for this key, or a fault.
   var isWanted: Bool {
     lacksAllPods || !missing.isEmpty || turns.contains(where: \.lacksPod)

@@ -9,11 +9,10 @@ struct PIDNamespace {
   static let options = ["--pid-namespace", "true"]
 
   private static let portSysctl = "net.ipv4.ip_unprivileged_port_start"
-  /// The capabilities that work in a user namespace, and those that every container has by default.
+  /// The capabilities that work in a user namespace, or that no application misses there.
   private static let harmlessCapabilities: Set = [
     "CHOWN", "DAC_OVERRIDE", "DAC_READ_SEARCH", "FOWNER", "FSETID", "KILL", "SETFCAP", "SETGID",
-    "SETPCAP", "SETUID", "SYS_CHROOT", "SYS_PTRACE", "AUDIT_WRITE", "MKNOD", "NET_BIND_SERVICE",
-    "NET_RAW",
+    "SETPCAP", "SETUID", "SYS_CHROOT", "SYS_PTRACE", "AUDIT_WRITE", "NET_BIND_SERVICE",
   ]
 
   /// What forbids the namespace and what to change, as the end of a sentence. Nil if only the node can.

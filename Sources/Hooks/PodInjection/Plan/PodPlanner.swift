@@ -532,7 +532,7 @@ package struct PodPlanner {
 
   /// Gives the sidecar resources and a user that the Pod's namespace accepts.
   private func fitNamespace(_ plan: inout PodPlan) throws {
-    let allowsReplicas = annotations.length > 1 || annotations.standby == .ready
+    let allowsReplicas = annotations.length > 1 || annotations.standby == .ready || plan.isInitOnly
     plan.resources = try SidecarResources(
       template, pod: pod, containers: plan.containers.map(\.container),
       isScalable: allowsReplicas && pod.restartPolicy() == "Always")

@@ -1,8 +1,10 @@
 import Coordination
+import HookStatus
 import JSON
 import Kubernetes
 import PodContract
 import PodInjection
+import TestSupport
 import Testing
 
 @testable import HookAdmission
@@ -34,7 +36,8 @@ struct InitOnlyTests {
     pod["metadata"]?["uid"] = "u"
     pod["spec"]?["nodeName"] = "node"
     pod["status"] = [
-      "phase": "Running",
+      "phase": "Running", "conditions": [["type": "Initialized", "status": "True"]],
+      "containerStatuses": [["name": "app", "state": ["running": [:]]]],
       "initContainerStatuses": [
         ["name": "exactly-one-pod-sidecar", "ready": true, "state": ["running": [:]]],
         ["name": "migrate", "state": state],
@@ -117,6 +120,52 @@ struct InitOnlyTests {
     let users = KeyUsers(pods: [old], workloads: workloads)
     #expect(users.pods.count == (oldKeepsKey ? 1 : 0))
     #expect(users.workloads.count == (oldKeepsKey ? 2 : 0))
+  }
+
+  @Test(arguments: ["RollingUpdate", "Recreate"], [0, 1])
+  func startedPodsMustStopBeforeTheirApplicationIsGuarded(strategy: String, exitCode: Int)
+    async throws
+  {
+    let old = try await managed(
+      Self.pod(), state: ["terminated": ["exitCode": exitCode == 0 ? 0 : 1]])
+    var fixture = AdmissionFixture()
+    fixture.hook.existingPods = { _ in [old] }
+    func object(_ template: JSONValue) -> JSONValue {
+      ["metadata": [:], "spec": ["strategy": ["type": .string(strategy)], "template": template]]
+    }
+    let request = try Reviews.request(
+      Reviews.creation(
+        of: object(Self.pod(annotations: [:])),
+        [
+          "operation": "UPDATE", "oldObject": object(Self.pod()), "name": "web",
+          "kind": ["group": "apps", "version": "v1", "kind": "Deployment"],
+        ]))
+    let response = await WorkloadAdmission(pods: fixture.hook)
+      .review(request, kind: .deployment, deadline: fixture.time.now + .seconds(4))
+    #expect((response.denial != nil) == (strategy == "RollingUpdate" && exitCode == 0))
+  }
+
+  @Test func aKeyWithAStartedPodIsNotDownBesideOneThatIsStuck() async throws {
+    let started = try await managed(Self.pod(), state: ["terminated": ["exitCode": 0]])
+    let stuck = try await managed(Self.pod(), state: ["waiting": ["reason": "ImagePullBackOff"]])
+    func state(_ pods: [ManagedPod]) -> KeyStatus.State? {
+      let users = KeyUsers(pods: pods, workloads: [])
+      var view = KeyView(key: stuck.key, resource: .lock, now: .zero)
+      view.pods = users.pods
+      view.settledPods = users.settledPods
+      return NamespaceView.all(in: view, KeyFindings(), nil, waiters: [:]).first
+        .map { KeyDiagnosis($0) { _, _ in nil }.state }
+    }
+    #expect(state([stuck]) == .down)
+    #expect(state([stuck, started]) == .running)
+  }
+
+  @Test func aJobsPodIsNotBarredFromMigratingAgainAfterAReboot() async throws {
+    var pod = Self.pod()
+    pod["spec"]?["restartPolicy"] = "OnFailure"
+    let started = try await managed(pod, state: ["terminated": ["exitCode": 0]])
+    #expect(started.need == .over)
+    #expect(started.withdrawnBy != .recovery)
   }
 
   @Test func theControllerSeesWhatStartsOrIsMissing() async throws {

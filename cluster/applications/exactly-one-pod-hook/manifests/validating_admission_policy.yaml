@@ -22,15 +22,21 @@ spec:
     - name: changes-a-guarded-template
       expression: >-
         object.spec.?template.?metadata.?annotations[?'exactly-one-pod-hook.kaidotio.github.io/exactly-one-pod'].orValue('') == 'true' &&
-        oldObject.spec.?template != object.spec.?template
+        oldObject.spec.?template != object.spec.?template &&
+        ['exactly-one-pod-hook.kaidotio.github.io/exactly-one-pod', 'exactly-one-pod-hook.kaidotio.github.io/key'].all(name,
+        oldObject.spec.?template.?metadata.?annotations[?name] == object.spec.template.metadata.annotations[?name])
   variables:
     - name: annotations
       expression: object.spec.template.metadata.annotations
     - name: replicas
       expression: object.spec.?replicas.orValue(1)
+    - name: peak
+      expression: >-
+        has(object.spec.strategy.canary) && !has(object.spec.strategy.canary.trafficRouting) ?
+        variables.replicas + 1 : variables.replicas * 2
     - name: hasRoom
       expression: >-
-        variables.replicas < 1 ||
+        variables.peak <= 1 ||
         variables.annotations[?'exactly-one-pod-hook.kaidotio.github.io/standby'].orValue('') == 'ready'
     - name: unguarded
       expression: variables.annotations[?'exactly-one-pod-hook.kaidotio.github.io/unguarded-containers'].orValue('').findAll('[^,\\s]+')
@@ -43,9 +49,10 @@ spec:
       expression: >-
         has(object.spec.strategy.canary) && !has(object.spec.strategy.canary.trafficRouting) &&
         size(object.spec.strategy.canary.?steps.orValue([])) == 0 &&
+        (string(object.spec.strategy.canary.?maxSurge.orValue('25%')).matches('^0+%?$') ||
         !(string(object.spec.strategy.canary.?maxUnavailable.orValue('25%')).matches('^0+%?$')) &&
         [object.spec.strategy.canary.?maxUnavailable.orValue('25%')].all(limit, !string(limit).endsWith('%') ||
-        int(string(limit).replace('%', '')) * variables.replicas >= 100)
+        int(string(limit).replace('%', '')) * variables.replicas >= 100))
   validations:
     - expression: variables.hasRoom || variables.guardsOnlyInitContainers || variables.endsAnOldPodFirst
       message: >-

@@ -21,15 +21,21 @@ spec:
     - name: changes-a-guarded-template
       expression: >-
         object.spec.?template.?metadata.?annotations[?'{{ $domain }}/{{ .guard }}'].orValue('') == 'true' &&
-        oldObject.spec.?template != object.spec.?template
+        oldObject.spec.?template != object.spec.?template &&
+        ['{{ $domain }}/{{ .guard }}', '{{ $domain }}/key'].all(name,
+        oldObject.spec.?template.?metadata.?annotations[?name] == object.spec.template.metadata.annotations[?name])
   variables:
     - name: annotations
       expression: object.spec.template.metadata.annotations
     - name: replicas
       expression: object.spec.?replicas.orValue(1)
+    - name: peak
+      expression: >-
+        has(object.spec.strategy.canary) && !has(object.spec.strategy.canary.trafficRouting) ?
+        variables.replicas + 1 : variables.replicas * 2
     - name: hasRoom
       expression: >-
-        variables.replicas < {{ if eq .key "semaphore" }}int(variables.annotations['{{ $domain }}/length']){{ else }}1{{ end }} ||
+        variables.peak <= {{ if eq .key "semaphore" }}int(variables.annotations['{{ $domain }}/length']){{ else }}1{{ end }} ||
         variables.annotations[?'{{ $domain }}/standby'].orValue('') == 'ready'
     - name: unguarded
       expression: variables.annotations[?'{{ $domain }}/unguarded-containers'].orValue('').findAll('[^,\\s]+')
@@ -42,9 +48,10 @@ spec:
       expression: >-
         has(object.spec.strategy.canary) && !has(object.spec.strategy.canary.trafficRouting) &&
         size(object.spec.strategy.canary.?steps.orValue([])) == 0 &&
+        (string(object.spec.strategy.canary.?maxSurge.orValue('25%')).matches('^0+%?$') ||
         !(string(object.spec.strategy.canary.?maxUnavailable.orValue('25%')).matches('^0+%?$')) &&
         [object.spec.strategy.canary.?maxUnavailable.orValue('25%')].all(limit, !string(limit).endsWith('%') ||
-        int(string(limit).replace('%', '')) * variables.replicas >= 100)
+        int(string(limit).replace('%', '')) * variables.replicas >= 100))
   validations:
     - expression: variables.hasRoom || variables.guardsOnlyInitContainers || variables.endsAnOldPodFirst
       message: >-

@@ -73,12 +73,6 @@ struct DeploymentUpdateTests {
     #expect(!response.warnings.contains { $0.contains("rollouts") })
   }
 
-  @Test(arguments: [rolling, recreate])
-  func suchPodsMustStopBeforeTheirApplicationIsGuarded(strategy: JSONValue) async throws {
-    let response = try await update(from: Self.initOnly, to: Self.guarded, strategy: strategy)
-    #expect((response.denial != nil) == (strategy == Self.rolling))
-  }
-
   @Test(arguments: refused, [0, 2] as [JSONValue])
   func scalingAlwaysPasses(template: JSONValue, replicas: JSONValue) async throws {
     #expect(try await update(from: template, to: template, replicas: replicas).denial == nil)
