@@ -38,28 +38,28 @@ spec:
               sync /data/starts
               touch /run/member/ready
               while true; do sleep 1; done
-          readinessProbe:
-            exec:
-              command: [test, -e, /run/member/ready]
-            periodSeconds: 2
-            timeoutSeconds: 5
-          volumeMounts:
-            - name: data
-              mountPath: /data
-            - name: run
-              mountPath: /run/member
           resources:
             requests:
               cpu: 10m
               memory: 16Mi
             limits:
               memory: 32Mi
+          readinessProbe:
+            exec:
+              command: [test, -e, /run/member/ready]
+            periodSeconds: 2
+            timeoutSeconds: 5
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities:
               drop:
                 - ALL
+          volumeMounts:
+            - name: data
+              mountPath: /data
+            - name: run
+              mountPath: /run/member
       volumes:
         - name: run
           emptyDir:
