@@ -33,7 +33,9 @@ def deploy(case, workloads):
 
 def without_writable_host_path(case, key):
     """Returns a builder of a StatefulSet whose heartbeats go through a named pipe, which a read-only mount allows."""
-    pipe = case.folder / f"{key}.pipe"
+    # The scenario's own folder is copied after a failure, which a pipe cannot be.
+    pipe = case.folder.with_name(f"{case.namespace}-{key}") / "pipe"
+    pipe.parent.mkdir()
     os.mkfifo(pipe)
     # Opened for writing too, so that it has no end between two Pods.
     with open(pipe, "r+b", buffering=0) as source, open(case.folder / key, "ab") as target:
@@ -44,6 +46,7 @@ def without_writable_host_path(case, key):
         app = application(key=pipe.name)
         app["volumeMounts"][0]["readOnly"] = True
         template["spec"]["containers"] = [app]
+        template["spec"]["volumes"][0]["hostPath"]["path"] = str(pipe.parent)
         return stateful_set(template, replicas)
     return build
 
