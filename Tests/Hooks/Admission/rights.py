@@ -338,6 +338,7 @@ class Evictions(RightsCase):
             self.assertEqual(self.delete(gracePeriodSeconds=0, **variant), (200, ""), variant)
         forced = [{"owner": "Job"}, {"owner": "DaemonSet"}, {"owner": "StatefulSet", "volumes": [host]},
                   {"owner": "StatefulSet", "annotations": unguarded},
+                  {"owner": "StatefulSet", "volumes": [{"name": "share", "nfs": {"server": "nfs.test", "path": "/"}}]},
                   *({"owner": owner, "volumes": [volume, claim | {"name": "more"}]}
                     for owner in ("ReplicaSet", "StatefulSet") for volume in (disk, ephemeral))]
         for variant in ({"node": "healthy"}, {"node": "suspect"}, {"node": ""}, {"owner": None},

@@ -182,11 +182,11 @@ spec:
         request.operation == 'DELETE' && variables.isGuarded && variables.hasFullGracePeriod &&
         dyn(oldObject.metadata).?ownerReferences.orValue([]).exists(owner, has(owner.controller) && owner.controller &&
         owner.apiVersion == 'apps/v1' && owner.kind in ['ReplicaSet', 'StatefulSet', 'DaemonSet'])
-    # No container of the Pod is unguarded by its owner's choice, and none writes to the node.
+    # No container of the Pod is unguarded by its owner's choice, and none writes to the node or to NFS.
     - name: leavesNothing
       expression: >-
         oldObject.metadata.?annotations[?'exactly-one-pod-hook.kaidotio.github.io/unguarded-containers'].orValue('').matches('^[,[:space:]]*$') &&
-        oldObject.spec.?volumes.orValue([]).all(volume, !has(volume.hostPath) ||
+        oldObject.spec.?volumes.orValue([]).all(volume, !(has(volume.hostPath) || has(volume.nfs)) ||
         (oldObject.spec.?initContainers.orValue([]) + oldObject.spec.containers).all(each,
         each.?volumeMounts.orValue([]).all(mount, mount.name != volume.name || mount.?readOnly.orValue(false))))
   validations:
@@ -222,7 +222,7 @@ spec:
       message: >-
         exactly-one-pod-hook may force-delete only Pods of ReplicaSets and StatefulSets without
         ephemeral or inline disks, and no StatefulSet's
-        Pod without a claim that has unguarded containers or a writable hostPath
+        Pod without a claim that has unguarded containers or a writable hostPath or nfs volume
       reason: Forbidden
     # A request for the status can also change the metadata.
     - expression: >-

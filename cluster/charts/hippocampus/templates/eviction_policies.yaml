@@ -44,11 +44,11 @@ spec:
         dyn(oldObject.metadata).?ownerReferences.orValue([]).exists(owner, has(owner.controller) && owner.controller &&
         owner.apiVersion == 'apps/v1' && owner.kind in ['ReplicaSet', 'StatefulSet', 'DaemonSet'])
     {{- if $evicts }}
-    # No container of the Pod is unguarded by its owner's choice, and none writes to the node.
+    # No container of the Pod is unguarded by its owner's choice, and none writes to the node or to NFS.
     - name: leavesNothing
       expression: >-
         oldObject.metadata.?annotations[?'{{ $domain }}/unguarded-containers'].orValue('').matches('^[,[:space:]]*$') &&
-        oldObject.spec.?volumes.orValue([]).all(volume, !has(volume.hostPath) ||
+        oldObject.spec.?volumes.orValue([]).all(volume, !(has(volume.hostPath) || has(volume.nfs)) ||
         (oldObject.spec.?initContainers.orValue([]) + oldObject.spec.containers).all(each,
         each.?volumeMounts.orValue([]).all(mount, mount.name != volume.name || mount.?readOnly.orValue(false))))
     {{- end }}
@@ -92,7 +92,7 @@ spec:
       message: >-
         {{ .name }} may force-delete only Pods of ReplicaSets and StatefulSets without
         {{ if .Values.revokingDrivers }}ephemeral or inline disks{{ else }}persistent volumes{{ end }}, and no StatefulSet's
-        Pod without a claim that has unguarded containers or a writable hostPath
+        Pod without a claim that has unguarded containers or a writable hostPath or nfs volume
       reason: Forbidden
     # A request for the status can also change the metadata.
     - expression: >-
