@@ -191,9 +191,16 @@ def _guarded(hooks: list, item: dict) -> list:
                   and not (re.fullmatch("[0-9]{1,9}", own[key]) and 1 <= int(own[key]) <= most)]
         length = own.get("length", "1")
         if item["kind"] == "Deployment" and length.isdigit() and own.get("standby") != "ready" \
+                and _keeps_key(item["spec"]["template"]["spec"], own.get("unguarded-containers", "")) \
                 and not _can_roll_out(item["spec"], int(length)):
             found.append(f"{hook.name}: with {length} at a time a rolling update would never finish")
     return found
+
+
+def _keeps_key(pod: dict, unguarded: str) -> bool:
+    """Whether a guarded container runs on. Otherwise the Pod holds its key only for its init containers."""
+    sidecars = [each for each in pod.get("initContainers", []) if each.get("restartPolicy") == "Always"]
+    return any(each["name"] not in re.split(r"[,\s]+", unguarded) for each in pod["containers"] + sidecars)
 
 
 def _can_roll_out(spec: dict, length: int) -> bool:
