@@ -130,7 +130,8 @@ def three_replicas(case):
 
     log = case.folder / "responses"
     address = case.get("service", "workload")["spec"]["clusterIP"]
-    client = f"while :; do timeout 20 wget -q -O - http://{address}:{PORT}/ || echo failed; sleep 0.2; done >> {FOLDER}/{log.name}"
+    request = f"timeout 20 wget -q -O - http://{address}:{PORT}/ || echo failed"
+    client = f"while :; do {request}; sleep 0.2; done >> {FOLDER}/{log.name}"
     case.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "client"},
                 "spec": case.template(container(command=shell(client)))["spec"]})
 
