@@ -99,6 +99,8 @@ struct StatefulPodTests {
     let response = await WorkloadAdmission(pods: fixture.hook)
       .review(try Reviews.request(review), kind: kind, deadline: fixture.time.now + .seconds(4))
     #expect((response.denial == nil) == (kind == .statefulSet))
-    #expect(response.warnings == [])
+    // The members that still share the old key run beside those that have their own.
+    #expect(
+      response.warnings.map { $0.contains("can overlap") } == (kind == .statefulSet ? [true] : []))
   }
 }
