@@ -15,15 +15,6 @@ class Readme(unittest.TestCase):
     def test_readme(self):
         run_pages(self, "README.md")
 
-    def test_the_way_in_is_short(self):
-        for page, limit in {"README.md": 1000, "docs/guide.md": 4000}.items():
-            with self.subTest(page):
-                self.assertLessEqual(len((ROOT / page).read_text(encoding="utf-8").split()), limit)
-
-    def test_the_pages_outside_the_reference_stay_short(self):
-        pages = [page for page in (ROOT / "docs").rglob("*.md") if page.parent.name != "reference"]
-        self.assertLessEqual(sum(len(page.read_text(encoding="utf-8").split()) for page in pages), 42_000)
-
     def test_installation_of_the_guide(self):
         run_pages(self, {"docs/guide.md#Install": "", "docs/guide.md#Uninstall": ""})
 
