@@ -34,7 +34,8 @@ class ArgoRollouts(ChartCase):
         lock, blue_green = guards([LOCK], "key"), {"blueGreen": {}}
         permits = guards([SEMAPHORE], "key") | {f"{SEMAPHORE}.kaidotio.github.io/length": "3"}
         poll(lambda: is_refused(blue_green, lock), "the policy applies")
-        for canary, refused in [({}, True), ({"maxUnavailable": 0}, True), ({"maxUnavailable": 1}, False), ({"maxSurge": 0}, False),
+        for canary, refused in [({}, True), ({"maxUnavailable": 0}, True), ({"maxUnavailable": 1}, False),
+                                ({"maxSurge": 0}, False),
                                 ({"maxUnavailable": "100%"}, False), ({"maxUnavailable": 1, "steps": [{"setWeight": 5}]}, True)]:
             self.assertEqual(is_refused({"canary": canary}, lock), refused, canary)
         for name, value in [("standby", "ready"), ("unguarded-containers", "log, app")]:
