@@ -46,7 +46,7 @@ final class StoreDirectory: Sendable {
   func checkIsInPlace() throws(FileError) {
     var named = stat()
     let opened = try values.status()
-    guard stat("\(path)/values", &named) == 0, named.st_ino == opened.st_ino,
+    guard fstatat(root.rawValue, "values", &named, 0) == 0, named.st_ino == opened.st_ino,
       named.st_dev == opened.st_dev
     else { throw FileError(code: ESTALE) }
   }
