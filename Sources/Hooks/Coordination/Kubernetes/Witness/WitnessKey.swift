@@ -23,7 +23,7 @@ struct WitnessKey: Sendable {
   /// - Throws: If there is none and the directory is not writable.
   init(directory: String, bootID: String? = nil) throws(FatalError) {
     let path = Self.path(in: directory)
-    var text = (try? SmallFile.text(path)) ?? ""
+    var text = (try? String(contentsOfFile: path, encoding: .utf8)) ?? ""
     // A power failure can leave an empty file.
     if text.utf8.count != Self.secretBytes {
       text = Token.random().text + Token.random().text
