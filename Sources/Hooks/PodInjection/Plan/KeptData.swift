@@ -15,6 +15,19 @@ enum KeptData: Comparable {
     for container in guarded where try container.runsToCompletion() {
       self = max(self, .untilReboot)
     }
+    if try Self.mayLoseDisk(pod) { self = max(self, .untilReboot) }
+  }
+
+  /// Whether the hook can move a disk of the Pod to its successor. The Pod then keeps a revoked mount, whose
+  /// cache still serves old data.
+  private static func mayLoseDisk(_ pod: PodManifest) throws(JSONError) -> Bool {
+    let kind = try pod.owner()?.prefix { $0 != "/" }
+    guard kind == "ReplicaSet" || kind == "StatefulSet" else { return false }
+    for volume in try pod.spec?.field("volumes")?.elements ?? []
+    where try volume.field("persistentVolumeClaim") != nil {
+      return true
+    }
+    return false
   }
 
   /// Returns the volumes of these containers that can keep something, by name.

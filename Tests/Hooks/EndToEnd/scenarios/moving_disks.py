@@ -273,6 +273,24 @@ def early_return(case):
     return f"all ran {seconds:.0f} s after the node's return; {figures}"
 
 
+@scenario(alone=True, limit=900)
+def return_to_a_free_lock(case):
+    """The old Pod's sidecar can be quicker than its kubelet, which has yet to learn of the deletion."""
+    storage = Storage(case)
+    kinds = {"deployment": deployment, "statefulset": stateful_set}
+    start_on_holder_node(case, *(workload(case, name, build, storage.disk(name)) for name, build in kinds.items()))
+    with fault(case, "cut the node off", case.cluster.cut_off, case.cluster.reconnect) as failed:
+        for name in kinds:
+            wait_for_new_run(case, name, failed, 2 * LIMIT)
+            case.kubectl("scale", f"{name}/{name}", "--replicas=0")
+        case.wait("the successors to end", lambda: not case.list("pods"), timeout=LIMIT)
+        returned = time.time()
+    case.sleep(45)
+    late = [run for name in kinds for run in case.history(name).runs if run.end > returned]
+    require(not late, f"a deleted Pod has run on its revoked mount: {late}")
+    return f"no deleted Pod ran again; {check_disks(case, storage)}"
+
+
 MEMBERS = [f"workload-{number}" for number in range(3)]
 
 

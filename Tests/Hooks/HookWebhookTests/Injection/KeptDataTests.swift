@@ -45,6 +45,18 @@ import Testing
     #expect(try await fixture.create(pod).response.patch == nil)
   }
 
+  @Test(arguments: [("ReplicaSet", "Memory"), ("StatefulSet", "Memory"), ("Job", nil)])
+  func aClaimCountsIfItsDiskCanMove(kind: String, expected: String?) async throws {
+    var pod = Self.pod(["persistentVolumeClaim": ["claimName": "data"]])
+    pod["metadata"]?["ownerReferences"] = [
+      [
+        "apiVersion": "apps/v1", "kind": .string(kind), "name": "db", "uid": "u",
+        "controller": true,
+      ]
+    ]
+    #expect(medium(in: try await AdmissionFixture().admit(pod).pod) == expected)
+  }
+
   @Test(arguments: [(false, "Memory"), (true, nil)])
   func anInitContainerCountsUnlessItRestarts(restarts: Bool, expected: String?) async throws {
     let setup = Pods.container("setup", restarts ? ["restartPolicy": "Always"] : [:])
