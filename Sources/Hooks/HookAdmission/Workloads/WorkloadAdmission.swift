@@ -63,7 +63,16 @@ struct WorkloadAdmission: Sendable {
         let remedy = kind == .deployment ? "set spec.strategy to type: Recreate, or " : ""
         return .denied(
           "the old Pods hold the key only for their init containers, so they would run beside the "
-            + "new holder: \(remedy)change the key too")
+            + "new holder: \(remedy)change the key too, or name any new container in "
+            + identity.unguardedContainersAnnotation)
+      }
+      if kind == .statefulSet, key != nil, isInitOnly, !isNewKey, !isPerPod,
+        !InitOnlyGuard.applies(toWorkload: old, of: identity),
+        (1..<max(rollout.replicas, 1)).contains(check.replicas(of: old))
+      {
+        return .denied(
+          "Kubernetes would replace the Pod that keeps the key only after the added Pods, which "
+            + "wait for it: raise replicas once the new template is rolled out")
       }
       if isNewKey, !isInitOnly, let capacity = annotations?.length,
         let message = check.refusal(of: workload, replacing: old, capacity: capacity)
@@ -96,11 +105,14 @@ struct WorkloadAdmission: Sendable {
   private func outlastsNewPod(
     _ key: NamespacedKey, _ request: AdmissionRequest, _ rollout: RolloutCheck
   ) -> Bool {
-    let count = pods.existingPods(key).count { pod in
+    let own = pods.existingPods(key).filter { pod in
       let workload = pod.controller?.workload
-      return pod.need == .over && pod.isStaying && pod.reference.namespace == request.namespace
+      return pod.isStaying && pod.reference.namespace == request.namespace
         && workload?.kind == request.kind.kind && workload?.name == request.name
     }
+    // The release that stopped keeping the key has not finished, and must be able to roll back.
+    if own.contains(where: { $0.need == .whileItRuns }) { return false }
+    let count = own.count { $0.need == .over }
     guard rollout.kind == .deployment else { return count > (rollout.kind == .statefulSet ? 1 : 0) }
     return count > 0
       && (try? request.object?.field("spec", "strategy", "type"))?.string != "Recreate"

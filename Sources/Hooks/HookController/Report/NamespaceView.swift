@@ -103,6 +103,8 @@ struct NamespaceView {
 
   /// Whether a Pod runs its application with the key, Ready or not.
   func isRunning(_ pod: ManagedPod) -> Bool {
+    // A service has not started while it migrates, however long that takes.
+    if pod.need == .toStart, !pod.canComplete { return false }
     // The application of an idle Pod that is Ready is a native sidecar.
     let runs = pod.activity == .running || pod.activity == .idle && pod.isReady
     // A permit's holder runs on when it cannot renew.

@@ -250,7 +250,9 @@ struct Wording {
       case .unready(let name): "Its container \(name) runs, but is not Ready."
       }
     guard let since else { return state }
-    return "\(state) The Pod has had the key since \(RFC3339Timestamp.text(seconds: since))."
+    let advice = if case .unfinished = container { " If it hangs, delete the Pod." } else { "" }
+    return
+      "\(state) The Pod has had the key since \(RFC3339Timestamp.text(seconds: since)).\(advice)"
   }
 
   private static func describe(_ starter: RolloutProblem.Starter, because reason: String) -> String

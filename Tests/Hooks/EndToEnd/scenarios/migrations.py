@@ -218,14 +218,14 @@ def twenty_replicas_with_three_permits(case):
 
 @scenario(limit=420)
 def after_a_pod_that_keeps_the_key(case):
-    """The old Pod hands the key over. From then on, the Deployment can have more replicas."""
+    """The old Pod hands the key over. The same update adds replicas, which Kubernetes also gives to the old revision."""
     start(case, web(case))
     migrating = case.template(container(image=images.PAUSE), annotations=annotations(),
                               initContainers=[application("--lifetime 2", name="migrate")])
-    changed = replace(case, deployment(migrating, 1), "guard only an init container")
-    wait_until_serving(case, 1)
+    changed = replace(case, deployment(migrating, 3), "guard only an init container")
+    wait_until_serving(case, 3)
     seconds = time.time() - changed
-    case.kubectl("scale", "deployment/workload", "--replicas=2")
-    wait_until_serving(case, 2)
-    case.history().require_no_overlap(pods=3)
+    sources = [run.source for run in case.history().runs]
+    require(sources == ["app"] + ["migrate"] * 3, f"the old revision has run between the new Pods: {sources}")
+    case.history().require_no_overlap(pods=4)
     return f"handed over in {seconds:.0f} s, overlap 0"

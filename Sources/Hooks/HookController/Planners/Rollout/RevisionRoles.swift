@@ -101,6 +101,19 @@ struct RevisionRoles {
     return directives
   }
 
+  /// New Pods that need the key only to start run on without it. So while they work, no old Pod that would keep
+  /// the key takes it between two of them.
+  func directivesBesideInitOnlyPods(_ view: KeyView) throws(KeyView.Query) -> [String: PodDirective]
+  {
+    let works = newPods.contains { pod in
+      let hasCrashed = pod.isDown || pod.unrecoveredContainer != nil
+      return !hasCrashed && (pod.need == .over || pod.need == .toStart && pod.isPrepared)
+    }
+    guard works, let record = try view.record(allowsCached: true) else { return [:] }
+    let waiting = oldPods.filter { $0.need == .whileItRuns && record.role(of: $0) != .holder }
+    return Self.directives(.yield(.revisionSuperseded), for: waiting)
+  }
+
   func directivesOfFallback() -> [String: PodDirective] {
     Self.directives(.yield(.revisionFailed), for: surplus(of: newPods, beside: fallbacks))
   }

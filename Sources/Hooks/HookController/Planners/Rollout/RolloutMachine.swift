@@ -158,6 +158,7 @@ struct RolloutMachine: Sendable {
     case .unknown: break
     case .advancing:
       try directives.merge(roles.directivesOnTrial(standings, view)) { $1 }
+      try directives.merge(roles.directivesBesideInitOnlyPods(view)) { $1 }
       for pod in crashed where roles.isContested {
         let notice = RevisionTrial.crashNotice(for: pod, of: roles.newest, view)
         notices.keep(notice, now: view.now, &step.decision)

@@ -36,6 +36,35 @@ struct WorkingRevisionTests {
     return runner
   }
 
+  @Test(arguments: [false, true])
+  func noOldPodTakesTheKeyBetweenNewPodsThatNeedItOnlyToStart(hasCrashed: Bool) throws {
+    let new = try ManagedPod.ofRevision(2, "new", hasCrashed: hasCrashed) { pod in
+      let identity = WatchedPods.identity
+      let arguments = pod.container(identity.containerName)?["args"]?.words ?? []
+      pod["spec"]?["containers"] = [["name": "app"]]
+      pod["spec"]?["initContainers"] = [
+        [
+          "name": .string(identity.containerName),
+          "args": .words(arguments + ["--init-only", "true"]),
+        ],
+        ["name": "migrate", "command": [.string(identity.supervisorPath)]],
+      ]
+      pod["status"]?["initContainerStatuses"] = [
+        WatchedPods.Report.running.status(identity.containerName),
+        ["name": "migrate", "state": ["terminated": ["exitCode": 0]]],
+      ]
+      var app = WatchedPods.Report.running.status("app")
+      app["ready"] = false
+      if hasCrashed { app["lastState"] = ["terminated": ["exitCode": 1]] }
+      pod["status"]?["containerStatuses"] = [app]
+    }
+    #expect(new.need == .over)
+    var runner = RuleRunner(RolloutRule(), try [.ofRevision(1, "old"), new])
+    try runner.deploy(Self.first, Self.second)
+    runner.record = KeyRecord(held: [])
+    #expect(runner.steps(until: 0.5).contains("0: old is withdrawn") == !hasCrashed)
+  }
+
   @Test func nothingFallsBackToARevisionThatWasNeverAvailable() throws {
     var runner = RuleRunner(
       RolloutRule(),
