@@ -222,7 +222,8 @@ def after_a_pod_that_keeps_the_key(case):
     start(case, web(case))
     migrating = case.template(container(image=images.PAUSE), annotations=annotations(),
                               initContainers=[application("--lifetime 2", name="migrate")])
-    changed = replace(case, deployment(migrating, 3), "guard only an init container")
+    changed = case.note("guard only an init container")
+    case.apply(deployment(migrating, 3))
     wait_until_serving(case, 3)
     seconds = time.time() - changed
     sources = [run.source for run in case.history().runs]
