@@ -29,9 +29,14 @@ DIST := .build/dist
 NEED_PYTHON := command -v python3 >/dev/null || scripts/setup/tools python3
 PREPARE_TESTS := scripts/setup/tools python3 && scripts/test/prepare
 
+# `make` lists these first.
+COMMON := demo test install uninstall demo-cortex build images clean
+
 .PHONY: help
 help: ## List the commands
-	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "make %-15s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' -v common='$(COMMON)' '/^[a-z0-9-]+:.*## / { line[$$1] = sprintf("make %-15s %s", $$1, $$2); all[++n] = $$1 } \
+	  END { for (i = 1; i <= split(common, first, " "); i++) { print line[first[i]]; delete line[first[i]] } \
+	        print "\nFor contributors:"; for (i = 1; i <= n; i++) if (all[i] in line) print line[all[i]] }' $(MAKEFILE_LIST)
 
 .PHONY: demo
 demo: demo-needs ## Show both hooks at work, installed by their chart on a real API server
@@ -40,6 +45,7 @@ demo: demo-needs ## Show both hooks at work, installed by their chart on a real 
 # Downloads the demo's control plane while the hooks are built.
 .PHONY: demo-needs
 demo-needs:
+	@scripts/setup/require-debian
 	@scripts/setup/tools c-libraries
 	@[ -x .build/unoptimised/exactly-one-pod-hook ] || echo "The first build takes 6 to 12 minutes on two cores."
 	@scripts/build/alongside 'make --no-print-directory demo-tools' \
@@ -59,6 +65,7 @@ demo-cortex: cortex-api ## Chat with a small local model through cortex-api; MOD
 
 .PHONY: test
 test: ## Run the tests that need no server but Redis; ONLY=KVS names folders in Tests/, FILTER=text names tests
+	@scripts/setup/require-debian
 	@$(PREPARE_TESTS) $(ONLY)
 	@scripts/test/run $(ONLY) --filter '$(FILTER)'
 

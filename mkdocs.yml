@@ -31,6 +31,7 @@ nav:
   - Home: README.md
   - Contents: docs/README.md
   - docs/guide.md
+  - docs/glossary.md
   - The hooks:
       - cluster/applications/exactly-one-pod-hook/README.md
       - cluster/applications/at-least-semaphore-pod-hook/README.md
@@ -46,6 +47,7 @@ nav:
       - docs/how-to/private-images.md
       - docs/how-to/namespace-policies.md
       - docs/how-to/install.md
+      - cluster/charts/hippocampus/README.md
       - docs/how-to/gitops.md
       - docs/how-to/managed-clusters.md
       - docs/how-to/stores.md
@@ -104,6 +106,7 @@ nav:
       - docs/design/witness.md
       - docs/design/controller.md
       - docs/design/simulation.md
+      - docs/findings/README.md
   - Benchmarks:
       - Benchmarks/RESULTS.md
       - Benchmarks/CLUSTER.md

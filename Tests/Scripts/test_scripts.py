@@ -183,6 +183,15 @@ class Alongside(ScriptCase):
         self.assertTrue(output.endswith("\nreason\n"), output)
 
 
+class RequireDebian(ScriptCase):
+    def test_another_system_is_refused_unless_it_has_its_own_tools(self):
+        ubuntu = {"os-release": "ID=ubuntu\nID_LIKE=debian\n"}
+        status, output = self.run_script("setup/require-debian", ubuntu, "os-release")
+        self.assertEqual((status, "swift:6.3-bookworm" in output), (1, True), output)
+        for files in {"os-release": "ID=debian\n"}, ubuntu | {".build/tools/etcd-3.5": ""}:
+            self.assertEqual(self.run_script("setup/require-debian", files, "os-release"), (0, ""))
+
+
 class CheckImports(ScriptCase):
     def test_only_uses_across_components_are_reported(self):
         status, output = self.run_script("check/imports", {

@@ -146,7 +146,7 @@ groups:
         annotations:
           summary: The guard of the key {{ $labels.key }} in {{ $labels.namespace }} is turned off
           description: >-
-            One unguarded Pod has the key, and all others are refused. Once the hook works, run `scripts/deploy/guard on`
+            One unguarded Pod has the key, and all others are refused. Once the hook works, run `guard on`
             for the workload. To find it, run:
             kubectl get validatingadmissionpolicies --selector hippocampus.kaidotio.github.io/guard=off --output yaml
           runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#the-guard-is-off

@@ -96,7 +96,7 @@ Refuses what store_policy.yaml refuses, but before anything is applied. `helm te
         {{- end }}
       {{- end }}
       {{- $used := eq $permission "used" | ternary " The present store.allowChange is used up: first upgrade with the earlier values and without it." "" }}
-      {{- fail (printf "%s of %s would change from %q to %q%s, so two Pods could hold one key: keep the earlier values, or stop all guarded Pods and set store.allowChange=true together with the change.%s For help, see docs/troubleshooting.md" $name $.name (get $old $name) (get $new $name) $example $used) }}
+      {{- fail (printf "%s of %s would change from %q to %q%s, so two Pods could hold one key: keep the earlier values, or stop all guarded Pods and set store.allowChange=true together with the change.%s" $name $.name (get $old $name) (get $new $name) $example $used) }}
     {{- end }}
   {{- end }}
 {{- end }}
