@@ -71,6 +71,7 @@ nav:
       - docs/how-to/llm-providers.md
       - docs/how-to/llm-budgets.md
       - docs/how-to/llm-sign-in.md
+      - docs/how-to/llm-personal-keys.md
       - docs/how-to/llm-agents.md
       - docs/how-to/vault.md
       - cluster/applications/http-kvs/README.md

@@ -23,6 +23,19 @@ client.chat.completions.create(model="gpt-6.1-sol", messages=[{"role": "user", "
 END
 curl -f http://127.0.0.1:8081/spend | grep '"user":"ada","cost":0.000222,'
 """
+# An issuer's keys, and the token of a member of the team.
+TOKEN = """
+export JWT_KEYS=$SCRATCH/issuer.json
+CORTEX_TOKEN=$(PYTHONPATH=Tests/Cortex/Clients python -B <<'END'
+import json, os, pathlib
+from issuer import Issuer
+with Issuer() as issuer:
+    pathlib.Path(os.environ["JWT_KEYS"]).write_text(json.dumps({"keys": issuer.keys}))
+    print(issuer.token(iss="https://login.example.com/realms/staff", email="ada@example.com", groups=["eng"]))
+END
+)
+export CORTEX_TOKEN
+"""
 
 
 class Cortex(unittest.TestCase):
@@ -52,6 +65,11 @@ class Cortex(unittest.TestCase):
         run_pages(self, "docs/how-to/llm-sign-in.md", PROVIDER + CATALOG, substitutions={
             ".build/unoptimised/cortex-api --api-keys-file": "serve .build/unoptimised/cortex-api --api-keys-file",
             CATALOG_URL: '"$SCRATCH/catalog.json"', "groups &": "groups"})
+
+    def test_personal_keys(self):
+        run_pages(self, "docs/how-to/llm-personal-keys.md", PROVIDER + TOKEN, substitutions={
+            ".build/unoptimised/cortex-api --api-keys-file": "serve .build/unoptimised/cortex-api --api-keys-file",
+            "groups &": "groups"})
 
     def test_agents(self):
         run_pages(self, "docs/how-to/llm-agents.md", PROVIDER, substitutions={

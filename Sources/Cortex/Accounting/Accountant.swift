@@ -29,6 +29,8 @@ package final class Accountant: Sendable {
   }
 
   package let users: UserDirectory
+  /// Nil without an issuer.
+  package let personalKeys: PersonalKeyService?
   package let storedObjects: StoredObjects
   /// Answers queries about what users have spent.
   package let spendReport: SpendReport
@@ -84,8 +86,17 @@ package final class Accountant: Sendable {
     }
     readinessCheck = migration?.readinessCheck
     let owners = OwnershipRecords(store: stores.owners)
+    var personal: PersonalKeyService?
+    if let keys, issuers != nil {
+      personal = PersonalKeyService(
+        store: stores.personalKeys,
+        cache: PersonalKeyCache(store: stores.personalKeys, file: keys, logger: logger), file: keys,
+        missingStorage: stores.missingStorage, logger: logger)
+    }
+    personalKeys = personal
     users = UserDirectory(
-      options, keys: keys, tokens: issuers, records: owners, migration: migration)
+      options, keys: keys, tokens: issuers, records: owners, personal: personal?.cache,
+      migration: migration)
     if !users.remembersTeams,
       let key = file.all.first(where: { $0.userHeader == nil && file.lacksTeam($0.owner) })
     {
@@ -118,6 +129,7 @@ package final class Accountant: Sendable {
     if let table { services.append(.init(table)) }
     if let catalog { services.append(.init(catalog, name: "model catalog")) }
     if let keys { services.append(.init(keys.file)) }
+    if let personal { services.append(.init(personal.cache, name: "personal keys")) }
     for verifier in issuers?.verifiers ?? [] {
       services.append(.init(verifier.keys, name: "issuer's keys"))
     }
@@ -142,12 +154,27 @@ package final class Accountant: Sendable {
   /// - Throws: `CancellationError`, or `APIError` with status 429.
   package func countRequest(of caller: Caller) async throws {
     guard let key = caller.key, let limit = key.requestsPerMinute else { return }
+    try await count(
+      "requests:\(key.keyHash.text)", perMinute: limit,
+      refusal: "Your API key allows \(limit) requests per minute.")
+  }
+
+  /// Counts an attempt to create a personal key, because every replica must read each change.
+  ///
+  /// - Throws: `CancellationError`, or `APIError` with status 429.
+  package func countKeyCreation(of caller: Caller) async throws {
+    guard caller.token != nil else { return }
+    let limit = 3 * PersonalKeyService.maximumPerOwner
+    try await count(
+      "new-keys:\(caller.account)", perMinute: limit,
+      refusal: "You can ask for \(limit) new keys per minute.")
+  }
+
+  private func count(_ id: String, perMinute limit: Int, refusal: String) async throws {
     let admission = try await tokens.admit(
-      TokenReservation(
-        "requests:\(key.keyHash.text)", limit: TokenLimit(tokens: limit, interval: .seconds(60)),
-        estimate: 1))
+      TokenReservation(id, limit: TokenLimit(tokens: limit, interval: .seconds(60)), estimate: 1))
     if let reservation = admission.reservation { return await tokens.settle(reservation, used: 1) }
-    var error = APIError.rateLimited("Your API key allows \(limit) requests per minute.")
+    var error = APIError.rateLimited(refusal)
     error.error.type = "requests"
     error.retryAfter = max(admission.decision.refusal?.retryAfter ?? .zero, .seconds(1))
     throw error

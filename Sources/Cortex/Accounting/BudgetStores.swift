@@ -2,7 +2,7 @@ package import Core
 package import Logging
 package import Redis
 
-/// Where the budgets in tokens and money, the record of what was spent, and the owners of IDs are kept.
+/// Where the budgets in tokens and money, the record of what was spent, the owners of IDs and personal keys are kept.
 package struct BudgetStores: Sendable {
   /// The stores in Redis.
   struct Shared: Sendable {
@@ -17,6 +17,7 @@ package struct BudgetStores: Sendable {
   let money: any TokenBudgetStore
   let ledger: any SpendLedger
   let owners: any OwnershipStore
+  let personalKeys: any PersonalKeyStore
   /// Nil without Redis.
   let shared: Shared?
   /// What a ``StateFile`` must save, by its name there. Empty with Redis.
@@ -35,15 +36,20 @@ package struct BudgetStores: Sendable {
     self.tokens = tokens
     self.money = money
     self.owners = owners
+    let keys = MemoryPersonalKeyStore()
+    personalKeys = keys
     shared = nil
-    tables = ["tokens": tokens, "money": money, "spend": ledger, "owner": owners]
+    tables = [
+      "tokens": tokens, "money": money, "spend": ledger, "owner": owners,
+      MemoryPersonalKeyStore.name: keys,
+    ]
   }
 
   /// Shares them through Redis.
   ///
   /// - Parameters:
   ///   - clients: A request uses the client of its own event loop.
-  ///   - reportClient: Reads the ledger, and keeps the owners.
+  ///   - reportClient: Reads the ledger, and keeps the owners and personal keys.
   ///   - logger: Reports that Redis has lost data.
   package init(clients: PerEventLoop<RedisClient>, reportClient: RedisClient, logger: Logger) {
     let budgets = RedisTokenBudgetStore(
@@ -58,6 +64,7 @@ package struct BudgetStores: Sendable {
     money = shared.highestTotals
     ledger = shared.ledger
     owners = shared.owners
+    personalKeys = RedisPersonalKeyStore(client: reportClient)
     tables = [:]
   }
 }

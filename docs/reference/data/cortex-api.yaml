@@ -46,6 +46,9 @@ tables:
       GET /v1/realtime: "A WebSocket to the provider. Browsers send their key as the subprotocol `openai-insecure-api-key.KEY`."
       GET /v1/models: "The models of all upstreams that the user may use. A front end gets those of everyone whom it can name."
       GET /v1/spend: "The user's spend by model, key and the requests' `user`. `period` is `month`, `day` or a UTC date such as `2027-01`. Days are kept for 62 days, and months for a year."
+      POST /v1/keys: "Creates a [personal key](../how-to/llm-personal-keys.md) with an optional `name`, and returns its secret as `key`. This and the next two need a token. A person can ask 30 times a minute."
+      GET /v1/keys: "The user's personal keys, with `id`, `name`, `created_at` and `expires_at`."
+      DELETE /v1/keys/ID: "Revokes one of them, by its ID or name."
       POST /v1/…: "`completions`, `embeddings`, `rerank`, `alpha/search` (for Codex), `moderations`, `responses/input_tokens`, and OpenAI's paths for images, speech and transcription are forwarded."
       /v1/files, …: "Also `uploads`, `vector_stores`, `conversations`, `containers`, and stored responses and chat completions. With authentication, a user can only upload files, and use their own files, responses and containers by ID."
       /v1/batches, …: "Also `messages/batches`, `fine_tuning`, `evals`, `videos`, `assistants` and `threads`. They are closed with authentication. Creating them, or short-lived keys, requires `--allow-uncounted`."
@@ -72,6 +75,8 @@ tables:
       model_not_priced: ["403", "The user has a spending limit, and no upstream has a price for the model, or for the tier, speed or region in `param`."]
       not_found: ["404", "The ID in the path or in `param` is not one that this user has received."]
       model_not_found: ["404", "No upstream serves the model."]
+      key_name_in_use: ["409", "The user already has a key with this name."]
+      too_many_keys: ["409", "The user has ten personal keys, or the gateway 20,000."]
       rate_limit_exceeded: ["429", "The token budget or the requests per minute are exhausted, or requests in flight have reserved the rest of the spending limit."]
       upstream_error: ["502", "The provider failed or is unreachable."]
       upstream_unavailable: ["503", "Too many requests wait for the provider, or Redis is unavailable."]
@@ -150,9 +155,12 @@ tables:
       models: "The allowed models, all by default. A trailing `*` matches any suffix."
       tools: "What [agents](../how-to/llm-agents.md#grant-tools) may use. The default is `--agent-tools`, and none with a key."
       user_budget: "Of a team: each member's spending limit. The default is `--budget`."
+      personal_keys: "Of a team: `true` lets its members [make their own keys](../how-to/llm-personal-keys.md)."
+      personal_key_days: "Of a team: how many days those keys last, from 1 to 3650. The default is 30."
       team: "Of a user: one of `teams`. In a key, it sets the team of the owner."
       blocked: "Of a user: `true` refuses them on every way in."
       default_team: "Beside `teams`: the team of everyone whose record and token name none. It admits only a token that names it."
+      revoked: "Beside `teams`: the SHA-256 hashes of personal keys that the gateway must refuse, and remove from its store."
       version: "Beside `teams`: the file's format, 1 by default. A later one is refused."
       sha256: "The key's SHA-256 hash in hexadecimal. This and the following are fields of a key."
       owner: "The user's name."

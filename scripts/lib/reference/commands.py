@@ -71,7 +71,7 @@ def _option(entry: dict, command: str, is_switch: bool) -> Option:
     if default:
         text = text[:default.start()] + text[default.end():]
     variable = _VARIABLES.get(f"{command} {label}", _VARIABLES.get(label, environment_variable(label)))
-    if command in ("create", "update", "team", "user") and label != "api-keys-file":
+    if command in ("create", "update", "team", "user") and label not in ("api-keys-file", "cortex-url", "cortex-token-file"):
         variable = ""  # The fields of `cortex-api keys`.
     values = entry.get("completionKind", {}).get("list", {}).get("values", []) or entry.get("allValues", [])
     shown = (default[1] or default[2]) if default else ""

@@ -1,6 +1,6 @@
-/// A client's API key, as listed in the `--api-keys-file`.
+/// A client's API key, as listed in the `--api-keys-file` or made from a ``PersonalKey``.
 struct APIKey: Sendable {
-  /// The key's position in the file's list, starting at 1.
+  /// The key's position in the file's list, starting at 1. It is 0 for a personal key.
   let entryNumber: Int
   /// The hash of the secret that the client sends. The secret itself is never stored.
   let keyHash: SHA256Hash
@@ -18,6 +18,8 @@ struct APIKey: Sendable {
   let expiry: Int64?
   /// For the key of a front end: the request header in which it names the user.
   let userHeader: String?
+  /// Nil for a key of the file.
+  var personal: PersonalKey?
 
   /// The start of the hash.
   var id: String { keyHash.abbreviation }

@@ -10,6 +10,8 @@ struct APIKeys: Sendable {
     let budget: MoneyBudget
     /// The limits of a member whose record has none.
     let defaults: Limits
+    /// How long its members' personal keys last. Nil unless it allows them.
+    let personalKeyDays: Int?
   }
 
   /// The record of one person or program, however it is identified.
@@ -59,9 +61,23 @@ struct APIKeys: Sendable {
   ///
   /// The lookup leaks nothing through timing: it compares hashes, which an attacker cannot steer
   /// toward a match byte by byte.
-  func find(_ key: String) -> APIKey? {
-    guard !key.isEmpty, key.utf8.count <= Self.maximumKeyLength else { return nil }
-    return keys[SHA256Hash(of: key)]
+  func find(_ key: String) -> APIKey? { Self.hash(of: key).flatMap { keys[$0] } }
+
+  /// Returns nil for a text that cannot be a key.
+  static func hash(of key: String) -> SHA256Hash? {
+    key.isEmpty || key.utf8.count > maximumKeyLength ? nil : SHA256Hash(of: key)
+  }
+
+  var allowsPersonalKeys: Bool { teams.values.contains { $0.personalKeyDays != nil } }
+
+  /// Returns how long the personal keys of a team's members last.
+  ///
+  /// - Throws: Status 403 unless the team allows them.
+  func personalKeyDays(of team: String?) throws(APIError) -> Int {
+    if let team, let days = teams[team]?.personalKeyDays { return days }
+    throw .forbidden(
+      (team.map { "The team \($0) does not allow personal keys. " } ?? "Personal keys need a team. ")
+        + "The operator can allow them with `cortex-api keys team NAME --personal-keys`.")
   }
 
   /// Returns a user's own record, completed by those of the patterns that match; nil if there is neither.
@@ -77,8 +93,10 @@ struct APIKeys: Sendable {
   }
 
   /// Whether the operator has named a token's user: by a record, a pattern, or a team that the token has.
-  func admits(_ user: SignedInUser) -> Bool {
-    record(of: user.name) != nil || user.teams?.contains { teams[$0] != nil } == true
+  func admits(_ user: SignedInUser) -> Bool { admits(user.name, claiming: user.teams) }
+
+  func admits(_ name: String, claiming groups: [String]?) -> Bool {
+    groups?.contains { teams[$0] != nil } == true || record(of: name) != nil
   }
 
   /// Returns a person's team: that of their record, else that of their latest token, else the default team.

@@ -29,7 +29,7 @@ struct APIKeysReader {
   ) throws(ConfigurationError) -> APIKeys {
     var reader = APIKeysReader(budgetsRequire: budgetsRequire)
     try ConfigurationObject.read(
-      bytes, fields: ["keys", "teams", "users", "default_team", "version"],
+      bytes, fields: ["keys", "teams", "users", "default_team", "revoked", "version"],
       quotesUnknownFields: false
     ) { root in
       _ = root.optional("version", toBe: "\(APIKeys.version): a later one needs a later cortex-api")
@@ -37,9 +37,11 @@ struct APIKeysReader {
         (version: Int) in version == APIKeys.version ? version : nil
       }
       if root.has("teams") {
-        root.forEachMember("teams", label: "team", fields: limitFields + ["user_budget"]) {
-          reader.addTeam($0, named: $1)
-        }
+        let fields = limitFields + ["user_budget", "personal_keys", "personal_key_days"]
+        root.forEachMember("teams", label: "team", fields: fields) { reader.addTeam($0, named: $1) }
+      }
+      _ = root.optional("revoked", toBe: "a list of strings of 64 hexadecimal digits") {
+        (hashes: [String]) in hashes.allSatisfy { SHA256Hash(parsing: $0) != nil } ? hashes : nil
       }
       reader.file.defaultTeam = reader.team(of: root, field: "default_team")
       if root.has("users") {
@@ -62,7 +64,14 @@ struct APIKeysReader {
       scope: .team)
     defaults.budget = amount("user_budget", of: entry)
     if defaults.budget == nil { defaults.period = nil }
-    file.teams[name] = APIKeys.Team(budget: budget, defaults: defaults)
+    let allowsKeys = entry.optional("personal_keys", as: Bool.self, toBe: "true or false")
+    let days = entry.optional("personal_key_days", in: 1...PersonalKey.maximumDays)
+    if days != nil, !entry.has("personal_keys") {
+      entry.report("personal_key_days", #"requires "personal_keys""#)
+    }
+    file.teams[name] = APIKeys.Team(
+      budget: budget, defaults: defaults,
+      personalKeyDays: allowsKeys == true ? days ?? PersonalKey.defaultDays : nil)
   }
 
   private mutating func addUser(_ entry: ConfigurationObject, named written: String) {

@@ -51,7 +51,7 @@ package final class Caller: Sendable {
   ///   - file: The records of users and teams.
   ///   - defaultTools: The grants of a caller without a key, if neither the user nor the team has any.
   /// - Throws: Status 403 if the token does not admit the user, if the user has no team, or if the key
-  ///   may not speak for this user.
+  ///   may not speak for this user; and what ``PersonalKey/checkUse(in:claimedTeams:file:)`` throws.
   init(
     _ person: String?, key: APIKey?, claimedTeams: [String]?, token: SignedInUser? = nil,
     in file: APIKeys, defaultTools: Set<ToolGrant>
@@ -71,6 +71,7 @@ package final class Caller: Sendable {
         "This API key can name only users of its own team, and \(name) is not one of them. "
           + "The operator can set a user's team with `cortex-api keys user`.")
     }
+    try key?.personal?.checkUse(in: team, claimedTeams: claimedTeams, file: file)
     self.name = name
     self.key = key
     self.claimedTeams = claimedTeams

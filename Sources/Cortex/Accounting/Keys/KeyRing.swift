@@ -12,6 +12,8 @@ package final class KeyRing: Sendable {
   let file: ReloadingFile<APIKeys>
   /// The hashes in the latest version that had a list of keys, valid or not.
   private let listed = Observed<Set<SHA256Hash>>([])
+  /// The revoked personal keys in that version.
+  private let revocations = Observed<Set<SHA256Hash>>([])
   /// The users whom invalid versions have blocked since the last valid one.
   private let blocked = Observed(BlockList())
 
@@ -23,7 +25,7 @@ package final class KeyRing: Sendable {
   ) throws(FatalError) {
     file = try ReloadingFile(
       "keys file", path: path, limit: APIKeys.maximumBytes, logger: logger,
-      parse: { [listed, blocked] bytes in
+      parse: { [listed, revocations, blocked] bytes in
         let root = try? ConfigurationObject.root(of: bytes)
         if let entries = root?.member("keys"), entries.isArray {
           let hashes = Set(
@@ -31,6 +33,11 @@ package final class KeyRing: Sendable {
               $0.member("sha256")?.string.flatMap(SHA256Hash.init(parsing:))
             })
           listed.update { $0 = hashes }
+          let revoked = Set(
+            (root?.member("revoked")?.elements ?? []).compactMap {
+              $0.string.flatMap(SHA256Hash.init(parsing:))
+            })
+          revocations.update { $0 = revoked }
         }
         do {
           var keys = try APIKeysReader.read(bytes, budgetsRequire: budgetsRequire)
@@ -62,19 +69,22 @@ package final class KeyRing: Sendable {
     current.blocked.contains(name) || blocked.current.contains(name)
   }
 
+  /// The personal keys that the file revokes.
+  var revoked: Set<SHA256Hash> { revocations.current }
+
+  func revokes(_ hash: SHA256Hash) -> Bool { revoked.contains(hash) }
+
   /// Whether a secret is or was meant as an API key of this gateway.
   func recognizes(_ secret: String) -> Bool {
     secret.hasPrefix(APIKeys.prefix) || current.find(secret) != nil
   }
 
-  /// Returns the entry of the key that a client has sent.
+  /// Returns the entry of the key that a client has sent, or nil if the file lacks it.
   ///
-  /// - Throws: Status 401 if the key is unknown, revoked or expired.
-  func key(with secret: String) throws(APIError) -> APIKey {
-    guard let key = file.find({ $0.find(secret) }) else {
-      throw .unauthenticated("The API key is unknown.")
-    }
-    return try self.key(withHash: key.keyHash)
+  /// - Throws: Status 401 if the key is revoked or expired.
+  func find(_ hash: SHA256Hash) throws(APIError) -> APIKey? {
+    guard file.find({ $0.keys[hash] }) != nil else { return nil }
+    return try key(withHash: hash)
   }
 
   /// Returns the entry that a key has now.

@@ -11,7 +11,7 @@ package struct KeysCommand: ParsableCommand {
     abstract: "Edit API keys, users and teams. A running gateway follows the file.",
     subcommands: [
       Create.self, List.self, Update.self, Revoke.self, Team.self, User.self, Block.self,
-      Unblock.self,
+      Unblock.self, PersonalKeysCommand.self,
     ])
 
   package init() {}
@@ -45,8 +45,10 @@ package struct KeysCommand: ParsableCommand {
   /// - Throws: If there is none, or `text` is ambiguous. It may be a secret, so errors omit it.
   private static func find(_ text: String, in keys: [APIKey]) throws(FatalError) -> [APIKey] {
     let hash = SHA256Hash(of: text)
-    let named = keys.filter {
-      $0.keyHash == hash || [$0.id, $0.label, "\($0.owner)/\($0.label)"].contains(text)
+    let named = keys.filter { key in
+      // People choose the names of personal keys, and could make another key's ID or owner ambiguous.
+      let hasName = key.personal == nil && key.label == text
+      return hasName || key.keyHash == hash || [key.id, "\(key.owner)/\(key.label)"].contains(text)
     }
     let owned = keys.filter { $0.owner == UserName.normalized(text) }
     if named.count + min(owned.count, 1) == 1 { return named + owned }
@@ -129,13 +131,14 @@ package struct KeysCommand: ParsableCommand {
     }
   }
 
-  struct List: ParsableCommand {
+  struct List: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "List the keys, without their secrets, and the users and teams.")
+      abstract: "List all keys, without their secrets, and the users and teams.")
 
     @OptionGroup var file: KeysFile
+    @OptionGroup var store: PersonalKeyStoreOptions
 
-    func run() throws {
+    func run() async throws {
       let (contents, keys) = try file.read()
       let now = Int64(SystemTime().unixSeconds)
       let limits = ["budget", "budget_period", "models", "tools"]
@@ -155,9 +158,23 @@ package struct KeysCommand: ParsableCommand {
         ),
         table(
           "user", ["team", "blocked"] + limits, contents.users.members.map { ($0.key, $0.value) }),
-        table("team", ["default", "user_budget"] + limits, teams),
+        table(
+          "team", ["default", "user_budget"] + limits + ["personal_keys", "personal_key_days"],
+          teams),
       ]
       print(tables.compactMap { $0 }.joined(separator: "\n"), terminator: "")
+      let personal = try await store.keys(beside: file, contents).map { key in
+        let team = keys.record(of: key.owner)?.team
+        let end = key.end(after: try? keys.personalKeyDays(of: team))
+        let entry: JSONValue = [
+          "owner": .string(key.owner), "name": .string(key.label),
+          "expires": .string(Int64(end) <= now ? "expired" : RFC3339Timestamp.text(seconds: end)),
+        ]
+        return (key: key.keyHash.abbreviation, value: entry)
+      }
+      guard !personal.isEmpty || keys.allowsPersonalKeys else { return }
+      print("\nPersonal keys in \(store.location(beside: file)):")
+      print(table("id", ["owner", "name", "expires"], personal) ?? "none\n", terminator: "")
     }
 
     /// Returns a column for each of `fields` that an entry has, or nil if there are no entries.
@@ -178,18 +195,44 @@ package struct KeysCommand: ParsableCommand {
     }
   }
 
-  struct Revoke: ParsableCommand {
+  struct Revoke: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       abstract: "Remove a key, which also ends its open streams and sessions.")
 
     @OptionGroup var file: KeysFile
-    @Argument(help: "The key itself, its ID, its name, OWNER/NAME, or an owner for all their keys.")
+    @OptionGroup var store: PersonalKeyStoreOptions
+    @Argument(
+      help: """
+        The key itself, its ID, OWNER/NAME, the name of a key of the file, or an owner for all their \
+        keys.
+        """)
     var key: String
 
-    func run() throws {
+    func run() async throws {
+      let (contents, listed) = try file.read()
+      let personal: [PersonalKey]
+      do {
+        personal = try await store.keys(beside: file, contents)
+      } catch {
+        guard let matches = try? find(key, in: listed.all) else { throw error }
+        try remove(Set(matches.map(\.keyHash)))
+        // An owner can have personal keys too.
+        if listed.owners.contains(UserName.normalized(key)) { throw error }
+        return
+      }
+      let matches = try find(key, in: listed.all + personal.map(\.entry))
+      let inFile = Set(matches.filter { $0.personal == nil }.map(\.keyHash))
+      if !inFile.isEmpty { try remove(inFile) }
+      let stored = matches.compactMap(\.personal)
+      if !stored.isEmpty { try await store.revoke(stored, beside: file) }
+      for match in stored { print("revoked \(match.owner)/\(match.label)") }
+    }
+
+    /// Removes keys from the file.
+    private func remove(_ hashes: Set<SHA256Hash>) throws {
       var matches: [APIKey] = []
       try file.edit { contents, keys in
-        matches = try find(key, in: keys)
+        matches = keys.filter { hashes.contains($0.keyHash) }
         for match in matches.reversed() { contents.keys.remove(at: match.entryNumber - 1) }
         if let owner = matches.first?.owner, contents.users[owner] != nil,
           contents.blocks(of: owner).isEmpty,
@@ -217,6 +260,10 @@ package struct KeysCommand: ParsableCommand {
       name: .customLong("default"), inversion: .prefixedNo,
       help: "Make it the team of everyone whose record and token name none.")
     var isDefault: Bool?
+    @Flag(inversion: .prefixedNo, help: "Let members who sign in with a token make their own keys.")
+    var personalKeys: Bool?
+    @Option(help: "How many days such keys last (default: \(PersonalKey.defaultDays)).")
+    var personalKeyDays: Int?
     @OptionGroup var options: SharedKeyOptions
 
     func run() throws {
@@ -228,6 +275,8 @@ package struct KeysCommand: ParsableCommand {
         if let userBudget {
           entry["user_budget"] = try JSONValue(amount: userBudget, option: "user-budget")
         }
+        if let personalKeys { entry["personal_keys"] = .bool(personalKeys) }
+        if let personalKeyDays { entry["personal_key_days"] = .whole(personalKeyDays) }
         let isFirst = contents.teams.members.isEmpty
         contents.teams[name] = .object(entry)
         if isDefault == true { contents.defaultTeam = .string(name) }

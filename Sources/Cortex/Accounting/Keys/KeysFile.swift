@@ -14,6 +14,8 @@ struct KeysFile: ParsableArguments {
     var teams = JSONObject()
     var users = JSONObject()
     var defaultTeam: JSONValue?
+    /// The hashes of revoked personal keys.
+    var revoked: [JSONValue] = []
 
     /// Changes a field of a user's record, which is created if there is none.
     mutating func set(_ field: String, to value: JSONValue?, for user: String) {
@@ -57,12 +59,15 @@ struct KeysFile: ParsableArguments {
       let users = users.members.isEmpty ? "" : "\"users\": {\(lines(users))\n}, "
       let keys = keys.map { "\n  \(text($0))" }.joined(separator: ",")
       let start = defaultTeam.map { "\"default_team\": \(text($0)), " } ?? ""
-      return Array("{\(start)\"teams\": {\(lines(teams))\n}, \(users)\"keys\": [\(keys)\n]}\n".utf8)
+      let hashes = revoked.map { "\n  \(text($0))" }.joined(separator: ",")
+      let end = revoked.isEmpty ? "" : ", \"revoked\": [\(hashes)\n]"
+      return Array(
+        "{\(start)\"teams\": {\(lines(teams))\n}, \(users)\"keys\": [\(keys)\n]\(end)}\n".utf8)
     }
   }
 
   @Option("api-keys-file", .string, help: "The keys file.")
-  private var path = "keys.json"
+  var path = "keys.json"
 
   /// - Throws: If the file is missing or invalid.
   func read() throws(FatalError) -> (Contents, APIKeys) {
@@ -72,7 +77,7 @@ struct KeysFile: ParsableArguments {
       let root = try JSONValue(ConfigurationObject.root(of: bytes))
       var contents = Contents(
         keys: root["keys"]?.array ?? [], teams: root["teams"]?.object ?? JSONObject(),
-        defaultTeam: root["default_team"])
+        defaultTeam: root["default_team"], revoked: root["revoked"]?.array ?? [])
       for member in root["users"]?.object?.members ?? [] {
         let name = UserName.normalized(ConfiguredName.trimmed(member.key))
         guard let earlier = contents.users[name] else {

@@ -2,6 +2,8 @@ package import LLMProtocols
 
 /// Finds the ``Caller`` of a request, from the keys file and from the teams that tokens have named.
 package final class UserDirectory: Sendable {
+  private static let unknownKey = APIError.unauthenticated("The API key is unknown.")
+
   /// Someone who has sent no credential.
   package let anonymous: Caller
   /// Nil without a keys file.
@@ -10,16 +12,19 @@ package final class UserDirectory: Sendable {
   package let tokens: TokenIssuers?
   /// Nil unless tokens name teams.
   private let remembered: RememberedTeams?
+  /// Nil without an issuer.
+  private let personal: PersonalKeyCache?
   /// Nil without Redis.
   private let migration: RedisMigration?
 
   init(
     _ options: UserOptions, keys: KeyRing?, tokens: TokenIssuers?, records: OwnershipRecords,
-    migration: RedisMigration? = nil
+    personal: PersonalKeyCache? = nil, migration: RedisMigration? = nil
   ) {
     anonymous = Caller(anonymousWith: Set(options.defaultTools))
     self.keys = keys
     self.tokens = tokens
+    self.personal = personal
     self.migration = migration
     let hasTeams = options.teamHeader != nil || tokens?.namesTeams == true
     remembered = hasTeams ? RememberedTeams(records: records) : nil
@@ -38,7 +43,7 @@ package final class UserDirectory: Sendable {
   ///   - named: Returns the user whom a front end has named in a header, or nil if it asks for itself.
   /// - Returns: Nil if nothing identifies a user.
   /// - Throws: Status 401 for an invalid key or token, 403 if the user is blocked, not admitted or without a team
-  ///   or if the key refuses them, or 503 if the team or the issuer's keys cannot be read.
+  ///   or if the key refuses them, or 503 if the team, personal keys or the issuer's keys cannot be read.
   package func caller(
     credentials: [String], proxied: SignedInUser?,
     named: (_ header: String) throws(APIError) -> String?
@@ -64,7 +69,10 @@ package final class UserDirectory: Sendable {
     var key: APIKey?
     // Beside a token, SDKs send a placeholder or the token itself as their key.
     if let secret, let keys, signedIn == nil || keys.recognizes(secret) {
-      key = try keys.key(with: secret)
+      guard let hash = APIKeys.hash(of: secret) else { throw Self.unknownKey }
+      key = personal?.key(withHash: hash)?.entry
+      if key == nil { key = try keys.find(hash) }
+      if key == nil { key = try await newPersonalKey(secret, hash) }
     }
     guard var person = signedIn?.name ?? key?.owner else { return nil }
     try refuseBlocked(person, key)
@@ -89,10 +97,12 @@ package final class UserDirectory: Sendable {
   /// token, which may have only seconds left.
   ///
   /// - Throws: Status 401 if the key is revoked or expired, or 403 if the caller is blocked, is no longer
-  ///   admitted, or has lost their team or the model.
+  ///   admitted, or has lost their team or the model. Status 503 if a personal key cannot be checked.
   package func refreshed(_ caller: Caller, using model: String?) throws(APIError) -> Caller {
     guard let keys, !caller.isAnonymous else { return caller }
-    let key = try caller.key.map { key throws(APIError) in try keys.key(withHash: key.keyHash) }
+    let key = try caller.key.map { key throws(APIError) in
+      try key.personal == nil ? keys.key(withHash: key.keyHash) : personalKey(key.keyHash)
+    }
     try refuseBlocked(caller.name, key)
     let refreshed = try self.caller(
       caller.name, key: key, claimedTeams: caller.claimedTeams, token: caller.token)
@@ -124,6 +134,23 @@ package final class UserDirectory: Sendable {
   func claimedTeams(of user: String) async throws(APIError) -> [String]? {
     guard let remembered else { return nil }
     return file.record(of: user)?.team == nil ? try await remembered.teams(of: user) : []
+  }
+
+  /// Looks for a key that another replica may just have made.
+  private func newPersonalKey(_ secret: String, _ hash: SHA256Hash) async throws(APIError) -> APIKey
+  {
+    guard let personal, secret.hasPrefix(APIKeys.prefix), file.allowsPersonalKeys else {
+      throw Self.unknownKey
+    }
+    try await personal.refresh()
+    guard let key = personal.key(withHash: hash) else { throw Self.unknownKey }
+    return key.entry
+  }
+
+  private func personalKey(_ hash: SHA256Hash) throws(APIError) -> APIKey {
+    if let key = personal?.key(withHash: hash) { return key.entry }
+    guard personal?.isCurrent == true else { throw PersonalKeyCache.unavailable }
+    throw .unauthenticated("The API key has been revoked.")
   }
 
   private func isKnown(_ user: SignedInUser) -> Bool {

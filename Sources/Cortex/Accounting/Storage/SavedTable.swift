@@ -13,12 +13,13 @@ package protocol SavedTable: Sendable {
   /// Applies a record. Returns false if it is malformed.
   func restore(_ fields: [JSONNode]) -> Bool
 
-  /// Gives the table a function that saves all changes at once, for those that a crash must not undo.
-  func setSaving(_ saveNow: @escaping @Sendable () async -> Void)
+  /// Gives the table a function that saves all changes at once, for those that a crash must not undo. It
+  /// returns whether they are on the disk.
+  func setSaving(_ saveNow: @escaping @Sendable () async -> Bool)
 }
 
 extension SavedTable {
-  package func setSaving(_ saveNow: @escaping @Sendable () async -> Void) {}
+  package func setSaving(_ saveNow: @escaping @Sendable () async -> Bool) {}
 }
 
 extension JSONValue {

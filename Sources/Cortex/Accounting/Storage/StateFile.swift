@@ -76,7 +76,7 @@ package final class StateFile: Service {
     state = Mutex(State(file: file))
     for table in tables.values { table.takeChanges { _ in } }
     do { try rewrite() } catch { throw OpenError(reason: "\(error)", isAbsent: false) }
-    for table in tables.values { table.setSaving { [weak self] in await self?.saveNow() } }
+    for table in tables.values { table.setSaving { [weak self] in await self?.saveNow() ?? false } }
   }
 
   /// Saves changes until the shutdown, and then once more. Stop it after everything that changes the tables.
@@ -92,16 +92,23 @@ package final class StateFile: Service {
     }
   }
 
-  /// Saves the changes, but does not wait long for a disk that hangs.
-  private func saveNow() async {
-    let isSaved = Observed(false)
+  /// Saves the changes, but does not wait long for a disk that hangs. Returns whether they are saved.
+  private func saveNow() async -> Bool {
+    let isSaved = Observed<Bool?>(nil)
     Self.threads.submit { _ in
       self.save()
-      isSaved.update { $0 = true }
+      let isBehind = self.state.withLock { $0.isBehind }
+      isSaved.update { $0 = !isBehind }
     }
-    _ = try? await withDeadline(.now + Self.maximumWait) {
-      try await isSaved.first { $0 ? true : nil }
+    let result: Bool? = try? await withDeadline(.now + Self.maximumWait) {
+      try await isSaved.first { (saved: Bool?) -> Bool? in saved }
     }
+    return result == true
+  }
+
+  /// Restores one table from a file that a gateway may be using.
+  static func read(_ table: any SavedTable, named name: String, at path: String) throws {
+    try restore([name: table], from: SmallFile.read(path, limit: 1 << 30), only: name)
   }
 
   /// Appends the changed records. It blocks.
@@ -230,7 +237,10 @@ package final class StateFile: Service {
     }
   }
 
-  private static func restore(_ tables: [String: any SavedTable], from bytes: [UInt8]) throws {
+  /// - Parameter only: The name of a table, if the records of all others are to be skipped.
+  private static func restore(
+    _ tables: [String: any SavedTable], from bytes: [UInt8], only: String? = nil
+  ) throws {
     if bytes.isEmpty { return }
     func parse(_ line: ArraySlice<UInt8>) -> JSONNode? {
       try? JSONDocument(parsing: Array(line), limits: .init(bytes: 32 << 20)).root
@@ -245,7 +255,8 @@ package final class StateFile: Service {
       throw FatalError(
         "a later cortex-api has written it, and this one reads only version \(version)")
     }
-    for (line, number) in zip(lines, 1...).dropFirst() {
+    let start = only.map { Array("[\"\($0)\"".utf8) } ?? []
+    for (line, number) in zip(lines, 1...).dropFirst() where line.starts(with: start) {
       let fields = parse(line)?.elements ?? []
       guard let name = fields.first?.string,
         tables[name]?.restore(Array(fields.dropFirst())) == true

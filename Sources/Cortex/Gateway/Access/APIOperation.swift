@@ -36,6 +36,7 @@ struct APIOperation: Sendable {
     "images/edits": uploading, "images/variations": uploading, "audio/transcriptions": uploading,
     "audio/translations": uploading,
     "moderations": free, "responses/input_tokens": free, "messages/count_tokens": free,
+    "keys": Self(methods: [.GET, .POST]),
     "spend": Self(methods: [.GET]), "realtime": Self(methods: [.GET], isMetered: true),
   ]
 
@@ -66,6 +67,7 @@ struct APIOperation: Sendable {
   static func find(_ path: String) -> Self? {
     if let operation = byPath[path] { return operation }
     if path == "models" || path.hasPrefix("models/") { return reading }
+    if path.hasPrefix("keys/") { return Self(methods: [.DELETE]) }
     // Servers differ in how they read other characters, such as a semicolon.
     guard path.utf8.allSatisfy({ $0.isAlphanumeric(or: "/_-.:") }),
       let operation = byPrefix.first(where: { path == $0.key || path.hasPrefix($0.key + "/") })?

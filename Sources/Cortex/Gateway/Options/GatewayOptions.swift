@@ -2,6 +2,7 @@ import Accounting
 import AgentService
 import ArgumentParser
 import Providers
+import Redis
 import ServiceKit
 
 /// The options of `cortex-api serve`, except those for logging.
@@ -32,8 +33,8 @@ package struct GatewayOptions: ParsableArguments, Sendable {
   @Option(
     "state-file", .file,
     help: """
-      Without Redis, the file that keeps budgets, spend and the owners of IDs, or none. Only one gateway \
-      can use it (default: the path of --api-keys-file, followed by .state).
+      Without Redis, the file that keeps budgets, spend, personal keys and the owners of IDs, or none. Only \
+      one gateway can use it (default: the path of --api-keys-file, followed by .state).
       """)
   var stateFile: String?
 

@@ -10,6 +10,7 @@ final class Router: Sendable {
   private let realtime: RealtimeHandler
   private let passthrough: PassthroughHandler
   private let models: ModelsHandler
+  private let personalKeys: PersonalKeysHandler
   private let admission: AdmissionControl
   private let spend: SpendReport
 
@@ -20,6 +21,7 @@ final class Router: Sendable {
     let responder = ProviderResponder(
       reader: BufferedResponseReader(totalBytes: options.maximumBodyBytesInFlight))
     self.admission = admission
+    personalKeys = PersonalKeysHandler(accountant: accountant)
     spend = accountant.spendReport
     let agent = AgentHandler(
       admission: admission, agents: agents, defaultModel: options.provider.model)
@@ -52,6 +54,8 @@ final class Router: Sendable {
       return try await generation.respond(to: context, api: .responses)
     case .other where path == "spend":
       return .ready(.json(try await spend.body(for: context.caller, query: context.call.query)))
+    case .other where path == "keys" || path.hasPrefix("keys/"):
+      return .ready(try await personalKeys.respond(to: context))
     case .realtime: return .ready(try await realtime.respond(to: context))
     default: return .ready(try await passthrough.respond(to: context))
     }

@@ -29,7 +29,7 @@ final class MemoryTokenBudgetStore: TokenBudgetStore, SavedTable {
     var nextSweep: Int64 = 0
     /// The windows with charges that are not saved yet. Nil unless they are saved.
     var changed: Set<Key>?
-    var saveNow: (@Sendable () async -> Void)?
+    var saveNow: (@Sendable () async -> Bool)?
 
     mutating func evictIdleUsers(now: Int64) {
       guard now >= nextSweep else { return }
@@ -84,12 +84,12 @@ final class MemoryTokenBudgetStore: TokenBudgetStore, SavedTable {
     }
     // A budget in money stays spent after a crash.
     if used > 0, reservation.period != nil, status.used >= status.limit.tokens {
-      await state.withLock { $0.saveNow }?()
+      _ = await state.withLock { $0.saveNow }?()
     }
     return status
   }
 
-  func setSaving(_ saveNow: @escaping @Sendable () async -> Void) {
+  func setSaving(_ saveNow: @escaping @Sendable () async -> Bool) {
     state.withLock { $0.saveNow = saveNow }
   }
 

@@ -1,9 +1,9 @@
 import ArgumentParser
-import Redis
+package import Redis
 import ServiceKit
 
 /// The options for the Redis server that replicas share.
-struct RedisOptions: ParsableArguments {
+package struct RedisOptions: ParsableArguments, Sendable {
   @Option(
     "redis-address",
     OptionFormat<RedisAddress>(
@@ -12,7 +12,7 @@ struct RedisOptions: ParsableArguments {
       try RedisAddress(parsing: $0)
     },
     help: """
-      The Redis server through which replicas share budgets, spend and the agent's state: \
+      The Redis server through which replicas share budgets, spend, personal keys and the agent's state: \
       host:port, or a URL such as rediss://user@host:port/database?password-file=PATH&ca-file=PATH. \
       Without it, they are kept in --state-file.
       """)
@@ -23,8 +23,10 @@ struct RedisOptions: ParsableArguments {
     help: "A file with the Redis password. Alternatively, set REDIS_PASSWORD.")
   private var password: Secret?
 
+  package init() {}
+
   /// `nil` without Redis.
-  var configuration: RedisConfiguration? {
+  package var configuration: RedisConfiguration? {
     guard let address else { return nil }
     var redis = RedisConfiguration(
       address: address, credentials: password.map { RedisCredentials(password: $0.reveal) })
