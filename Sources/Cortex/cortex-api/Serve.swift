@@ -16,11 +16,12 @@ struct Serve: AsyncParsableCommand {
     // Prompts can be megabytes in size; do not let malloc keep that memory.
     LargeAllocations.returnToSystem()
     LargeAllocations.keepFreedHeap()
-    let traces = try OTLPConfiguration(serviceName: "cortex-api")
+    let traces = try TraceSettings()
     let process = try GatewayProcess(
-      options: options, eventLoopGroup: MultiThreadedEventLoopGroup.singleton,
+      options: options, traces: traces, eventLoopGroup: MultiThreadedEventLoopGroup.singleton,
       telemetry: TracedTelemetry(
-        bootstrap: logging.level, component: "cortex-api", metrics: .gateway, traces: traces))
+        bootstrap: logging.level, component: "cortex-api", metrics: .gateway, traces: traces.export)
+    )
     try await process.run()
   }
 }

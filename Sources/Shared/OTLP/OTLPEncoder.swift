@@ -100,7 +100,17 @@ struct OTLPEncoder {
     writer.beginObject()
     writer.field("key", name)
     writer.key("value")
-    self.value(value)
+    // These are JSON, which a cut would break. The gateway bounds them itself.
+    let documents = [
+      "gen_ai.system_instructions", "gen_ai.input.messages", "gen_ai.output.messages",
+    ]
+    if case .string(let text) = value, text.utf8.count > Self.maximumTextBytes,
+      documents.contains(name)
+    {
+      writer.object { $0.field("stringValue", text) }
+    } else {
+      self.value(value)
+    }
     writer.endObject()
   }
 

@@ -224,8 +224,20 @@ tables:
   Trace spans:
     columns: ["Span", "Covers"]
     note: >-
-      Set `OTEL_EXPORTER_OTLP_ENDPOINT` to export spans as OTLP/HTTP with JSON. They follow OpenTelemetry's conventions for generative AI, and contain no prompts or responses. No real collector has received them yet.
+      Set `OTEL_EXPORTER_OTLP_ENDPOINT` to export spans as OTLP/HTTP with JSON. They follow OpenTelemetry's conventions for generative AI, and by default contain no prompts or responses.
     rows:
       chat MODEL: "One model call, including failover. Other operations are `embeddings`, `text_completion` and `generate_content`. The attribute `cortex.upstream.name` names the last upstream tried."
       invoke_agent: "An agent run, with its total usage."
       execute_tool NAME: "One tool call."
+  Trace content:
+    columns: ["Attribute", "Value"]
+    note: >-
+      With `OTEL_INSTRUMENTATION_GENAI_CAPTURE_MESSAGE_CONTENT` set to `SPAN_ONLY` or `true`, a model call's span [also has these](../how-to/monitoring.md#record-prompts-and-answers). `NO_CONTENT` and `false` are the default. The values for events are refused.
+    rows:
+      gen_ai.input.messages: "The request's messages, as JSON of at most 64 KiB. An attachment is a part of the type `omitted`."
+      gen_ai.system_instructions: "The system prompt of Messages or the instructions of Responses, as JSON of at most 32 KiB."
+      gen_ai.output.messages: "The answer, as JSON of at most 64 KiB. If a stream breaks off, its `finish_reason` is `error`."
+      cortex.content.truncated: "`true` if one of these is incomplete because of its size."
+      user.id: "The user's name."
+      cortex.team.name: "The user's team."
+      cortex.key.name: "The API key's name, or else its ID."

@@ -26,17 +26,21 @@ final class AdmissionControl: Sendable {
   private let providers: ProviderPool
   private let defaultModel: String?
   private let tracer: OTLPTracer?
+  private let recordsContent: Bool
 
-  /// - Parameter tracer: `nil` unless spans are exported.
+  /// - Parameters:
+  ///   - tracer: `nil` unless spans are exported.
+  ///   - recordsContent: Whether spans carry prompts and answers.
   init(
     policy: AccessPolicy, accountant: Accountant, providers: ProviderPool, defaultModel: String?,
-    tracer: OTLPTracer?
+    tracer: OTLPTracer?, recordsContent: Bool
   ) {
     self.policy = policy
     self.accountant = accountant
     self.providers = providers
     self.defaultModel = defaultModel
     self.tracer = tracer
+    self.recordsContent = recordsContent
   }
 
   /// Checks what is known before the body is read: the path, and the key's requests per minute.
@@ -163,8 +167,14 @@ final class AdmissionControl: Sendable {
     context.call.upstreams = tracker.upstreams
     context.call.readOnTime = Self.readOnTime
     context.call.span = GenAISpan.start(
-      for: context.call, isAgent: context.wantsAgent, tracer: tracer)
+      for: context.call, isAgent: context.wantsAgent, tracer: tracer,
+      author: recordsContent ? Self.author(of: context) : nil)
     if let span = context.call.span { tracker.attach(span) }
+  }
+
+  private static func author(of context: RequestContext) -> GenAISpan.Author {
+    let caller = context.caller
+    return GenAISpan.Author(user: caller.name, team: caller.team, key: caller.keyLabel)
   }
 
   /// Whether objects need an owner or a placement.

@@ -26,10 +26,12 @@ package struct GatewayProcess: Sendable {
   ///
   /// - Throws: If a file is invalid or an address is unavailable.
   package init(
-    options: GatewayOptions, eventLoopGroup: any EventLoopGroup,
+    options: GatewayOptions, traces: TraceSettings, eventLoopGroup: any EventLoopGroup,
     telemetry: TracedTelemetry
   ) throws {
     let logger = telemetry.logger
+    if let warning = traces.warning { logger.warning("\(warning)") }
+    if traces.recordsContent { logger.notice("Traces carry prompts and answers") }
     let (upstreams, providersFile) = try options.provider.load()
     providerNames = upstreams.map(\.name)
     let providers = try ProviderSet(
@@ -91,7 +93,8 @@ package struct GatewayProcess: Sendable {
     let admission = AdmissionControl(
       policy: AccessPolicy(options.users), accountant: accountant, providers: pool,
       defaultModel: options.provider.model,
-      tracer: telemetry.exporter == nil ? nil : telemetry.tracer)
+      tracer: telemetry.exporter == nil ? nil : telemetry.tracer,
+      recordsContent: traces.recordsContent)
     accessLog = BatchedLog("request", like: logger)
     let browsers = BrowserGuard(
       listeningOn: options.address, allowsAnonymous: options.users.allowsAnonymous,

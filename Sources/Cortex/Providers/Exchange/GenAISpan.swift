@@ -13,11 +13,25 @@ import Tracing
 /// It follows OpenTelemetry's semantic conventions for generative AI, version 0.1.0
 /// (https://github.com/open-telemetry/semantic-conventions-genai/tree/v0.1.0/docs/gen-ai).
 /// The attributes describe the request to the last provider tried, after translation. They never
-/// contain prompts, completions or error messages.
+/// contain error messages, and have prompts and answers only if the span has an ``Author``.
 package final class GenAISpan: Sendable {
+  /// Whose prompts and answers a span records.
+  package final class Author: Sendable {
+    let user: String
+    let team: String?
+    let key: String?
+
+    package init(user: String, team: String?, key: String?) {
+      self.user = user
+      self.team = team
+      self.key = key
+    }
+  }
+
   private struct State {
     var model: String?
     var response = ResponseSummary()
+    var answer = AnswerTranscript()
     var errorType: String?
   }
 
@@ -28,13 +42,17 @@ package final class GenAISpan: Sendable {
   private let tracer: OTLPTracer
   private let span: OTLPSpan
   private let operation: String
+  /// Nil unless the span records content.
+  private let author: Author?
   private let state: Mutex<State>
 
   /// Starts the span of an admitted request. Returns `nil` unless its trace is being exported and
   /// it calls a model over HTTP.
-  package static func start(for call: ProviderCall, isAgent: Bool, tracer: OTLPTracer?)
-    -> GenAISpan?
-  {
+  ///
+  /// - Parameter author: Nil unless prompts and answers are to be recorded.
+  package static func start(
+    for call: ProviderCall, isAgent: Bool, tracer: OTLPTracer?, author: Author?
+  ) -> GenAISpan? {
     guard let tracer, let parent = InstrumentationContext.current,
       parent.traceContext?.isSampled == true
     else { return nil }
@@ -45,12 +63,17 @@ package final class GenAISpan: Sendable {
     case _ where isAgent: operation = agentOperation
     default: operation = call.endpoint.operation
     }
-    return GenAISpan(operation, model: call.model, parent: parent, tracer: tracer)
+    let hasMessages = call.endpoint.isConversation || call.endpoint == .other
+    return GenAISpan(
+      operation, model: call.model, parent: parent, tracer: tracer,
+      author: hasMessages ? author : nil)
   }
 
   private init(
-    _ operation: String, model: String?, parent: InstrumentationContext, tracer: OTLPTracer
+    _ operation: String, model: String?, parent: InstrumentationContext, tracer: OTLPTracer,
+    author: Author?
   ) {
+    self.author = author
     self.tracer = tracer
     self.operation = operation
     state = Mutex(State(model: model))
@@ -59,6 +82,10 @@ package final class GenAISpan: Sendable {
     span.attributes["gen_ai.operation.name"] = operation
     // The attribute is required, even if the call fails before a provider is chosen.
     if !isAgent { span.attributes["gen_ai.provider.name"] = "openai" }
+    guard let author else { return }
+    span.attributes["user.id"] = author.user
+    span.attributes["cortex.team.name"] = author.team
+    span.attributes["cortex.key.name"] = author.key
   }
 
   /// An agent that is cancelled drops its model's response without reading it to the end.
@@ -88,8 +115,16 @@ package final class GenAISpan: Sendable {
     await CPUOffload.run(byteCount: buffer.readableBytes) {
       if let root = parsedBody ?? (try? ProviderJSON.parse(Array(buffer.readableBytesView))) {
         recordParameters(of: root)
+        guard author != nil else { return }
+        record(Transcript(instructionsOf: root), as: "gen_ai.system_instructions")
+        record(Transcript(inputOf: root), as: "gen_ai.input.messages")
       }
     }
+  }
+
+  private func record(_ transcript: Transcript, as name: String) {
+    span.attributes[name] = transcript.json
+    if transcript.isTruncated { span.attributes["cortex.content.truncated"] = true }
   }
 
   private func recordParameters(of request: JSONNode) {
@@ -118,7 +153,10 @@ package final class GenAISpan: Sendable {
   /// Records a provider's response body, or the data of one of its events.
   package func recordResponse(_ bytes: some Sequence<UInt8>) {
     guard let root = try? ProviderJSON.parse(Array(bytes)) else { return }
-    state.withLock { $0.response.add(root) }
+    state.withLock { state in
+      state.response.add(root)
+      if author != nil { state.answer.add(root) }
+    }
   }
 
   /// Records why the operation failed, unless an earlier cause is known.
@@ -154,6 +192,10 @@ package final class GenAISpan: Sendable {
     var reasons = state.response.finishReasons
     if reasons.isEmpty, state.response.id != nil, state.errorType != nil { reasons = ["error"] }
     if !reasons.isEmpty { span.attributes["gen_ai.response.finish_reasons"] = reasons }
+    if author != nil {
+      let answer = state.answer.transcript(finishReasons: state.response.reasonsByChoice)
+      record(answer, as: "gen_ai.output.messages")
+    }
     if let usage { record(usage) }
     if let type = state.errorType { span.fail(type: type) }
     span.end()
@@ -173,7 +215,7 @@ package final class GenAISpan: Sendable {
 
   /// Starts the child span for one of an agent's calls to its model.
   package func startModelCall(model: String?) -> GenAISpan {
-    GenAISpan("chat", model: model, parent: span.context, tracer: tracer)
+    GenAISpan("chat", model: model, parent: span.context, tracer: tracer, author: author)
   }
 
   /// Adds the child span for a tool call that has just ended.
@@ -198,7 +240,7 @@ private struct ResponseSummary {
 
   private(set) var id: String?
   private(set) var model: String?
-  private var reasonsByChoice: [Int: String] = [:]
+  private(set) var reasonsByChoice: [Int: String] = [:]
 
   var finishReasons: [String] { reasonsByChoice.sorted { $0.key < $1.key }.map(\.value) }
 
