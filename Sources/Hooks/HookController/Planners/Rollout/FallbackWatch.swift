@@ -22,6 +22,12 @@ struct FallbackWatch: Sendable {
     pod.isDown || pod.cannotStart || pod.runs.crash != nil
   }
 
+  /// Whether a Pod has crashed, and now lacks the other hook's key. If that hook has found the failure first, the
+  /// container only waits in its supervisor, and never crashes again.
+  private static func isHeldBackAfterCrash(_ pod: ManagedPod) -> Bool {
+    pod.runs.crash != nil && pod.lacksOtherKey
+  }
+
   /// Returns whether the revision is neither available nor starting.
   ///
   /// - Parameter pods: Its Pods that are not terminating.
@@ -33,9 +39,9 @@ struct FallbackWatch: Sendable {
       self = FallbackWatch()
       return false
     }
-    let hasCrashedPod = pods.contains(where: \.isDownAfterCrash)
+    let hasCrashedPod = pods.contains { $0.isDownAfterCrash || Self.isHeldBackAfterCrash($0) }
     if hasCrashedPod { crashedAt = crashedAt ?? view.now }
-    let blocked = pods.filter { $0.isDown || $0.cannotStart }
+    let blocked = pods.filter { $0.isDown || $0.cannotStart || Self.isHeldBackAfterCrash($0) }
     var isStuck = pods.isEmpty || !blocked.isEmpty
     if isStuck, !pods.allSatisfy(Self.hasHadTry) {
       isStuck =

@@ -162,6 +162,18 @@ struct WorkingRevisionTests {
     #expect(runner.steps(until: 314) == (isLeaderNew ? ["15: web FallbackFailed"] : []))
   }
 
+  @Test(arguments: [false, true])
+  func theOldRevisionHasFailedIfTheOtherHookHoldsItBackAfterACrash(hasOtherKey: Bool) throws {
+    let old = try ManagedPod.withExporter(1, "old", crashed: "app") { pod in
+      var other = WatchedPods.Report.running.status("at-least-semaphore-pod-sidecar")
+      other["ready"] = .bool(hasOtherKey)
+      let own = pod["status"]?["initContainerStatuses"]?.array ?? []
+      pod["status"]?["initContainerStatuses"] = .array(own + [other])
+    }
+    var runner = try fallenBack(to: old)
+    #expect(runner.steps(until: 15).contains("15: old is withdrawn") == !hasOtherKey)
+  }
+
   @Test func theOldRevisionGetsAFreshPodEveryFiveMinutes() throws {
     var runner = try bothFailed()
     #expect(runner.steps(until: 315) == ["315: delete old"])
