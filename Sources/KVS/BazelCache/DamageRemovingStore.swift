@@ -105,6 +105,12 @@ package struct DamageRemovingStore: ObjectStore {
     try await base.list(request)
   }
 
+  package func collectKeys(
+    below directory: String, into keys: KeyCollector
+  ) async throws(ObjectStoreError) -> KeyCollector {
+    try await base.collectKeys(below: directory, into: keys)
+  }
+
   package func check() async throws(ObjectStoreError) { try await base.check() }
 
   package func run() async throws { try await base.run() }

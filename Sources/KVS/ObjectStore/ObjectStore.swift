@@ -42,12 +42,34 @@ package protocol ObjectStore: Service {
   /// Returns one page of keys, in byte order.
   func list(_ request: ListRequest) async throws(ObjectStoreError) -> ListPage
 
+  /// Adds the keys below a directory, at any depth, to an empty collector until that is over its
+  /// limit. The work grows with the limit, and not with the directory.
+  ///
+  /// - Parameter directory: A prefix that ends with a slash.
+  func collectKeys(
+    below directory: String, into keys: KeyCollector
+  ) async throws(ObjectStoreError) -> KeyCollector
+
   /// Checks the store's health, and throws if it is not usable.
   func check() async throws(ObjectStoreError)
 }
 
 extension ObjectStore {
   package func dropCopies(below prefix: String) async {}
+
+  package func collectKeys(
+    below directory: String, into keys: KeyCollector
+  ) async throws(ObjectStoreError) -> KeyCollector {
+    var keys = keys
+    var request = ListRequest(prefix: directory)
+    repeat {
+      request.limit = keys.pageSize
+      let page = try await list(request)
+      for entry in page.entries { keys.add(entry.name) }
+      request.after = page.next
+    } while request.after != nil && !keys.isOverLimit
+    return keys
+  }
 
   /// Returns a value's metadata as a listing would show it, also if the value cannot be read.
   package func listedInfo(

@@ -1,5 +1,6 @@
 """http-kvs on a bucket that needs no locks, as Amazon's. The faults are in test_standard_bucket_faults.py."""
 
+import collections
 import http.client
 import itertools
 import json
@@ -295,6 +296,72 @@ class RefusedReads(OnStandardBucket):
         self.deny(reads=False, listings=True)
         self.assertEqual([server.status(method, "/expired", b"new") for method in ("PUT", "GET")], [200, 200])
         self.assertEqual([self.replica().status(method, "/key") for method in ("GET", "DELETE")], [404, 404])
+
+
+class Listings(OnStandardBucket):
+    def setUp(self):
+        super().setUp()
+        self.server = self.replica()
+        self.assertEqual(self.server.status("PUT", "/d/timed", b"value", {"X-OC-Mtime": "86400"}), 200)
+
+    def count_requests(self, deny_index=False):
+        """Returns a counter of the lookups below d/, and of the listings of that directory and of the expiry index."""
+        counts = collections.Counter()
+
+        def count(method, name, query, _headers):
+            is_index = query.get("prefix") == ".http-kvs/expiry/"
+            if is_index or name.startswith("d/") or query.get("prefix", "").startswith("d/"):
+                counts["index" if is_index else method] += 1
+            return error(403, "AccessDenied") if is_index and deny_index else None
+
+        self.store.refuse = count
+        return counts
+
+    def test_json_asks_about_no_key(self):
+        for number in range(500):
+            self.store.store(f"d/{number}", b"", {}, "0")
+            self.store.store(f"d/{number}-/key", b"", {}, "0")
+        for query in "", "&delimiter=/":
+            counts = self.count_requests()
+            page = self.server.request("GET", f"/?prefix=d/&limit=1000{query}").json()
+            self.assertEqual((len(page["keys"] + page["prefixes"]), counts), (1000, {"index": 1, "GET": 2}))
+
+    def test_json_has_the_time_of_the_upload_and_propfind_that_of_the_file(self):
+        for other in {}, {"x-kvs-ttl": "3600"}:
+            self.assertEqual(self.server.status("PUT", "/other", b"", other), 200)
+            (entry,) = self.server.request("GET", "/?prefix=d/").json()["keys"]
+            self.assertGreater(entry["modified"], "2025")
+            self.assertIn("Fri, 02 Jan 1970", self.server.request("PROPFIND", "/d/", headers={"Depth": "1"}).text)
+
+    def test_it_asks_if_the_index_has_entries(self):
+        self.assertEqual(self.replica().status("PUT", "/d/expired", b"", {"x-kvs-ttl": "3600"}), 200)
+        self.expire("d/expired")
+        self.assertEqual(self.server.keys("d/"), ["d/timed"])
+
+    def test_it_asks_if_the_index_cannot_be_read(self):
+        self.store.store("d/expired", b"", {"x-amz-meta-kvs-expires": "1"}, "0")
+        self.count_requests(deny_index=True)
+        self.assertEqual(self.server.keys("d/"), ["d/timed"])
+
+    def test_it_asks_if_the_index_cannot_be_written(self):
+        # The first policy also denies the probe, so every replica knows. Under the second, only the writer does.
+        for denied, is_probed in (".http-kvs", True), (".http-kvs/", False):
+            self.store.refuse = lambda method, name, *_, denied=denied: (
+                method == "PUT" and name.startswith(denied) and error(403, "AccessDenied"))
+            writer = self.replica()
+            self.assertEqual(writer.status("PUT", "/d/expired", b"", {"x-kvs-ttl": "3600"}), 200)
+            self.expire("d/expired")
+            self.assertEqual((self.replica() if is_probed else writer).keys("d/"), ["d/timed"])
+            self.store.objects.pop("d/expired", None)
+
+    def test_the_marker_of_an_unfinished_delete_is_not_listed(self):
+        self.put_unreadable("d/key", (403, "AccessDenied"))
+        refuse = self.store.refuse
+        self.store.refuse = lambda method, name, query, headers: (
+            error(500, "InternalError") if (method, name) == ("DELETE", "d/key") else refuse(method, name, query, headers))
+        self.server.request("DELETE", "/d/key")
+        self.assertEqual(self.store.objects["d/key"].headers["x-amz-meta-kvs-expires"], "0")
+        self.assertEqual(self.server.keys("d/"), ["d/timed"])
 
 
 class Formats(OnStandardBucket):

@@ -18,11 +18,11 @@ tables:
     columns: [Request, Meaning]
     rows:
       "GET /KEY": "Reads a value. `HEAD` returns only its headers. Supports one `Range`, and conditional headers."
-      "POST /KEY": "Writes a value, as does `PUT`. Supports `If-Match`, `If-None-Match: *`, `x-kvs-ttl`, `X-OC-Mtime` (the modification time in listings), `x-artifact-tag` (Turborepo's signature, which reads return), `Content-MD5`, and `Content-Digest`, `Repr-Digest` or `Digest` with `sha-256`, `sha-512`, `sha` or `md5`. A value without a `Content-Type`, or with curl's default `application/x-www-form-urlencoded`, is served as `application/octet-stream`."
+      "POST /KEY": "Writes a value, as does `PUT`. Supports `If-Match`, `If-None-Match: *`, `x-kvs-ttl`, `X-OC-Mtime` (the modification time for `PROPFIND`, and in the JSON listings of a directory store), `x-artifact-tag` (Turborepo's signature, which reads return), `Content-MD5`, and `Content-Digest`, `Repr-Digest` or `Digest` with `sha-256`, `sha-512`, `sha` or `md5`. A value without a `Content-Type`, or with curl's default `application/x-www-form-urlencoded`, is served as `application/octet-stream`."
       "DELETE /KEY": "Deletes a value. Supports `If-Match`. A missing key returns 404."
       "DELETE /DIRECTORY/": "Deletes all keys with this prefix, up to 100,000, unless one is locked. It also needs the right `list`. If a non-empty value has this name too, the request is refused, and `If-Match: *` deletes that value. `DELETE /` is refused."
       "COPY, MOVE": "Copies or moves a value, or a directory of up to 100,000 keys, to `Destination`. Supports `Overwrite`, and `If-Match` for a value. A directory also needs the right `list`. A directory is merged into an existing one, and a value does not replace a directory."
-      "GET /?prefix=&limit=&after=&delimiter=": "Lists keys as JSON. `limit` defaults to 100, up to 1000. `delimiter` groups keys into `prefixes`. Pass the response's `next` as `after`. On S3, each key costs one `HeadObject` request."
+      "GET /?prefix=&limit=&after=&delimiter=": "Lists keys as JSON. `limit` defaults to 100, up to 1000. `delimiter` groups keys into `prefixes`. Pass the response's `next` as `after`. On S3, `modified` is the time of the upload, and each key costs one `HeadObject` request while any value has an expiry."
       "LOCK /KEY, UNLOCK /KEY": "Acquires or releases an OpenTofu lock. Changes to a locked key need `?ID=`. OpenTofu's lock requests with other methods are recognised, and are not stored as values."
       "PROPFIND, MKCOL": "WebDAV, for rclone and sccache. Empty directories are not stored, and listing one returns 404. `PROPPATCH` and WebDAV locks are not supported."
       "GET /healthz, /readyz": "Liveness and readiness. Neither needs a token."

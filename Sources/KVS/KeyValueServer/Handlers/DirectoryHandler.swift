@@ -55,7 +55,7 @@ struct DirectoryHandler {
       {
         try access.check(.list, path, for: context)
         // An empty listing would make `rclone sync` delete all files at its destination.
-        if !path.isEmpty, try await !hasKeys(below: path) { throw ErrorResponse.notFound }
+        if !path.isEmpty, try await !listing.hasKeys(below: path) { throw ErrorResponse.notFound }
       }
       entry = .prefix(path)
     }
@@ -72,10 +72,11 @@ struct DirectoryHandler {
   func index(_ path: String, _ context: inout RequestContext) async throws {
     if Self.isDirectory(path) {
       try access.check(.list, path, for: context)
-      if !path.isEmpty, try await !hasKeys(below: path) { throw ErrorResponse.notFound }
+      if !path.isEmpty, try await !listing.hasKeys(below: path) { throw ErrorResponse.notFound }
       return try await send(.html, first: "", childrenOf: path, &context)
     }
-    guard access.allows(.list, path + "/", for: context), try await hasKeys(below: path + "/")
+    guard access.allows(.list, path + "/", for: context),
+      try await listing.hasKeys(below: path + "/")
     else {
       throw ErrorResponse.notFound
     }
@@ -96,7 +97,7 @@ struct DirectoryHandler {
     {
       return .object(ListedObject(key, info))
     }
-    guard mayList, try await hasKeys(below: directory) else { throw ErrorResponse.notFound }
+    guard mayList, try await listing.hasKeys(below: directory) else { throw ErrorResponse.notFound }
     return .prefix(directory)
   }
 
@@ -111,6 +112,8 @@ struct DirectoryHandler {
     var text = format.header + first
     if let directory, context.exchange.request.method != .HEAD {
       var request = ListRequest(prefix: directory, limit: ListRequest.maximumLimit, delimiter: "/")
+      // rclone compares files by their own times.
+      request.needsFileTimes = format == .webDAV
       while true {
         let page = try await listing.page(request)
         for entry in page.entries { text += format.child(entry, of: directory) }
@@ -128,12 +131,6 @@ struct DirectoryHandler {
     if context.exchange.request.method == .HEAD { return }
     context.bytesSent += text.utf8.count
     try await context.exchange.write(ByteBuffer(string: text))
-  }
-
-  private func hasKeys(below directory: String) async throws -> Bool {
-    let request = ListRequest(prefix: directory, limit: 1, delimiter: "/")
-    let page = try await listing.page(request)
-    return !page.entries.isEmpty || page.next != nil
   }
 
   private static func isDirectory(_ path: String) -> Bool {

@@ -79,9 +79,9 @@ struct WriteHandler {
     let value = try await store.listedInfo(of: directory, .uncached)
     if value != nil, !access.allows(.list, directory.text, for: context) { return false }
     try access.check(.list, directory.text, for: context)
+    let keys = try await listing.allKeys(below: directory.text)
     // Another replica may have deleted the keys already.
     await store.dropCopies(below: directory.text)
-    let keys = try await listing.allKeys(below: directory.text)
     if keys.allSatisfy({ $0 == directory }) { return false }
     // An empty value with a trailing slash is how other tools mark a directory.
     guard (value?.size ?? 0) == 0 else {

@@ -17,27 +17,29 @@ struct KeyListing {
   ///
   /// - Throws: A 403 if there are too many for one request.
   func allKeys(below directory: String) async throws -> [ObjectKey] {
-    var request = ListRequest(prefix: directory, limit: ListRequest.maximumLimit)
-    var keys: [ObjectKey] = []
-    var bytes = 0
-    repeat {
-      let page = try await page(request)
-      for case .object(let object) in page.entries {
-        guard let key = try? ObjectKey(object.key) else {
-          throw ErrorResponse(.conflict, "another tool stored a name here that is not a valid key")
-        }
-        keys.append(key)
-        bytes += object.key.utf8.count
+    if StateLocks.isReserved(directory) { return [] }
+    let keys = try await store.collectKeys(
+      below: directory,
+      into: KeyCollector(maximumCount: Self.maximumKeys, maximumBytes: Self.maximumKeyBytes))
+    if keys.isOverLimit {
+      throw ErrorResponse(
+        .forbidden,
+        "one request can change at most \(Self.maximumKeys) keys, with \(Self.maximumKeyBytes) "
+          + "bytes of names: nothing was changed")
+    }
+    return try keys.names.map { name in
+      guard let key = try? ObjectKey(name) else {
+        throw ErrorResponse(.conflict, "another tool stored a name here that is not a valid key")
       }
-      guard keys.count <= Self.maximumKeys, bytes <= Self.maximumKeyBytes else {
-        throw ErrorResponse(
-          .forbidden,
-          "one request can change at most \(Self.maximumKeys) keys, with \(Self.maximumKeyBytes) "
-            + "bytes of names: nothing was changed")
-      }
-      request.after = page.next
-    } while request.after != nil
-    return keys
+      return key
+    }
+  }
+
+  /// Returns whether there is a key below a directory other than the root.
+  func hasKeys(below directory: String) async throws -> Bool {
+    if StateLocks.isReserved(directory) { return false }
+    return try await store.collectKeys(below: directory, into: KeyCollector(maximumCount: 0))
+      .isOverLimit
   }
 
   /// Returns a page that is as full as it would be without lock records.

@@ -97,7 +97,7 @@ final class CacheDirectory: Sendable {
     if error.kind == .corrupt { await remove(key) }
   }
 
-  /// Repairs the directory and removes expired copies, until the task is cancelled.
+  /// Repairs and trims the directory and removes expired copies, until the task is cancelled.
   func run() async {
     var nextSweep = clock.now
     repeat {
@@ -105,8 +105,10 @@ final class CacheDirectory: Sendable {
         // If the disk hangs, the directory is open once this has ended.
         try? await FileThreadPool.checks.run { self.reopen(isStarting: false) }
       }
+      let files = state.withLock { $0.files }
+      await files?.trim()
       if clock.now >= nextSweep {
-        await state.withLock { $0.files }?.maintain()
+        await files?.sweepAndLog()
         nextSweep = clock.now + configuration.sweepInterval
       }
     } while (try? await clock.sleep(for: Self.repairInterval)) != nil

@@ -40,6 +40,11 @@ package struct ListPageBuilder {
     return true
   }
 
+  /// Whether all keys that begin with these bytes belong to one common prefix.
+  func groups(keysWith start: [UInt8]) -> Bool {
+    Self.commonPrefix(start, after: prefix, at: delimiter) != nil
+  }
+
   package var page: ListPage {
     ListPage(entries: entries, next: hasMore ? entries.last?.name : nil)
   }
@@ -63,6 +68,16 @@ package enum ListPosition: Sendable, Hashable {
   case after([UInt8])
   /// After all keys with this prefix.
   case past([UInt8])
+
+  /// Bytes that sort before all keys after this position, and after as many others as possible.
+  var lowerBound: [UInt8] {
+    switch self {
+    case .start: []
+    case .after(let last): last
+    // UTF-8 does not have this byte.
+    case .past(let prefix): prefix + [0xff]
+    }
+  }
 
   /// Whether this position is before a key.
   package func isBefore(_ key: [UInt8]) -> Bool {

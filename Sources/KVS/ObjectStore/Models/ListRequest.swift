@@ -12,6 +12,9 @@ package struct ListRequest: Sendable, Hashable {
   /// Groups keys, as in S3: those that are equal through the first delimiter after the prefix
   /// become one entry. Must not be empty.
   package var delimiter: String?
+  /// Whether a value's time must be that of the client's file, if it has one. A bucket is then asked
+  /// about each key. Otherwise it reports the time of the upload.
+  package var needsFileTimes = false
 
   package init(
     prefix: String = "", after: String? = nil, limit: Int = 100, delimiter: String? = nil

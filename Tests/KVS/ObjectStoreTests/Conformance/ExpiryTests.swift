@@ -36,6 +36,8 @@ struct ExpiryTests {
       #expect(try await store.names(ListRequest(limit: 1)) == ["c/3", "d"])
       #expect(try await store.names(ListRequest(delimiter: "/")) == ["c/", "d"])
       #expect(try await store.list(ListRequest(limit: 2)).next == nil)
+      let keys = try await store.collectKeys(below: "c/", into: KeyCollector(maximumCount: 1))
+      #expect(keys.names == ["c/3"])
     }
   }
 

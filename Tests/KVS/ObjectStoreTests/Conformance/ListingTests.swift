@@ -91,6 +91,23 @@ struct ListingTests {
     }
   }
 
+  @Test("The keys below a directory are collected up to a limit", arguments: conformanceKinds)
+  func collecting(_ kind: StoreKind) async throws {
+    try await withObjectStore(kind) { store in
+      let keys = ["d/a-b", "d/a/1", "d/b"]
+      for key in keys + ["d-1", "e/1"] { try await store.put(key, "") }
+      let all = try await store.collectKeys(below: "d/", into: KeyCollector(maximumCount: 3))
+      #expect(all.names == keys)
+      #expect(!all.isOverLimit)
+      for limit in [KeyCollector(maximumCount: 2), KeyCollector(maximumCount: 3, maximumBytes: 12)]
+      {
+        #expect(try await store.collectKeys(below: "d/", into: limit).isOverLimit)
+      }
+      let none = try await store.collectKeys(below: "f/", into: KeyCollector(maximumCount: 0))
+      #expect(!none.isOverLimit)
+    }
+  }
+
   @Test("Byte order holds across directories", arguments: conformanceKinds)
   func acrossDirectories(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in

@@ -41,26 +41,33 @@ final class DirectoryStream {
     return names
   }
 
+  /// Opens a directory of values. Returns nil if it is missing.
+  ///
+  /// - Parameter path: Empty for `parent` itself.
+  static func open(_ path: String, in parent: Descriptor) throws(ObjectStoreError)
+    -> DirectoryStream?
+  {
+    do throws(FileError) {
+      return try DirectoryStream(parent, path.isEmpty ? "." : path)
+    } catch {
+      guard error.isMissing else { throw error.storeError("cannot list a directory") }
+      guard let obstacle = PathObstacle(at: path, isDirectory: true, in: parent) else { return nil }
+      throw ObjectStoreError(.corrupt, "cannot list a directory: \(obstacle)")
+    }
+  }
+
+  /// Like ``next()``, with an error of the store.
+  func nextName() throws(ObjectStoreError) -> UnsafeRawBufferPointer? {
+    try withStoreError("cannot list a directory") { () throws(FileError) in try next() }
+  }
+
   /// Calls `body` with each name. A missing directory counts as empty.
   static func forEach(
     in parent: Descriptor, _ path: String,
     _ body: (UnsafeRawBufferPointer) throws(ObjectStoreError) -> Void
   ) throws(ObjectStoreError) {
-    let names: DirectoryStream
-    do throws(FileError) {
-      names = try DirectoryStream(parent, path.isEmpty ? "." : path)
-    } catch {
-      guard error.isMissing else { throw error.storeError("cannot list a directory") }
-      guard let obstacle = PathObstacle(at: path, isDirectory: true, in: parent) else { return }
-      throw ObjectStoreError(.corrupt, "cannot list a directory: \(obstacle)")
-    }
-    while true {
-      let name = try withStoreError("cannot list a directory") { () throws(FileError) in
-        try names.next()
-      }
-      guard let name else { return }
-      try body(name)
-    }
+    guard let names = try open(path, in: parent) else { return }
+    while let name = try names.nextName() { try body(name) }
   }
 }
 

@@ -13,8 +13,10 @@ final class FileThreadPool: Sendable {
   /// NIO's shared pool has one thread per core, which is too few for operations that only wait for
   /// the disk, and concurrent syncs share their cost.
   static let writes = FileThreadPool(count: 16)
-  /// For directory scans, which are slow and need memory, and must not starve reads and writes.
+  /// For listings, which can be slow and need memory, and must not starve reads and writes.
   static let scans = FileThreadPool(count: 2, maximumHangs: 2)
+  /// For passes over a whole store, which no listing may have to wait for.
+  static let sweeps = FileThreadPool(count: 2, maximumHangs: 2)
   /// For evictions, which writes wait for and which must not queue behind listings.
   static let eviction = FileThreadPool(count: 1)
   /// For the health check or the repair of a directory, whose timeout must not fail other operations.

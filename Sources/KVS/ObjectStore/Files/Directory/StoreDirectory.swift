@@ -7,7 +7,7 @@ import Synchronization
 /// | --- | --- |
 /// | `format` | the version of this layout; see ``StoreFormat`` |
 /// | `values/` | the values; see ``ValuePath`` |
-/// | `temporary/<process>/` | writes in progress; locked for as long as the process lives |
+/// | `temporary/<process>/` | writes in progress, and indexes; locked for as long as the process lives |
 /// | `locks/` | lock files; see ``KeyFileLocks`` |
 /// | `expiring` | a marker: a value with an expiry was stored at some time |
 /// | `usage` | the disk space in use, if there is a size limit; see ``UsageLedger`` |

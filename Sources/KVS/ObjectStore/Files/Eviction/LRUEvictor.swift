@@ -10,24 +10,24 @@ import Synchronization
 ///
 /// A value is refused if it would exceed the limit together with the values that are protected.
 final class LRUEvictor: Sendable {
+  /// The most files that one step of ``trim(_:)`` evicts.
+  private static let stepLength = 64
+  /// How often a write on a full disk asks a scan that has seen too few evictable files.
+  private static let maximumAttempts = 4
+
   let reads: ReadLog
   private let limit: SizeLimit
   private let tree: ValueFileTree
-  private let ledger: UsageLedger
-  /// The size of the protected values, if there can be any. It is locked after `ledger`.
-  private let protectedLedger: UsageLedger?
-  /// The remaining eviction candidates of the last scan, oldest first; nil before the first scan.
-  /// Access times only increase, so every other file is newer than these.
-  private let candidates = Mutex<ArraySlice<FileUsage>?>(nil)
+  private let accounts: UsageAccounts
+  private let queue: Mutex<EvictionQueue>
 
   init(_ limit: SizeLimit, directory: StoreDirectory, timeout: Duration) throws(FileError) {
     self.limit = limit
     tree = ValueFileTree(root: directory.values)
     reads = ReadLog(root: directory.values)
-    ledger = try UsageLedger(in: directory.root, timeout: timeout)
-    protectedLedger =
-      limit.protectsValues
-      ? try UsageLedger("usage-protected", in: directory.root, timeout: timeout) : nil
+    let accounts = try UsageAccounts(limit, in: directory.root, timeout: timeout)
+    self.accounts = accounts
+    queue = Mutex(EvictionQueue(root: directory.values, limit, accounts))
   }
 
   /// Runs `change`, which places or removes the file at `path`, and records the difference.
@@ -41,10 +41,10 @@ final class LRUEvictor: Sendable {
       return try change()
     }
     reads.flush()
-    try ledger.update { (totals) throws(ObjectStoreError) -> Void in
+    try accounts.all.update { (totals) throws(ObjectStoreError) -> Void in
       let old = FileUsage(path.text, in: tree.root)?.size ?? 0
       let isProtected = limit.isProtected(path.text)
-      if size > old, try protectedTotals().used - (isProtected ? old : 0) + size > limit.bytes {
+      if size > old, try protectedBytes() - (isProtected ? old : 0) + size > limit.bytes {
         throw ObjectStoreError(
           .full,
           "the values outside --build-cache-prefix leave no room within --max-store-bytes: "
@@ -54,67 +54,94 @@ final class LRUEvictor: Sendable {
       _ = utimensat(tree.root.rawValue, path.text, FileUsage.currentTimes, 0)
       totals.record(old: old, new: size)
       guard isProtected else { return }
-      try protectedLedger?.update { (totals) throws(ObjectStoreError) -> Void in
+      try accounts.protected?.update { (totals) throws(ObjectStoreError) -> Void in
         totals.record(old: old, new: size)
       }
     }
   }
 
-  /// Evicts the least recently used values until the rest is within the limit.
-  func trim(_ cancellation: CancellationFlag) throws(ObjectStoreError) {
+  /// Evicts values for one that has just been written, but leaves any further excess to
+  /// ``trim(_:)``. The work grows with that value, and not with the store.
+  ///
+  /// - Parameter bytes: The disk space of the new value.
+  /// - Returns: Whether ``trim(_:)`` has work to do.
+  func makeRoom(for bytes: Int, _ cancellation: CancellationFlag) throws(ObjectStoreError) -> Bool {
     reads.flush()
-    try candidates.withLock { (candidates) throws(ObjectStoreError) -> Void in
-      // The ledger may be out of date after a crash, or after a run without a limit.
-      if candidates == nil { candidates = try scan(cancellation) }
-      while try totals().used > limit.bytes {
+    return try queue.withLock { (queue) throws(ObjectStoreError) -> Bool in
+      if !queue.hasScanned, !queue.isScanning { try queue.advanceScan(cancellation) }
+      var freed = 0
+      while try isOverLimit() {
         try cancellation.check()
-        if let oldest = candidates?.first {
-          if try evict(oldest, above: limit.bytes) != nil { candidates?.removeFirst() }
-        } else {
-          candidates = try scan(cancellation)
-          if candidates?.isEmpty == true { return }
+        guard freed < bytes, let oldest = try queue.next(cancellation) else { return true }
+        if try evictExcess(oldest, of: &queue) { freed += oldest.size }
+      }
+      return queue.needsScan
+    }
+  }
+
+  /// Takes one short step toward a store that has been scanned and is within its limit. It evicts
+  /// only in the order of a complete scan.
+  ///
+  /// - Returns: Whether another step is needed.
+  func trim(_ cancellation: CancellationFlag) throws(ObjectStoreError) -> Bool {
+    reads.flush()
+    return try queue.withLock { (queue) throws(ObjectStoreError) -> Bool in
+      if queue.hasScanned, !queue.isScanning {
+        for _ in 0..<Self.stepLength {
+          try cancellation.check()
+          guard try isOverLimit(), let oldest = queue.nextCandidate() else { break }
+          _ = try evictExcess(oldest, of: &queue)
+        }
+        if try isOverLimit() {
+          if queue.hasCandidates { return true }
+        } else if !queue.needsScan {
+          return false
         }
       }
+      try queue.advanceScan(cancellation)
+      return queue.isScanning || queue.hasCandidates
     }
   }
 
   /// The disk space that evictions could free, in bytes.
-  var evictableBytes: Int { (try? totals().used - protectedTotals().used) ?? 0 }
+  var evictableBytes: Int { (try? accounts.all.totals().used - protectedBytes()) ?? 0 }
 
-  /// Evicts the least recently used value whatever the limit, and returns whether there was one.
+  /// Evicts the least recently used value whatever the limit, and returns whether it found one.
   func evictOldest() throws(ObjectStoreError) -> Bool {
-    try candidates.withLock { (candidates) throws(ObjectStoreError) -> Bool in
-      while true {
-        if candidates?.first == nil { candidates = try scan(CancellationFlag()) }
-        guard let oldest = candidates?.popFirst() else { return false }
-        if try evict(oldest, above: .min) == true { return true }
+    try queue.withLock { (queue) throws(ObjectStoreError) -> Bool in
+      var attempts = 0
+      while attempts < Self.maximumAttempts {
+        if let oldest = try queue.next(CancellationFlag()) {
+          if try evict(oldest, above: .min) == true { return true }
+        } else {
+          guard queue.isScanning else { return false }
+          attempts += 1
+        }
       }
+      return false
     }
   }
 
-  private func totals() throws(ObjectStoreError) -> UsageLedger.Totals {
-    try ledger.update { (totals) throws(ObjectStoreError) -> UsageLedger.Totals in totals }
+  /// Evicts every value that is not protected.
+  func evictAll() throws(ObjectStoreError) {
+    while try evictOldest() || queue.withLock({ $0.isScanning }) {}
   }
 
-  private func protectedTotals() throws(ObjectStoreError) -> UsageLedger.Totals {
-    try protectedLedger?.update { (totals) throws(ObjectStoreError) -> UsageLedger.Totals in totals
-    }
-      ?? UsageLedger.Totals()
+  private func isOverLimit() throws(ObjectStoreError) -> Bool {
+    try accounts.all.totals().used > limit.bytes
   }
 
-  private func scan(_ cancellation: CancellationFlag) throws(ObjectStoreError) -> ArraySlice<
-    FileUsage
-  > {
-    let start = try totals()
-    let protectedStart = try protectedTotals()
-    let found = try UsageScan(of: tree.root, limit, cancellation)
-    try protectedLedger?.update { (totals) throws(ObjectStoreError) -> Void in
-      totals.correct(scanned: found.protected, since: protectedStart)
-    }
-    try ledger.update { (totals) throws(ObjectStoreError) -> Void in
-      totals.correct(scanned: found.total, since: start)
-    }
-    return found.oldest[...]
+  private func protectedBytes() throws(ObjectStoreError) -> Int {
+    try accounts.protected?.totals().used ?? 0
+  }
+
+  /// Evicts a file if the store is still over its limit, and otherwise returns it to the queue.
+  private func evictExcess(
+    _ file: FileUsage, of queue: inout EvictionQueue
+  ) throws(ObjectStoreError) -> Bool {
+    if let isEvicted = try evict(file, above: limit.bytes) { return isEvicted }
+    queue.putBack(file)
+    return false
   }
 
   /// Removes a file unless it was used after the scan, and returns whether it did.
@@ -124,7 +151,7 @@ final class LRUEvictor: Sendable {
     // Freeing the blocks of a large file is slow. This defers it until the ledger is unlocked.
     let descriptor = try? Descriptor(in: tree.root.rawValue, file.path, O_RDONLY | O_NONBLOCK)
     defer { withExtendedLifetime(descriptor) {} }
-    return try ledger.update { (totals) throws(ObjectStoreError) -> Bool? in
+    return try accounts.all.update { (totals) throws(ObjectStoreError) -> Bool? in
       guard totals.used > bytes else { return nil }
       guard let current = FileUsage(file.path, in: tree.root), current.lastUse == file.lastUse
       else { return false }

@@ -8,6 +8,8 @@ package struct SizeLimit: Sendable {
   /// The directories whose files can be evicted, each with a final slash. Empty means all.
   private let evictableDirectories: [String]
   let onEviction: @Sendable () -> Void
+  /// The maximum number of eviction candidates, which bounds the memory of a scan.
+  var candidateCount = 16_384
 
   /// - Parameters:
   ///   - exemptDirectory: The first segment of keys that must never be evicted, without a slash.

@@ -62,6 +62,10 @@ final class UsageLedger: Sendable {
     }
   }
 
+  func totals() throws(ObjectStoreError) -> Totals {
+    try update { (totals) throws(ObjectStoreError) -> Totals in totals }
+  }
+
   private static func lock(
     _ file: Descriptor, until deadline: ContinuousClock.Instant
   ) throws(ObjectStoreError) {

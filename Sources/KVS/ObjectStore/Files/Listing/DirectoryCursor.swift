@@ -1,15 +1,18 @@
 /// Reads a directory of stored values in the order of the keys that its file names encode, one
 /// batch at a time.
 ///
-/// A directory may not fit in memory, so it is scanned again for each batch.
+/// A directory may not fit in memory. Each batch comes from its ``DirectoryIndex``, or else from
+/// another scan.
 struct DirectoryCursor {
   let path: String
   /// The common prefix of all keys in the directory.
   let prefix: [UInt8]
-  /// The maximum number of entries in a batch.
+  /// The maximum number of entries in a batch of a scan.
   private let size: Int
   private var children: [DirectoryEntry] = []
   private var nextIndex = 0
+  /// The first block of the directory's index that has not been read.
+  private var nextBlock = 0
   private(set) var hasMore = false
 
   /// - Parameter path: Relative to `values/`; empty for that directory itself.
@@ -26,89 +29,71 @@ struct DirectoryCursor {
     return children[nextIndex]
   }
 
-  /// Reads the next batch of entries that satisfy `isIncluded`. A missing directory counts as
+  /// Scans for the next batch of entries that satisfy `isIncluded`. A missing directory counts as
   /// empty.
+  ///
+  /// - Returns: False, without a batch, if the directory has more than `maximumNames` names.
+  @discardableResult
   mutating func read(
-    from root: Descriptor, _ cancellation: CancellationFlag,
+    from root: Descriptor, _ cancellation: CancellationFlag, maximumNames: Int = .max,
     isIncluded: (FileName.Kind, _ keyPrefix: [UInt8]) -> Bool
-  ) throws(ObjectStoreError) {
+  ) throws(ObjectStoreError) -> Bool {
     let last = children.last?.sortKey
     // Entries from this sort key on cannot be in the batch.
     var bound: [UInt8]?
     var found: [DirectoryEntry] = []
     var scratch: [UInt8] = []
-    children = []
-    nextIndex = 0
-    hasMore = false
-    try DirectoryStream.forEach(in: root, path) { name throws(ObjectStoreError) in
+    var count = 0
+    begin([], hasMore: false)
+    let names = try DirectoryStream.open(path, in: root)
+    while let name = try names?.nextName() {
       try cancellation.check()
+      count += 1
+      if count > maximumNames { return false }
       guard let kind = DirectoryEntry.kind(of: name, below: prefix, &scratch),
         isIncluded(kind, scratch)
-      else { return }
-      if last != nil || bound != nil {
-        let sortKey = DirectoryEntry.sortKey(kind, scratch)
-        if let last, !last.lexicographicallyPrecedes(sortKey) { return }
-        if let bound, !sortKey.lexicographicallyPrecedes(bound) { return }
-      }
-      found.append(DirectoryEntry(name, kind, scratch))
+      else { continue }
+      let sortKey = DirectoryEntry.sortKey(kind, scratch)
+      if let last, !last.precedes(sortKey) { continue }
+      if let bound, !sortKey.precedes(bound) { continue }
+      found.append(DirectoryEntry(String(decoding: name, as: UTF8.self), kind, scratch))
       if found.count == 2 * size {
-        Self.sort(&found)
+        DirectoryEntry.sort(&found)
         found.removeLast(size)
         bound = found.last?.sortKey
-        hasMore = true
       }
     }
-    Self.sort(&found)
-    if found.count > size {
-      found.removeLast(found.count - size)
-      hasMore = true
-    }
-    children = found
+    DirectoryEntry.sort(&found)
+    begin(Array(found.prefix(size)), hasMore: bound != nil || found.count > size)
+    return true
   }
 
-  private static func sort(_ children: inout [DirectoryEntry]) {
-    children.sort { $0.sortKey.lexicographicallyPrecedes($1.sortKey) }
-  }
-}
-
-/// An entry in a directory of values: a value's file or a subdirectory.
-struct DirectoryEntry: Sendable {
-  let name: String
-  let kind: FileName.Kind
-  /// The key of a value, or the common prefix of all keys in a subdirectory.
-  let keyPrefix: [UInt8]
-  /// Orders the entries of a directory by their keys. The key ranges of entries never overlap.
-  let sortKey: [UInt8]
-
-  /// Decodes a file name and returns its kind, or nil if no key maps to it.
+  /// Reads the next batch from the directory's index. It can have entries outside the bounds.
   ///
   /// - Parameters:
-  ///   - prefix: The common prefix of all keys in the directory.
-  ///   - scratch: A reusable buffer, which receives the entry's key prefix.
-  static func kind(
-    of name: UnsafeRawBufferPointer, below prefix: [UInt8], _ scratch: inout [UInt8]
-  ) -> FileName.Kind? {
-    scratch.removeAll(keepingCapacity: true)
-    scratch.append(contentsOf: prefix)
-    let kind = FileName.decode(name, to: &scratch)
-    if kind == .directory { scratch.append(UInt8(ascii: "/")) }
-    return kind
-  }
-
-  /// - Parameter keyPrefix: The buffer that ``kind(of:below:_:)`` has filled.
-  init(_ name: UnsafeRawBufferPointer, _ kind: FileName.Kind, _ keyPrefix: [UInt8]) {
-    self.name = String(decoding: name, as: UTF8.self)
-    self.kind = kind
-    self.keyPrefix = keyPrefix
-    sortKey = Self.sortKey(kind, keyPrefix)
-  }
-
-  static func sortKey(_ kind: FileName.Kind, _ keyPrefix: [UInt8]) -> [UInt8] {
-    switch kind {
-    case .value, .directory: keyPrefix
-    // The next byte of these keys sorts either before or after the slash.
-    case .continuation(low: true): keyPrefix + [0]
-    case .continuation(low: false): keyPrefix + [UInt8(ascii: "/") + 1]
+  ///   - start: No key before these bytes is needed.
+  ///   - wanted: Only keys with this prefix are needed.
+  mutating func read(
+    from index: DirectoryIndex, startingAt start: [UInt8], keysWith wanted: [UInt8]
+  ) throws(ObjectStoreError) {
+    var bound: [UInt8] = []
+    if start.starts(with: prefix) {
+      bound = DirectoryEntry.sortKey(ofEntryWith: start.dropFirst(prefix.count))
+    } else if prefix.precedes(start) {
+      return begin([], hasMore: false)
     }
+    let block = max(nextBlock, index.block(for: bound))
+    nextBlock = block + 1
+    let entries = try index.entries(in: block).drop { $0.sortKey.precedes(bound) }
+    let following = index.firstKey(of: nextBlock).map { prefix + $0 }
+    let mayHaveMore = following.map { $0.precedes(wanted) || $0.starts(with: wanted) } ?? false
+    let batch = entries.map { DirectoryEntry($0.name, $0.kind, prefix + $0.keyPrefix) }
+    begin(batch, hasMore: mayHaveMore)
+  }
+
+  private mutating func begin(_ batch: [DirectoryEntry], hasMore: Bool) {
+    children = batch
+    nextIndex = 0
+    self.hasMore = hasMore
   }
 }

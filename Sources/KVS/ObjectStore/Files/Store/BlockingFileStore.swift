@@ -9,6 +9,7 @@ final class BlockingFileStore: Sendable {
   let locks: KeyFileLocks
   let tree: ValueFileTree
   let openFiles = OpenFileCache()
+  let indexes: DirectoryIndexes
   let clock: any TimeSource
   /// Nil if the store has no size limit.
   let evictor: LRUEvictor?
@@ -20,9 +21,10 @@ final class BlockingFileStore: Sendable {
   private let hasExpiringValues: Atomic<Bool>
 
   init(
-    _ directory: StoreDirectory, evictor: LRUEvictor?, isDurable: Bool, timeout: Duration,
-    clock: any TimeSource
+    _ directory: StoreDirectory, evictor: LRUEvictor?, indexes: DirectoryIndexes, isDurable: Bool,
+    timeout: Duration, clock: any TimeSource
   ) throws(FileError) {
+    self.indexes = indexes
     self.isDurable = isDurable
     self.timeout = timeout
     self.evictor = evictor

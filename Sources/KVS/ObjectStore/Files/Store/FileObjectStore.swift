@@ -2,7 +2,6 @@ package import Core
 package import Logging
 import NIOCore
 import ServiceLifecycle
-import Synchronization
 
 /// A storage backend that keeps each value as a file. Processes on one machine can share it.
 ///
@@ -25,6 +24,9 @@ package final class FileObjectStore: ObjectStore {
     var isDurable = true
     /// How long a caller waits for the disk.
     var timeout = Timeouts.outage
+    var indexLimits = DirectoryIndex.Limits()
+    /// Whether inotify may keep the indexes of large directories current.
+    var watchesDirectories = true
 
     package init(
       directory: String, lockTimeout: Duration = .seconds(10),
@@ -40,8 +42,9 @@ package final class FileObjectStore: ObjectStore {
   private let clock: any TimeSource
   private let logger: Logger
   private let files: BlockingFileStore
-  /// When a write that finds the store full may next start a sweep; nil while one runs.
-  private let nextSweepForRoom = Mutex<ContinuousClock.Instant?>(.now)
+  private let roomSweeps: RoomSweeps
+  /// Whether the size limit needs work that no write waits for.
+  private let needsTrim = Observed(true)
 
   var timeout: Duration { configuration.timeout }
 
@@ -61,12 +64,16 @@ package final class FileObjectStore: ObjectStore {
       if let limit = configuration.sizeLimit {
         evictor = try LRUEvictor(limit, directory: directory, timeout: configuration.lockTimeout)
       }
+      let indexes = DirectoryIndexes(
+        of: directory, configuration.indexLimits, mayWatch: configuration.watchesDirectories,
+        clock: clock)
       files = try BlockingFileStore(
-        directory, evictor: evictor, isDurable: configuration.isDurable,
+        directory, evictor: evictor, indexes: indexes, isDurable: configuration.isDurable,
         timeout: configuration.timeout, clock: clock)
     } catch {
       throw error.storeError("cannot use the directory \(configuration.directory)")
     }
+    roomSweeps = RoomSweeps(files)
   }
 
   // MARK: Reading
@@ -122,6 +129,19 @@ package final class FileObjectStore: ObjectStore {
     return page
   }
 
+  package func collectKeys(
+    below directory: String, into keys: KeyCollector
+  ) async throws(ObjectStoreError) -> KeyCollector {
+    try await FileThreadPool.scans.runCancellable(timeout: timeout) {
+      [files] (cancellation) throws(ObjectStoreError) -> KeyCollector in
+      var keys = keys
+      try FileKeySearch(files: files, cancellation: cancellation)
+        .collect(below: directory, into: &keys)
+      try withStoreError("cannot list a directory", files.directory.checkIsInPlace)
+      return keys
+    }
+  }
+
   package func check() async throws(ObjectStoreError) {
     if FileThreadPool.reads.hasHung {
       throw ObjectStoreError(.unavailable, "reads from the disk hang")
@@ -163,6 +183,8 @@ package final class FileObjectStore: ObjectStore {
       try await commit(write, header, if: request.condition)
     } catch {
       await write.discard()
+      // The write may have given up on a scan that would find something to evict.
+      if error.kind == .full { needsTrim.update { $0 = true } }
       throw error
     }
     return header.info
@@ -201,30 +223,17 @@ package final class FileObjectStore: ObjectStore {
     do throws(ObjectStoreError) {
       try await retryWhileLocked(publish)
     } catch {
-      guard error.kind == .full, !error.mayHaveRun, await sweepForRoom() else { throw error }
+      guard error.kind == .full, !error.mayHaveRun, await roomSweeps.sweepIfDue() else {
+        throw error
+      }
       try await retryWhileLocked(publish)
     }
-    await enforceSizeLimit()
-  }
-
-  /// Removes expired values ahead of the next sweep, and returns whether there were any.
-  ///
-  /// A store that stays full spends at most a tenth of its time on this.
-  private func sweepForRoom() async -> Bool {
-    let start = ContinuousClock.now
-    let isDue = nextSweepForRoom.withLock { next in
-      guard let time = next, time <= start else { return false }
-      next = nil
-      return true
+    let size =
+      header.length + header.info.size + BlockChecksums.length(forContent: header.info.size)
+    let hasWorkLeft = await evict { (evictor, cancellation) throws(ObjectStoreError) in
+      try evictor.makeRoom(for: FileUsage.space(for: size), cancellation)
     }
-    guard isDue else { return false }
-    defer { nextSweepForRoom.withLock { $0 = start + (.now - start) * 10 } }
-    let removed = try? await FileThreadPool.scans.runCancellable(timeout: timeout) {
-      [files] (cancellation) throws(ObjectStoreError) -> Int in
-      guard files.mayExpire else { return 0 }
-      return try FileSweep(files: files, cancellation: cancellation).run().changed
-    }
-    return (removed ?? 0) > 0
+    if hasWorkLeft { needsTrim.update { $0 = true } }
   }
 
   /// Repeats `change` after short random delays while another process holds the key's lock.
@@ -263,30 +272,31 @@ package final class FileObjectStore: ObjectStore {
   /// Periodically removes expired values and orphaned files, and enforces the size limit.
   package func run() async throws {
     await cancelWhenGracefulShutdown {
-      repeat {
-        await self.maintain()
-      } while (try? await Task.sleep(for: self.configuration.sweepInterval)) != nil
+      await withDiscardingTaskGroup { group in
+        group.addTask {
+          while (try? await self.needsTrim.first { $0 ? true : nil }) != nil, !Task.isCancelled {
+            await self.trim()
+          }
+        }
+        repeat {
+          await self.sweepAndLog()
+          self.needsTrim.update { $0 = true }
+        } while (try? await Task.sleep(for: self.configuration.sweepInterval)) != nil
+      }
     }
   }
 
   /// Evicts every value of a store with a size limit. Blocks.
-  func evictAll() throws(ObjectStoreError) {
-    while try files.evictor?.evictOldest() == true {}
-  }
-
-  /// Does the work of ``run()`` once.
-  func maintain() async {
-    await sweepAndLog()
-    await enforceSizeLimit()
-  }
+  func evictAll() throws(ObjectStoreError) { try files.evictor?.evictAll() }
 
   /// Removes expired values and orphaned files once, and migrates files of an earlier format.
   ///
   /// - Returns: The number of removed values.
   @discardableResult
   package func sweep() async throws(ObjectStoreError) -> Int {
-    let (migration, sweep) = try await FileThreadPool.scans.runCancellable {
+    let (migration, sweep) = try await FileThreadPool.sweeps.runCancellable {
       [files] (cancellation) throws(ObjectStoreError) in
+      files.indexes.removeOutdated()
       try withStoreError("cannot remove orphaned temporary files") { () throws(FileError) in
         try files.directory.removeOrphanedFiles()
       }
@@ -316,7 +326,8 @@ package final class FileObjectStore: ObjectStore {
     }
   }
 
-  private func sweepAndLog() async {
+  /// Like ``sweep()``, but logs a failure.
+  func sweepAndLog() async {
     do throws(ObjectStoreError) {
       try await sweep()
     } catch {
@@ -328,18 +339,34 @@ package final class FileObjectStore: ObjectStore {
     }
   }
 
-  /// Evicts values until the store is within its size limit. A failure is logged, and the next
-  /// write tries again.
-  private func enforceSizeLimit() async {
-    guard let evictor = files.evictor else { return }
-    do throws(ObjectStoreError) {
-      try await FileThreadPool.eviction.runCancellable(timeout: timeout) {
-        (cancellation) throws(ObjectStoreError) in
+  /// Completes the scan for the size limit, and evicts values until the store is within it. Writes
+  /// take their turns between its steps.
+  func trim() async {
+    needsTrim.update { $0 = false }
+    var hasWorkLeft = true
+    while hasWorkLeft {
+      hasWorkLeft = await evict { (evictor, cancellation) throws(ObjectStoreError) in
         try evictor.trim(cancellation)
       }
+    }
+  }
+
+  /// Runs a step of the evictor, and returns its result. A failure is logged and returns false, and
+  /// the next write tries again.
+  private func evict(
+    _ step: @escaping @Sendable (LRUEvictor, CancellationFlag) throws(ObjectStoreError) -> Bool
+  ) async -> Bool {
+    guard let evictor = files.evictor else { return false }
+    do throws(ObjectStoreError) {
+      return try await FileThreadPool.eviction.runCancellable(timeout: timeout) {
+        (cancellation) throws(ObjectStoreError) in
+        try step(evictor, cancellation)
+      }
     } catch {
-      if error.kind == .cancelled { return }
-      logger.error("cannot enforce the size limit", metadata: ["reason": "\(error)"])
+      if error.kind != .cancelled {
+        logger.error("cannot enforce the size limit", metadata: ["reason": "\(error)"])
+      }
+      return false
     }
   }
 }

@@ -1,14 +1,17 @@
 import Core
 import Crypto
 import Logging
+import Synchronization
 
 /// The keys that have an expiry, in the order of their expiry. S3's listings lack metadata, so
 /// without it a sweep would have to look at every object.
 ///
 /// An entry is only a hint: its key may have been rewritten or deleted since.
-struct S3ExpiryIndex: Sendable {
+final class S3ExpiryIndex: Sendable {
   private let bucket: S3Bucket
   private let records: S3RecordDirectory
+  /// Whether this process has been denied an entry, which the probe cannot always foresee.
+  private let isIncomplete = Atomic(false)
 
   init(_ bucket: S3Bucket) {
     self.bucket = bucket
@@ -27,10 +30,18 @@ struct S3ExpiryIndex: Sendable {
       try await records.put(.init(time: time, rest: digest), content: key.text)
     } catch {
       guard error.kind == .denied else { throw error }
+      isIncomplete.store(true, ordering: .relaxed)
       bucket.logger.warning(
         "cannot record an expiry; the object stays in the bucket until it is read after that time",
         metadata: ["reason": "\(error)"])
     }
+  }
+
+  /// Returns false only if the index shows that no value has an expiry.
+  func mayHaveKeys(_ capabilities: S3Capabilities) async -> Bool {
+    // Credentials that may not add entries can still write values with an expiry.
+    guard capabilities.mayKeepRecords, !isIncomplete.load(ordering: .relaxed) else { return true }
+    return (try? await records.isEmpty()) != true
   }
 
   /// Calls `body` with each key whose expiry is not after `time`, and removes the entries for which

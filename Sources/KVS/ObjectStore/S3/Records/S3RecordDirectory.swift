@@ -79,6 +79,13 @@ struct S3RecordDirectory: Sendable {
     }
   }
 
+  /// Returns whether the directory has no object, with one request.
+  func isEmpty() async throws(ObjectStoreError) -> Bool {
+    // With a limit of 1, MinIO resolves the prefix as a key.
+    let page = try await bucket.listPage(ListRequest(prefix: path), nil, limit: 2)
+    return page.continuation == nil && page.entries.allSatisfy { $0.name == path }
+  }
+
   /// Returns the records whose names begin with `prefix` and whose time is after `now`.
   func unexpired(prefix: String, at now: Int64) async throws(ObjectStoreError) -> [Record] {
     var records: [Record] = []

@@ -214,7 +214,10 @@ struct S3ListCursor {
       }
     }
     levels[index] = level
-    if level.hasMorePages { pageSize = min(pageSize * 2, ListRequest.maximumLimit) }
+    guard level.hasMorePages else { return }
+    // After a full page of the largest size, one more key is usually all that the caller needs.
+    let isLookahead = pageSize > ListRequest.maximumLimit
+    pageSize = isLookahead ? 8 : min(pageSize * 2, ListRequest.maximumLimit)
   }
 
   /// Repeats a listing with `start-after` that seems to be complete, on a server that may be MinIO.

@@ -8,6 +8,8 @@ import NIOHTTP1
 /// not at all after its abort. The delete then names the marker's ETag.
 struct S3Marker: Sendable {
   static let expiry: Int64 = 0
+  /// The content is the ID of a write: two numbers of 64 bits in base 36.
+  private static let maximumSize = 26
 
   let write: S3Write
 
@@ -16,6 +18,11 @@ struct S3Marker: Sendable {
   }
 
   var body: S3Body { S3Body(write.id) }
+
+  /// Whether a listed object has the size and the kind of ETag that ``replace(_:_:_:)`` gives it.
+  static func mayBe(_ object: ListedObject) -> Bool {
+    object.size <= maximumSize && object.etag.text.utf8.contains(UInt8(ascii: "-"))
+  }
 
   /// Puts the marker in the place of an object. Returns false if `record` is given, and the object
   /// is missing or has another ETag.

@@ -47,9 +47,9 @@ package final class S3ObjectStore: ObjectStore {
     let metadata = S3MetadataReader(bucket: bucket, expiredKeys: expired.continuation)
     let locks = KeyedLock()
     reader = S3Reader(bucket: bucket, metadata: metadata)
-    lister = S3Lister(bucket: bucket, metadata: metadata)
     let bucketLocks = S3BucketLocks(bucket)
     let index = S3ExpiryIndex(bucket)
+    lister = S3Lister(bucket: bucket, metadata: metadata, index: index)
     deleter = S3Deleter(
       bucket: bucket, metadata: metadata, locks: locks, bucketLocks: bucketLocks,
       cleanups: DirectoryCleanups(bucket))
