@@ -72,7 +72,8 @@ class Content(Case):
                     self.assertEqual(found.pop(2)[1]["type"], "omitted")
                     self.assertEqual(found, [
                         ("system", text("Be brief.")), ("user", text(QUESTION[0][1])), *(("assistant", call) for call in calls),
-                        *(("tool", {"type": "tool_call_response", "id": call, "response": result}) for _, call, result in RESULTS)])
+                        *(("tool", {"type": "tool_call_response", "id": call, "response": result})
+                          for _, call, result in RESULTS)])
                     self.assertEqual(json.loads(span["gen_ai.output.messages"]), [{
                         "role": "assistant", "finish_reason": "tool_call",
                         "parts": [{"type": "reasoning", "content": thought}, text(ANSWER[0][1]), *calls]}])
@@ -109,7 +110,8 @@ class Content(Case):
         self.assertEqual([part for _, part in flat(json.loads(span["gen_ai.input.messages"]))], [
             {"type": "omitted", "original_type": "input_image"}, {"type": "omitted", "original_type": "input_file"},
             text("KEY=sk-cortex-[…];"),
-            {"type": "tool_call_response", "id": "a", "response": "[input_image omitted]\n[input_file omitted]\nKEY=sk-cortex-[…];"}])
+            {"type": "tool_call_response", "id": "a",
+             "response": "[input_image omitted]\n[input_file omitted]\nKEY=sk-cortex-[…];"}])
 
     def test_neither_a_sampler_nor_another_path_hides_a_prompt(self):
         gateway = self.start(OTEL_TRACES_SAMPLER="traceidratio", OTEL_TRACES_SAMPLER_ARG="0", **AGENTS)
@@ -125,7 +127,8 @@ class Content(Case):
         self.addCleanup(collector.stop)
         gate = self.gate()
         collector.script = lambda _: [gate]
-        gateway = self.start(OTEL_EXPORTER_OTLP_ENDPOINT=f"http://127.0.0.1:{collector.port}", OTEL_EXPORTER_OTLP_TIMEOUT="600000")
+        gateway = self.start(OTEL_EXPORTER_OTLP_ENDPOINT=f"http://127.0.0.1:{collector.port}",
+                             OTEL_EXPORTER_OTLP_TIMEOUT="600000")
         wire = self.wire(gateway)
         self.assertEqual({wire.post("/v1/chat/completions", test_tracing.CHAT).response()[0] for _ in range(600)}, {200})
         self.assertEqual(len(collector.requests), 1)
@@ -134,7 +137,8 @@ class Content(Case):
     def test_a_value_that_cannot_be_honoured_stops_the_start(self):
         for value in "EVENT_ONLY", "yes":
             done = subprocess.run([SERVER, "--address=127.0.0.1:0", "--monitor-address=127.0.0.1:0"], text=True, timeout=TIMEOUT,
-                                  env={**self.variables, SWITCH: value, "OPENAI_BASE_URL": self.provider.url}, capture_output=True)
+                                  env={**self.variables, SWITCH: value, "OPENAI_BASE_URL": self.provider.url},
+                                  capture_output=True)
             self.assertEqual(done.returncode, 64)
             self.assertIn("SPAN_ONLY", done.stderr)
 
