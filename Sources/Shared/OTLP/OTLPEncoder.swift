@@ -100,12 +100,9 @@ struct OTLPEncoder {
     writer.beginObject()
     writer.field("key", name)
     writer.key("value")
-    // These are JSON, which a cut would break. The gateway bounds them itself.
-    let documents = [
-      "gen_ai.system_instructions", "gen_ai.input.messages", "gen_ai.output.messages",
-    ]
+    // Content is JSON, which a cut would break. The gateway bounds it itself.
     if case .string(let text) = value, text.utf8.count > Self.maximumTextBytes,
-      documents.contains(name)
+      SpanRecord.contentAttributes.contains(name)
     {
       writer.object { $0.field("stringValue", text) }
     } else {

@@ -83,7 +83,7 @@ package final class OTLPExporter: Service, CustomStringConvertible {
 
   /// Waits until a batch is full or the batch delay has passed.
   private func waitForBatch() async {
-    if Task.isShuttingDownGracefully { return }
+    if Task.isShuttingDownGracefully || queue.hasFullBatch { return }
     try? await withDeadline(.now + configuration.batchDelay) { [queue] in
       try await queue.batchReady.wait()
     }

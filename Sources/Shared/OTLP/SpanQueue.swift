@@ -2,8 +2,20 @@ import Core
 import Synchronization
 
 /// A bounded queue of spans awaiting export. Spans that do not fit are dropped and counted.
+///
+/// Spans with prompts or answers displace the others and leave first, because anyone can cause a span without them.
 final class SpanQueue: Sendable {
-  private let spans: Mutex<[SpanRecord]>
+  private struct Spans {
+    var withContent: [SpanRecord] = []
+    var others: [SpanRecord] = []
+
+    var count: Int { withContent.count + others.count }
+  }
+
+  /// A batch ends once it has this much content, so that a collector does not refuse it for its size.
+  private static let batchContentBytes = 1 << 20
+
+  private let spans = Mutex(Spans())
   private let capacity: Int
   private let batchSize: Int
   private let onDrop: @Sendable () -> Void
@@ -17,15 +29,19 @@ final class SpanQueue: Sendable {
     self.capacity = capacity
     self.batchSize = batchSize
     self.onDrop = onDrop
-    spans = Mutex([])
   }
 
-  var isEmpty: Bool { spans.withLock(\.isEmpty) }
+  var isEmpty: Bool { spans.withLock { $0.count == 0 } }
+  var hasFullBatch: Bool { spans.withLock { $0.count >= batchSize } }
 
   func append(_ span: SpanRecord) {
+    let hasContent = span.contentBytes > 0
     let count = spans.withLock { spans -> Int? in
-      guard spans.count < capacity else { return nil }
-      spans.append(span)
+      guard spans.count < capacity else {
+        if hasContent, spans.others.popLast() != nil { spans.withContent.append(span) }
+        return nil
+      }
+      if hasContent { spans.withContent.append(span) } else { spans.others.append(span) }
       return spans.count
     }
     switch count {
@@ -39,8 +55,16 @@ final class SpanQueue: Sendable {
   /// Removes and returns up to one batch of the oldest spans.
   func take() -> [SpanRecord] {
     spans.withLock { spans in
-      let taken = Array(spans.prefix(batchSize))
-      spans.removeFirst(taken.count)
+      var taken: [SpanRecord] = []
+      var bytes = 0
+      for span in spans.withContent.prefix(batchSize) where bytes < Self.batchContentBytes {
+        taken.append(span)
+        bytes += span.contentBytes
+      }
+      spans.withContent.removeFirst(taken.count)
+      let count = min(batchSize - taken.count, spans.others.count)
+      taken += spans.others.prefix(count)
+      spans.others.removeFirst(count)
       return taken
     }
   }
@@ -48,7 +72,7 @@ final class SpanQueue: Sendable {
   /// Drops all spans and returns their number.
   func drain() -> Int {
     spans.withLock { spans in
-      defer { spans = [] }
+      defer { spans = Spans() }
       return spans.count
     }
   }

@@ -167,6 +167,49 @@ import Tracing
     }
   }
 
+  @Test func aBacklogIsSentWithoutWaiting() async throws {
+    try await withCollector { collector in
+      let exporter = exporter(collector.tracesURL) {
+        $0.batchSize = 2
+        $0.batchDelay = .seconds(3600)
+      }
+      let tracer = OTLPTracer(exporter: exporter)
+      for _ in 0..<8 { tracer.startSpan("s", context: .topLevel).end() }
+      try await running(exporter) { try await collector.waitForRequests(4) }
+      #expect(exposed("otlp_spans_exported_total 8"))
+    }
+  }
+
+  @Test func spansWithContentDisplaceOthersAndLeaveFirst() async throws {
+    try await withCollector { collector in
+      let exporter = exporter(collector.tracesURL) { $0.queueCapacity = 3 }
+      let tracer = OTLPTracer(exporter: exporter)
+      for name in ["probe", "probe", "probe", "chat", "probe", "chat"] {
+        let span = tracer.startSpan(name, context: .topLevel)
+        if name == "chat" { span.attributes["gen_ai.input.messages"] = "[]" }
+        span.end()
+      }
+      #expect(exposed("otlp_spans_dropped_total{reason=\"queue_full\"} 3"))
+      try await running(exporter) { try await collector.waitForRequests(1) }
+      let names = try spans(collector.requests[0]).compactMap { $0["name"]?.string }
+      #expect(names == ["chat", "chat", "probe"])
+    }
+  }
+
+  @Test func aBatchEndsAfterOneMebibyteOfContent() async throws {
+    try await withCollector { collector in
+      let exporter = exporter(collector.tracesURL)
+      let tracer = OTLPTracer(exporter: exporter)
+      for _ in 0..<10 {
+        let span = tracer.startSpan("chat", context: .topLevel)
+        span.attributes["gen_ai.input.messages"] = String(repeating: "x", count: 128 << 10)
+        span.end()
+      }
+      try await running(exporter) { try await collector.waitForRequests(1) }
+      #expect(try collector.requests.map { try spans($0).count } == [8, 2])
+    }
+  }
+
   @Test(arguments: [429, 502, 503])
   func retriesWhenTheCollectorIsBusy(status: Int) async throws {
     try await ScriptedServer.responding { request in

@@ -33,10 +33,13 @@ package struct TraceSettings: Sendable {
       warning =
         "OTEL_TRACES_SAMPLER has no effect, because \(Self.contentSwitch) records every request"
     }
-    // A span can have 160 KiB of content. These bound the queue's memory, and keep a batch within what collectors
-    // accept. Small batches must follow each other quickly.
+    // A span can have 160 KiB of content. These bound the memory of the queue and of a batch.
     export?.queueCapacity = 1024
     export?.batchSize = 32
     export?.batchDelay = .milliseconds(10)
+    // About five minutes of retries outlast a restart of the collector.
+    export?.retries = 65
+    export?.retryDelay = .milliseconds(100)
+    export?.maximumRetryDelay = .seconds(5)
   }
 }
