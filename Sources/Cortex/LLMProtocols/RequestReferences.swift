@@ -135,7 +135,7 @@ package struct RequestReferences {
   }
 
   /// Go's parser folds case, so that even "ſ" matches "s".
-  private static func folded(_ key: String) -> String {
+  static func folded(_ key: String) -> String {
     key.utf8.allSatisfy { (0x5F...0x7A).contains($0) } ? key : key.uppercased().lowercased()
   }
 }

@@ -43,7 +43,11 @@ struct ProviderResponder: Sendable {
     let response = try await reader.read(upstream) { body in
       guard upstream.status < 400 else { return failure(body) }
       return try await CPUOffload.run(byteCount: body.readableBytes) { () throws(APIError) in
-        reply.span?.recordResponse(body.readableBytesView)
+        if reply.isEventStream {
+          reply.span?.recordResponse(stream: body.readableBytesView)
+        } else {
+          reply.span?.recordResponse(body.readableBytesView)
+        }
         guard let translation = reply.translation else {
           return try forward(body, of: reply, context)
         }

@@ -54,7 +54,9 @@ struct AccessLogMiddleware: Sendable {
       line.add("seconds", String(duration / .seconds(1)))
       if isAgent { line.add("agent", "true") }
       if call.endpoint == .other {
-        line.add("path", "\(call.method.rawValue) \(call.path.prefix(128))")
+        // People send a key itself in place of its ID.
+        let path = call.path.hasPrefix("keys/") ? "keys/ID" : Redaction.redacted(call.path)
+        line.add("path", "\(call.method.rawValue) \(path.prefix(128))")
       }
       if let charged, let usage = charged.usage, usage.total > 0 {
         line.add("input_tokens", String(usage.input))

@@ -41,9 +41,10 @@ package struct AnswerTranscript: Sendable {
     }
     for choice in root.member("choices")?.elements ?? [] { addChoice(choice) }
     switch root.member("type")?.string ?? "" {
-    case "message": begin(Part.parts(of: root.member("content")))
+    case "message": begin(Part.parts(of: SpelledFields(root)["content"]))
     case "content_block_start":
-      guard var part = root.member("content_block").map({ Part($0) }) else { return }
+      guard let block = root.member("content_block"), var part = Part.parts(ofBlock: block).first
+      else { return }
       if case .toolCall = part.kind, part.text == RawText("{}") { part.text = RawText() }
       begin([part])
     case "content_block_delta":
@@ -51,7 +52,7 @@ package struct AnswerTranscript: Sendable {
       extendLast(with: ["text", "thinking", "partial_json"].compactMap { delta?.member($0) }.first)
     case "response.output_item.added":
       guard let item = root.member("item"), item.member("role") == nil else { return }
-      begin([Part(item)])
+      begin(Part.parts(ofBlock: item))
     case "response.output_text.delta", "response.refusal.delta":
       if let delta = root.member("delta") { extend(Part(kind: .text, text: RawText(delta))) }
     case "response.function_call_arguments.delta", "response.custom_tool_call_input.delta",
@@ -64,12 +65,13 @@ package struct AnswerTranscript: Sendable {
   /// Reads a choice of Chat Completions or of a text completion.
   private mutating func addChoice(_ choice: JSONNode) {
     let index = choice.member("index")?.integer ?? 0
-    for part in Part.parts(of: choice.member("text")) { extend(part, in: index) }
-    guard let message = choice.nonNullMember("delta") ?? choice.member("message") else { return }
+    for part in Part.parts(of: SpelledFields(choice)["text"]) { extend(part, in: index) }
+    guard let node = choice.nonNullMember("delta") ?? choice.member("message") else { return }
+    let message = SpelledFields(node)
     for part in Part.prose(of: message) { extend(part, in: index) }
     for call in Part.chatCalls(of: message) {
-      let part = Part(call)
-      guard case .toolCall(let id, _) = part.kind, count(part.text) else { continue }
+      guard let part = Part(chatCall: call), case .toolCall(let id, _) = part.kind, count(part.text)
+      else { continue }
       let number = call.member("index")?.integer ?? 0
       // Some servers give all calls one index, and some repeat the ID in each fragment.
       if let position = choices[index]?.calls[number],

@@ -8,7 +8,6 @@ package import JSON
 package struct Transcript: Sendable {
   /// The limit on the messages of a request, and on those of a response.
   package static let maximumBytes = 64 << 10
-  private static let keyPrefix = "sk-cortex-"
 
   /// Whether text or whole messages are missing.
   package private(set) var isTruncated = false
@@ -26,21 +25,32 @@ package struct Transcript: Sendable {
   }
 
   /// Reads the messages of a request of any of the model APIs, or the prompt of a text completion.
-  package init(inputOf request: JSONNode) {
+  ///
+  /// - Parameter path: The request's path after `/v1/`. The fields of other APIs are not read, because they could
+  ///   displace what the provider reads.
+  package init(inputOf request: JSONNode, path: String) {
     self.init(limit: Self.maximumBytes)
-    let nodes = ["prompt", "input", "messages"].compactMap { request.lastMember($0) }
-      .flatMap { $0.isArray ? $0.elements : [$0] }
-    for node in nodes.reversed() {
+    let fields = SpelledFields(request)
+    let values: [JSONNode]
+    switch path {
+    case "completions": values = fields["prompt", "suffix"]
+    case "responses":
+      // The variables of a prompt that the provider has stored.
+      let variables = fields["prompt"].flatMap { SpelledFields($0)["variables"] }
+      values = variables.flatMap { $0.members.map(\.value) } + fields["input"]
+    default: values = fields["messages"]
+    }
+    for node in values.flatMap(\.elementsOrSelf).reversed() {
       guard prepend(TranscriptMessage(node)) else { break }
     }
   }
 
   /// Reads the system prompt that Messages and Responses have outside their messages.
-  package init(instructionsOf request: JSONNode) {
+  package init(instructionsOf request: JSONNode, path: String) {
     self.init(limit: Self.maximumBytes / 2)
-    let parts = ["system", "instructions"].flatMap {
-      TranscriptMessage.Part.parts(of: request.lastMember($0))
-    }
+    let values = SpelledFields(request)[path == "responses" ? "instructions" : "system"]
+    let parts = values.flatMap(\.elementsOrSelf).filter { !$0.isString("") }
+      .flatMap { TranscriptMessage($0).parts }
     elements = encode(parts).reversed()
   }
 
@@ -77,7 +87,7 @@ package struct Transcript: Sendable {
   }
 
   private mutating func encode(_ part: TranscriptMessage.Part) -> JSONValue? {
-    let text = Self.redactingKeys(in: part.text.decoded)
+    let text = Redaction.redacted(part.text.decoded)
     // Escapes and the other fields take room too.
     var size = min(limit / 2, room)
     repeat {
@@ -125,21 +135,5 @@ package struct Transcript: Sendable {
     guard text.utf8.count > size else { return text }
     let end = text.utf8.suffix(max(0, size / 2)).drop { $0 & 0xc0 == 0x80 }
     return "\(text.prefix(bytes: size / 2))[…]\(String(decoding: end, as: UTF8.self))"
-  }
-
-  /// Removes the gateway's own API keys, which coding agents find in files and in the environment.
-  private static func redactingKeys(in text: String) -> String {
-    let bytes = Array(text.utf8)
-    let prefix = Array(keyPrefix.utf8)
-    var kept: [UInt8] = []
-    var position = 0
-    while let start = bytes.position(of: prefix, from: position) {
-      let secret = start + prefix.count
-      let end = bytes[secret...].firstIndex { $0.hexDigitValue == nil } ?? bytes.count
-      kept += bytes[position..<secret]
-      if end > secret { kept += "[…]".utf8 }
-      position = end
-    }
-    return position == 0 ? text : String(decoding: kept + bytes[position...], as: UTF8.self)
   }
 }

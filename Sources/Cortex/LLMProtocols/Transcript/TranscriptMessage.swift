@@ -28,103 +28,158 @@ struct TranscriptMessage: Sendable {
 
 extension TranscriptMessage {
   /// Reads a message of Chat Completions or Messages, an item of Responses, or a plain prompt.
+  ///
+  /// A provider ignores the fields that its API lacks, so no field keeps another from being recorded.
   init(_ node: JSONNode) {
-    guard let role = node.lastMember("role")?.shortText else {
-      let part = Part(node)
-      switch part.kind {
-      case .toolResult: self.init(role: "tool", parts: [part])
-      case .toolCall, .reasoning: self.init(role: "assistant", parts: [part])
-      case .text, .omitted: self.init(role: "user", parts: [part])
-      }
+    guard node.isObject else {
+      self.init(role: "user", parts: Part.parts(ofBlock: node))
       return
     }
-    if role == "tool" || role == "function" {
-      let kind = Part.Kind.toolResult(id: node.lastMember("tool_call_id")?.shortText)
-      self.init(role: "tool", parts: [Part(kind, joining: node.lastMember("content"))])
-    } else {
-      self.init(role: role, parts: Part.prose(of: node) + Part.chatCalls(of: node).map { Part($0) })
+    let fields = SpelledFields(node)
+    let role = fields["role"].last?.shortText
+    let isToolResult = role == "tool" || role == "function"
+    var parts = Part.parts(byTypeOf: fields)
+    if isToolResult {
+      let kind = Part.Kind.toolResult(id: fields["tool_call_id"].last?.shortText)
+      parts.append(Part(kind, joining: fields["content"]))
+    } else if role != nil || !Part.typeReadsContent(fields) {
+      parts += Part.prose(of: fields)
     }
+    parts += Part.chatCalls(of: fields).compactMap { Part(chatCall: $0) }
+    let impliedRole =
+      switch parts.first?.kind {
+      case .toolResult?: "tool"
+      case .toolCall?, .reasoning?: "assistant"
+      case .text?, .omitted?, nil: "user"
+      }
+    self.init(role: isToolResult ? "tool" : role ?? impliedRole, parts: parts)
   }
 }
 
 extension TranscriptMessage.Part {
-  /// Reads a string, a content block, an item of Responses, or a tool call of Chat Completions.
-  init(_ node: JSONNode) {
-    func text(_ names: String...) -> RawText {
-      RawText(stringOrObject: names.compactMap { node.lastMember($0) }.first)
-    }
-    if node.isString {
-      self.init(kind: .text, text: RawText(node))
-      return
-    }
-    let id = (node.lastMember("call_id") ?? node.lastMember("id"))?.shortText
-    if let call = node.lastMember("function") ?? node.lastMember("custom") {
-      self.init(
-        kind: .toolCall(id: id, name: call.lastMember("name")?.shortText ?? ""),
-        text: RawText(stringOrObject: call.lastMember("arguments") ?? call.lastMember("input")))
-      return
-    }
-    let type = node.lastMember("type")?.shortText ?? "unknown"
-    switch type {
-    case "text", "input_text", "output_text", "summary_text", "reasoning_text", "refusal":
-      self.init(kind: .text, text: text("text", "refusal"))
-    case "thinking": self.init(kind: .reasoning, text: text("thinking"))
-    case "reasoning":
-      let content = node.lastMember("content").flatMap { $0.elementCount > 0 ? $0 : nil }
-      self.init(.reasoning, joining: content ?? node.lastMember("summary"))
-    case "tool_use", "server_tool_use", "mcp_tool_use", "function_call", "custom_tool_call":
-      self.init(
-        kind: .toolCall(id: id, name: node.lastMember("name")?.shortText ?? ""),
-        text: text("arguments", "input"))
-    case "tool_result", "mcp_tool_result":
-      self.init(
-        .toolResult(id: node.lastMember("tool_use_id")?.shortText),
-        joining: node.lastMember("content"))
-    case "function_call_output", "custom_tool_call_output":
-      self.init(.toolResult(id: id), joining: node.lastMember("output"))
-    default: self.init(kind: .omitted(type: type))
+  /// The types of blocks and items that have their content in the same fields.
+  private enum Layout {
+    case message, text, thinking, reasoning, toolCall, toolResult, toolOutput, unknown
+
+    init(type: String) {
+      self =
+        switch type {
+        case "message": .message
+        case "text", "input_text", "output_text", "summary_text", "reasoning_text", "refusal": .text
+        case "thinking": .thinking
+        case "reasoning": .reasoning
+        case "tool_result", "mcp_tool_result": .toolResult
+        case _ where type.hasSuffix("tool_use") || type.hasSuffix("_call"): .toolCall
+        case _ where type.hasSuffix("_call_output"): .toolOutput
+        default: .unknown
+        }
     }
   }
 
-  /// Makes one part of a string, or of the text in a list of blocks.
-  init(_ kind: Kind, joining content: JSONNode?) {
-    self.init(kind: kind, text: content.map { RawText($0) } ?? RawText())
-    for block in content?.elements ?? [] {
-      if !text.isEmpty { text.append(RawText("\n")) }
-      if let string = block.isString ? block : block.lastMember("text") {
-        text.append(string)
-      } else {
-        text.append(RawText("[\(block.lastMember("type")?.shortText ?? "unknown") omitted]"))
+  /// Reads a tool call of Chat Completions, or a streamed fragment of one. Returns nil if it has no content.
+  init?(chatCall node: JSONNode) {
+    let fields = SpelledFields(node)
+    let calls = [fields] + fields["function", "custom"].map(SpelledFields.init)
+    let name = calls.flatMap { $0["name"] }.last?.shortText
+    let arguments = calls.flatMap { $0["arguments", "input"] }
+    guard calls.count > 1 || name != nil || !arguments.isEmpty else { return nil }
+    self.init(.toolCall(id: fields["id"].last?.shortText, name: name ?? ""), values: arguments)
+  }
+
+  /// Makes one part of strings, and of the text in blocks or lists of blocks.
+  init(_ kind: Kind, joining contents: [JSONNode]) {
+    self.init(kind: kind)
+    for block in contents.flatMap(\.elementsOrSelf) {
+      let fields = SpelledFields(block)
+      let texts = block.isString ? [block] : fields["text", "stdout", "stderr"]
+      for value in texts { appendLine(of: value) }
+      if texts.isEmpty {
+        appendLine(RawText("[\(fields["type"].last?.shortText ?? "unknown") omitted]"))
       }
     }
   }
 
-  /// Reads a string or a list of blocks.
-  static func parts(of content: JSONNode?) -> [Self] {
-    guard let content else { return [] }
-    if content.isArray { return content.elements.map { Self($0) } }
-    return content.rawContents.isEmpty ? [] : [Self(content)]
+  /// Makes one part of strings, and of the JSON of other values.
+  private init(_ kind: Kind, values: [JSONNode]) {
+    self.init(kind: kind)
+    for value in values { appendLine(of: value) }
+  }
+
+  private mutating func appendLine(of value: JSONNode) {
+    appendLine(value.isString ? RawText(value) : RawText(json: value))
+  }
+
+  private mutating func appendLine(_ line: RawText) {
+    if !text.isEmpty, !line.isEmpty { text.append(RawText("\n")) }
+    text.append(line)
+  }
+
+  /// Reads strings, blocks and lists of blocks.
+  static func parts(of contents: [JSONNode]) -> [Self] {
+    contents.filter { !$0.isString("") }.flatMap(\.elementsOrSelf).flatMap { parts(ofBlock: $0) }
+  }
+
+  /// Reads a string, a content block or an item of Responses. The result is never empty.
+  static func parts(ofBlock node: JSONNode) -> [Self] {
+    if node.isString { return [Self(kind: .text, text: RawText(node))] }
+    let parts = parts(byTypeOf: SpelledFields(node))
+    return parts.isEmpty ? [Self(kind: .omitted(type: "unknown"))] : parts
+  }
+
+  /// Reads the fields that belong to the `type` of a block or an item, and its `text` whatever the type.
+  fileprivate static func parts(byTypeOf fields: SpelledFields) -> [Self] {
+    let id = fields["id", "tool_use_id", "call_id"].last?.shortText
+    var layouts: Set<Layout> = []
+    var parts: [Self] = []
+    for type in fields["type"].compactMap(\.shortText) {
+      let layout = Layout(type: type)
+      guard layouts.insert(layout).inserted else { continue }
+      switch layout {
+      case .message, .text: break
+      case .thinking: parts.append(Self(.reasoning, values: fields["thinking"]))
+      case .reasoning: parts.append(Self(.reasoning, joining: fields["summary", "content"]))
+      case .toolCall:
+        // Built-in tools have no name, and some have their result in the same item.
+        let kind = Kind.toolCall(id: id, name: fields["name"].last?.shortText ?? type)
+        parts.append(
+          Self(kind, values: fields["arguments", "input", "action", "operation", "code"]))
+        let output = fields["output"]
+        if !output.isEmpty { parts.append(Self(.toolResult(id: id), joining: output)) }
+      case .toolResult: parts.append(Self(.toolResult(id: id), joining: fields["content"]))
+      case .toolOutput: parts.append(Self(.toolResult(id: id), joining: fields["output"]))
+      case .unknown: parts.append(Self(kind: .omitted(type: type)))
+      }
+    }
+    if layouts.contains(.text) || !fields["text"].isEmpty {
+      parts.append(Self(.text, values: fields["text", "refusal"]))
+    }
+    return parts
+  }
+
+  /// Whether ``parts(byTypeOf:)`` reads the field `content`.
+  fileprivate static func typeReadsContent(_ fields: SpelledFields) -> Bool {
+    let layouts = fields["type"].compactMap(\.shortText).map(Layout.init)
+    return layouts.contains(.reasoning) || layouts.contains(.toolResult)
   }
 
   /// Returns the parts of a message or a streamed delta, except for the tool calls of Chat Completions.
-  static func prose(of message: JSONNode) -> [Self] {
-    let field = message.lastMember("reasoning_content") ?? message.lastMember("reasoning")
-    let reasoning = field.map { RawText($0) } ?? RawText()
-    return (reasoning.isEmpty ? [] : [Self(kind: .reasoning, text: reasoning)])
-      + parts(of: message.lastMember("content")) + parts(of: message.lastMember("refusal"))
+  static func prose(of message: SpelledFields) -> [Self] {
+    // Some servers send the same text under both names.
+    var seen: Set<RawText> = [RawText()]
+    let reasoning = message["reasoning_content", "reasoning"].map { RawText($0) }
+      .filter { seen.insert($0).inserted }
+    return reasoning.map { Self(kind: .reasoning, text: $0) }
+      + parts(of: message["content", "refusal"])
   }
 
-  static func chatCalls(of message: JSONNode) -> [JSONNode] {
-    message.lastMember("tool_calls")?.elements ?? []
+  static func chatCalls(of message: SpelledFields) -> [JSONNode] {
+    message["tool_calls", "function_call"].flatMap(\.elementsOrSelf)
   }
 }
 
 extension JSONNode {
-  /// Returns a member that is not null. Of a repeated one, providers read the last.
-  func lastMember(_ name: String) -> JSONNode? {
-    let value = member(name) ?? members.last { $0.key == name }?.value
-    return value?.isNull == true ? nil : value
-  }
+  /// The elements of a list, or else this value.
+  var elementsOrSelf: [JSONNode] { isArray ? elements : [self] }
 
   /// The start of a name or an ID; nil if it is empty.
   var shortText: String? {

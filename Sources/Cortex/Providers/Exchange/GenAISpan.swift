@@ -116,8 +116,8 @@ package final class GenAISpan: Sendable {
       if let root = parsedBody ?? (try? ProviderJSON.parse(Array(buffer.readableBytesView))) {
         recordParameters(of: root)
         guard author != nil else { return }
-        record(Transcript(instructionsOf: root), as: "gen_ai.system_instructions")
-        record(Transcript(inputOf: root), as: "gen_ai.input.messages")
+        record(Transcript(instructionsOf: root, path: call.path), as: "gen_ai.system_instructions")
+        record(Transcript(inputOf: root, path: call.path), as: "gen_ai.input.messages")
       }
     }
   }
@@ -157,6 +157,12 @@ package final class GenAISpan: Sendable {
       state.response.add(root)
       if author != nil { state.answer.add(root) }
     }
+  }
+
+  /// Records a provider's whole event stream.
+  package func recordResponse(stream: some Sequence<UInt8>) {
+    var parser = ServerSentEventParser()
+    for case .event(let event) in (try? parser.parse(stream)) ?? [] { recordResponse(event.data) }
   }
 
   /// Records why the operation failed, unless an earlier cause is known.
