@@ -130,6 +130,7 @@ package final class Accountant: Sendable {
     if let catalog { services.append(.init(catalog, name: "model catalog")) }
     if let keys { services.append(.init(keys.file)) }
     if let personal { services.append(.init(personal.cache, name: "personal keys")) }
+    if let teams = users.remembered { services.append(.init(teams, name: "remembered teams")) }
     for verifier in issuers?.verifiers ?? [] {
       services.append(.init(verifier.keys, name: "issuer's keys"))
     }
@@ -159,15 +160,16 @@ package final class Accountant: Sendable {
       refusal: "Your API key allows \(limit) requests per minute.")
   }
 
-  /// Counts an attempt to create a personal key, because every replica must read each change.
+  /// Counts a request that creates, lists or revokes personal keys, because each makes work for the store.
   ///
+  /// - Parameter action: The verb, such as `revoke`. Each has its own count, so that no other prevents a revocation.
   /// - Throws: `CancellationError`, or `APIError` with status 429.
-  package func countKeyCreation(of caller: Caller) async throws {
+  package func countKeyRequest(to action: String, of caller: Caller) async throws {
     guard caller.token != nil else { return }
     let limit = 3 * PersonalKeyService.maximumPerOwner
     try await count(
-      "new-keys:\(caller.account)", perMinute: limit,
-      refusal: "You can ask for \(limit) new keys per minute.")
+      "\(action)-keys:\(caller.account)", perMinute: limit,
+      refusal: "You can ask to \(action) keys \(limit) times per minute.")
   }
 
   private func count(_ id: String, perMinute limit: Int, refusal: String) async throws {

@@ -22,6 +22,8 @@ package final class Caller: Sendable {
   let key: APIKey?
   /// The teams in the user's latest token. Nil unless tokens name teams.
   let claimedTeams: [String]?
+  /// Whether the request has named no teams, so that a later token changes ``claimedTeams``.
+  let followsLatestToken: Bool
   /// The user of the token, if nothing but a token has identified the caller.
   let token: SignedInUser?
   let teamBudget: MoneyBudget?
@@ -38,6 +40,7 @@ package final class Caller: Sendable {
     frontEnd = nil
     key = nil
     claimedTeams = nil
+    followsLatestToken = false
     token = nil
     teamBudget = nil
     limits = Limits()
@@ -47,13 +50,15 @@ package final class Caller: Sendable {
   ///   - person: The user. Nil if a front end asks for itself, which needs no team.
   ///   - key: The request's API key, whose owner may be someone else.
   ///   - claimedTeams: See ``APIKeys/team(of:claimed:)``.
+  ///   - followsLatestToken: Whether those teams are remembered, and not named by the request.
   ///   - token: The user of the token, if that is the request's only credential.
   ///   - file: The records of users and teams.
   ///   - defaultTools: The grants of a caller without a key, if neither the user nor the team has any.
   /// - Throws: Status 403 if the token does not admit the user, if the user has no team, or if the key
   ///   may not speak for this user; and what ``PersonalKey/checkUse(in:claimedTeams:file:)`` throws.
   init(
-    _ person: String?, key: APIKey?, claimedTeams: [String]?, token: SignedInUser? = nil,
+    _ person: String?, key: APIKey?, claimedTeams: [String]?, followsLatestToken: Bool = false,
+    token: SignedInUser? = nil,
     in file: APIKeys, defaultTools: Set<ToolGrant>
   ) throws(APIError) {
     if let token, !file.admits(token) {
@@ -75,6 +80,7 @@ package final class Caller: Sendable {
     self.name = name
     self.key = key
     self.claimedTeams = claimedTeams
+    self.followsLatestToken = followsLatestToken
     self.token = token
     self.team = team
     account = Self.account(of: name)

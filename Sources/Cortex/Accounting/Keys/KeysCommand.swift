@@ -42,7 +42,7 @@ package struct KeysCommand: ParsableCommand {
 
   /// Returns the key that `text` names, or all keys of the owner that it names.
   ///
-  /// - Throws: If there is none, or `text` is ambiguous. It may be a secret, so errors omit it.
+  /// - Throws: If `text` is ambiguous. It may be a secret, so errors omit it.
   private static func find(_ text: String, in keys: [APIKey]) throws(FatalError) -> [APIKey] {
     let hash = SHA256Hash(of: text)
     let named = keys.filter { key in
@@ -53,7 +53,7 @@ package struct KeysCommand: ParsableCommand {
     let owned = keys.filter { $0.owner == UserName.normalized(text) }
     if named.count + min(owned.count, 1) == 1 { return named + owned }
     let count = Set((named + owned).map(\.keyHash)).count
-    guard count == 1 else {
+    guard count <= 1 else {
       throw FatalError("\(count) keys match: use an ID from `cortex-api keys list`")
     }
     return named
@@ -214,13 +214,25 @@ package struct KeysCommand: ParsableCommand {
       do {
         personal = try await store.keys(beside: file, contents)
       } catch {
-        guard let matches = try? find(key, in: listed.all) else { throw error }
+        guard let matches = try? find(key, in: listed.all), !matches.isEmpty else { throw error }
         try remove(Set(matches.map(\.keyHash)))
         // An owner can have personal keys too.
         if listed.owners.contains(UserName.normalized(key)) { throw error }
         return
       }
+      if contents.mentionsPersonalKeys {
+        StandardStream.write("Personal keys are in \(store.location(beside: file)).\n", to: 2)
+      }
       let matches = try find(key, in: listed.all + personal.map(\.entry))
+      guard !matches.isEmpty else {
+        var reason = "0 keys match: use an ID from `cortex-api keys list`"
+        if contents.mentionsPersonalKeys {
+          // This may repeat a revocation that was not confirmed.
+          try await store.revoke([], beside: file)
+          reason += ". All earlier revocations are confirmed"
+        }
+        throw FatalError(reason)
+      }
       let inFile = Set(matches.filter { $0.personal == nil }.map(\.keyHash))
       if !inFile.isEmpty { try remove(inFile) }
       let stored = matches.compactMap(\.personal)

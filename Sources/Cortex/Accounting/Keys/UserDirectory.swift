@@ -11,7 +11,8 @@ package final class UserDirectory: Sendable {
   /// Nil without an issuer.
   package let tokens: TokenIssuers?
   /// Nil unless tokens name teams.
-  private let remembered: RememberedTeams?
+  let remembered: RememberedTeams?
+  private let proxyNamesTeams: Bool
   /// Nil without an issuer.
   private let personal: PersonalKeyCache?
   /// Nil without Redis.
@@ -26,7 +27,8 @@ package final class UserDirectory: Sendable {
     self.tokens = tokens
     self.personal = personal
     self.migration = migration
-    let hasTeams = options.teamHeader != nil || tokens?.namesTeams == true
+    proxyNamesTeams = options.teamHeader != nil
+    let hasTeams = proxyNamesTeams || tokens?.namesTeams == true
     remembered = hasTeams ? RememberedTeams(records: records) : nil
   }
 
@@ -88,12 +90,15 @@ package final class UserDirectory: Sendable {
     } else if let key, key.owner != person {
       throw .forbidden("This API key belongs to someone else than \(person), who has signed in.")
     }
-    var teams = person == signedIn?.name ? signedIn?.teams : nil
+    let sentTeams = person == signedIn?.name ? signedIn?.teams : nil
+    var teams = sentTeams
     if teams == nil { teams = try await claimedTeams(of: person) }
-    return try caller(person, key: key, claimedTeams: teams, token: key == nil ? holder : nil)
+    return try caller(
+      person, key: key, claimedTeams: teams, followsLatestToken: sentTeams == nil,
+      token: key == nil ? holder : nil)
   }
 
-  /// Returns a caller with the limits that the keys file has now, for a response that goes on. It outlasts its
+  /// Returns a caller with the limits and the team that it has now, for a response that goes on. It outlasts its
   /// token, which may have only seconds left.
   ///
   /// - Throws: Status 401 if the key is revoked or expired, or 403 if the caller is blocked, is no longer
@@ -105,7 +110,8 @@ package final class UserDirectory: Sendable {
     }
     try refuseBlocked(caller.name, key)
     let refreshed = try self.caller(
-      caller.name, key: key, claimedTeams: caller.claimedTeams, token: caller.token)
+      caller.name, key: key, claimedTeams: latestTeams(of: caller) ?? caller.claimedTeams,
+      followsLatestToken: caller.followsLatestToken, token: caller.token)
     guard model == nil || refreshed.mayUse(model) else {
       throw .forbidden("You are no longer allowed to use this model.")
     }
@@ -133,7 +139,24 @@ package final class UserDirectory: Sendable {
   /// - Throws: Status 503 if they cannot be read.
   func claimedTeams(of user: String) async throws(APIError) -> [String]? {
     guard let remembered else { return nil }
-    return file.record(of: user)?.team == nil ? try await remembered.teams(of: user) : []
+    guard file.record(of: user)?.team == nil else { return [] }
+    return nameable(try await remembered.teams(of: user), for: user)
+  }
+
+  /// Returns the remembered teams of a caller who has sent none, without waiting for the store.
+  private func latestTeams(of caller: Caller) -> [String]? {
+    guard caller.followsLatestToken, let remembered, file.record(of: caller.name)?.team == nil
+    else { return nil }
+    return remembered.cachedTeams(of: caller.name).map { nameable($0, for: caller.name) }
+  }
+
+  /// Returns those of a user's remembered groups that their issuer or the proxy may still name.
+  private func nameable(_ groups: [String], for user: String) -> [String] {
+    let prefix = file.userPrefix(of: user) ?? ""
+    if prefix.isEmpty, proxyNamesTeams { return groups }
+    let rules = tokens?.verifiers.first { $0.rules.userPrefix == prefix }?.rules
+    guard let rules, rules.teamClaim != nil else { return [] }
+    return groups.filter { rules.teams?.contains($0) ?? true }
   }
 
   /// Looks for a key that another replica may just have made.
@@ -187,10 +210,12 @@ package final class UserDirectory: Sendable {
   }
 
   private func caller(
-    _ person: String?, key: APIKey?, claimedTeams: [String]?, token: SignedInUser? = nil
+    _ person: String?, key: APIKey?, claimedTeams: [String]?, followsLatestToken: Bool = false,
+    token: SignedInUser? = nil
   ) throws(APIError) -> Caller {
     try Caller(
-      person, key: key, claimedTeams: claimedTeams, token: token, in: file,
+      person, key: key, claimedTeams: claimedTeams, followsLatestToken: followsLatestToken,
+      token: token, in: file,
       defaultTools: anonymous.tools)
   }
 }

@@ -6,7 +6,9 @@ import LLMProtocols
 final class PersonalKey: Sendable {
   static let defaultDays = 30
   static let maximumDays = 3650
-  static let allowedName = "1 to 64 letters, digits, dots, hyphens or underscores"
+  static let allowedName =
+    "1 to 64 ASCII letters, digits, dots, hyphens or underscores, must start with a letter or a digit, "
+    + "and must not resemble a key or its ID"
 
   let keyHash: SHA256Hash
   let owner: String
@@ -57,8 +59,17 @@ final class PersonalKey: Sendable {
       requestsPerMinute: nil, tokenLimit: nil, expiry: nil, userHeader: nil, personal: self)
   }
 
+  /// Whether a key may have this name. Names are logged, are part of a URL, and stand in place of an ID.
   static func isValid(name: String) -> Bool {
-    (1...64).contains(name.utf8.count) && name.utf8.allSatisfy { $0.isAlphanumeric(or: "._-") }
+    let resemblesID = name.utf8.count == 12 && name.utf8.allSatisfy { $0.hexDigitValue != nil }
+    let hasKey = Array(name.utf8).position(of: Array(APIKeys.prefix.utf8), from: 0) != nil
+    return isNameOrID(name) && !resemblesID && !hasKey
+  }
+
+  /// Whether a text has the length and the characters of a name or an ID.
+  static func isNameOrID(_ text: String) -> Bool {
+    text.utf8.count <= 64 && text.utf8.first?.isAlphanumeric(or: "") == true
+      && text.utf8.allSatisfy { $0.isAlphanumeric(or: "._-") }
   }
 
   /// Returns the Unix time from which the key is invalid, if its team's keys last for `days`.

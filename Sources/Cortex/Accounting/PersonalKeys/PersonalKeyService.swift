@@ -74,19 +74,29 @@ package struct PersonalKeyService: Sendable {
     return ["object": "list", "data": .array(keys.map { description(of: $0, for: caller) })]
   }
 
-  /// Revokes the caller's key that has this ID or name, and returns once the store cannot undo that.
+  /// Revokes the caller's key that has this ID, name or secret, and returns once the store cannot undo that.
   ///
-  /// - Throws: Status 404 if there is none, or 503 if the revocation is not confirmed.
+  /// - Throws: Status 404 if there is none, 403 for a key of the file, or 503 if the revocation is not confirmed.
   package func revoke(_ text: String, for caller: Caller) async throws(APIError) -> JSONValue {
-    let own = try await keys(of: caller)
-    let key = own.first { $0.keyHash.abbreviation == text } ?? own.first { $0.label == text }
-    let hashes = key.map { [$0.keyHash] } ?? []
+    let hash = SHA256Hash(of: text)
+    func isNamed(_ key: APIKey) -> Bool {
+      key.keyHash == hash || key.keyHash.abbreviation == text || key.label == text
+    }
+    // Simultaneous requests can give two keys one name.
+    let matches = try await keys(of: caller).filter { isNamed($0.entry) }
+    let ownInFile = file.current.keys.values.filter { $0.owner == caller.name }
+    if matches.isEmpty, ownInFile.contains(where: isNamed) {
+      throw .forbidden(
+        "This key is in the keys file, so only the operator can revoke it, with `cortex-api keys revoke`."
+      )
+    }
+    let hashes = matches.map(\.keyHash)
     do {
-      if let key {
+      if !hashes.isEmpty {
         try await store.remove(hashes)
         cache.noteRemoval(of: hashes)
-        log("A personal key was revoked", key)
       }
+      for key in matches { log("A personal key was revoked", key) }
       // Also without a key, because this may repeat a revocation that was not confirmed.
       try await store.confirmRemoval(of: hashes)
     } catch {
@@ -94,7 +104,7 @@ package struct PersonalKeyService: Sendable {
         "The revocation is not confirmed, because the store has not saved or replicated it. Try again.",
         error)
     }
-    guard let key else {
+    guard let key = matches.first else {
       throw APIError(
         status: 404,
         ErrorObject(

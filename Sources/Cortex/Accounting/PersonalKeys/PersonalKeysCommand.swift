@@ -64,7 +64,7 @@ struct PersonalKeysCommand: ParsableCommand {
     func run() async throws {
       // A secret must not be in a URL, which proxies log.
       let name = KeyRing.id(of: key) ?? key
-      guard PersonalKey.isValid(name: name) else {
+      guard PersonalKey.isNameOrID(name) else {
         throw UsageError(argument: "key", value: nil, allowed: "a key, its ID or its name")
       }
       let revoked = try await gateway.send(.DELETE, "/\(name)")

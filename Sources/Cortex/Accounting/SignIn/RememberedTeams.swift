@@ -1,9 +1,12 @@
 import Core
 import LLMProtocols
+import ServiceLifecycle
 import Synchronization
 
 /// The teams in each user's latest token, which also apply when they come with an API key or through a front end.
-final class RememberedTeams: Sendable {
+///
+/// As a service, it keeps the teams of users with open responses up to date.
+final class RememberedTeams: Service {
   private struct Entry: Equatable {
     var names: [String] = []
     /// The token's `iat`, if it has one.
@@ -39,6 +42,9 @@ final class RememberedTeams: Sendable {
   private let records: OwnershipRecords
   private let time: any TimeSource
   private let cache = Mutex<[String: (entry: Entry?, expiry: Duration)]>([:])
+  /// The users whose entries the service is to read again.
+  private let outdated = Mutex<Set<String>>([])
+  private let hasOutdated = WakeupSignal()
 
   init(records: OwnershipRecords, time: any TimeSource = SystemTime()) {
     self.records = records
@@ -50,6 +56,24 @@ final class RememberedTeams: Sendable {
   /// - Throws: Status 503 if they can be neither read nor recalled.
   func teams(of user: String) async throws(APIError) -> [String] {
     try await entry(of: user)?.names ?? []
+  }
+
+  /// Returns the teams that this replica has last seen, or nil if it has seen none. The service reads old ones again.
+  func cachedTeams(of user: String) -> [String]? {
+    let cached = cache.withLock { $0[user] }
+    let isCurrent = cached.map { $0.expiry > time.now } ?? false
+    if !isCurrent, outdated.withLock({ $0.insert(user).inserted }) { hasOutdated.signal() }
+    return cached?.entry?.names
+  }
+
+  func run() async throws {
+    await cancelWhenGracefulShutdown { [self] in
+      while (try? await hasOutdated.wait()) != nil {
+        while !Task.isCancelled, let user = outdated.withLock({ $0.popFirst() }) {
+          _ = try? await entry(of: user)
+        }
+      }
+    }
   }
 
   /// Notes a token's teams, unless a newer token is known.
@@ -84,6 +108,8 @@ final class RememberedTeams: Sendable {
     let cached = cache.withLock { $0[user] }
     if let cached, cached.expiry > time.now { return cached.entry }
     let found = try? await records.find(["team:\(user)"], for: user)[0]
+    // A newer token may have come meanwhile.
+    if let kept = cache.withLock({ $0[user] }), kept.expiry > time.now { return kept.entry }
     guard found != nil || cached != nil else {
       throw .unavailable("Your team cannot be read, because Redis is unavailable.")
     }

@@ -47,6 +47,14 @@ final class LockedFile: Sendable {
     guard fdatasync(descriptor) == 0 else { throw Self.failure }
   }
 
+  /// Whether a process has the file at `path`.
+  static func isInUse(_ path: String) -> Bool {
+    let descriptor = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC)
+    guard descriptor >= 0 else { return false }
+    defer { close(descriptor) }
+    return flock(descriptor, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK
+  }
+
   /// Renames a file atomically. A lock stays with its file.
   static func move(_ source: String, to target: String) throws {
     guard rename(source, target) == 0 else { throw failure }

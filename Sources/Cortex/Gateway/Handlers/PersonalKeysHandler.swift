@@ -16,14 +16,17 @@ struct PersonalKeysHandler: Sendable {
     let body: JSONValue
     switch context.call.method {
     case .POST:
-      try await accountant.countKeyCreation(of: caller)
+      try await accountant.countKeyRequest(to: "create", of: caller)
       let name = try await context.parseBody { bytes, limits throws(APIError) in
         try Self.name(in: bytes, limits: limits)
       }
       body = try await keys.create(named: name, for: caller)
     case .DELETE:
+      try await accountant.countKeyRequest(to: "revoke", of: caller)
       body = try await keys.revoke(String(context.call.path.dropFirst("keys/".count)), for: caller)
-    default: body = try await keys.list(for: caller)
+    default:
+      try await accountant.countKeyRequest(to: "list", of: caller)
+      body = try await keys.list(for: caller)
     }
     var response = Response.json(body.encoded)
     response.headers.append(("cache-control", "no-store"))
