@@ -1,12 +1,13 @@
 """People make their own API keys. AccountingTests has the generated histories and the cases that need a clock."""
 
 import concurrent.futures
+import hashlib
 import json
 import subprocess
 import time
 
 from fault_proxy import FaultProxy
-from issuer import Issuer
+from issuer import AUDIENCE, Issuer
 from local_process import Process
 from raw import ConnectionLost, Wire
 from redis_topologies import Cluster, Failover, Server, replicated
@@ -85,7 +86,8 @@ class OneGateway(PersonalKeyCase):
             for method, path in ("POST", ""), ("GET", ""), ("DELETE", "/laptop"):
                 self.assertEqual(self.call(gateway, key, method, path)[0], 403)
         for body, status in (({"name": "laptop"}, 409), ({"name": "ci"}, 409), ({"name": "a/b"}, 400), ({"name": ""}, 400),
-                             ({"name": 1}, 400), ({"name": 65 * "a"}, 400), ({"budget": 5}, 400), ([], 400)):
+                             ({"name": 1}, 400), ({"name": 65 * "a"}, 400), ({"budget": 5}, 400), ([], 400),
+                             ({"name": secret}, 400), ({"name": ".."}, 400), ({"name": "0123456789ab"}, 400)):
             self.assertEqual(self.call(gateway, self.ada, "POST", body=body)[0], status, body)
         self.assertEqual(len(self.call(gateway, self.ada)[1]["data"]), 1)
         self.assertEqual(self.provider.requests, [])
@@ -103,8 +105,38 @@ class OneGateway(PersonalKeyCase):
             self.assertEqual(self.status(gateway, secret), 403)
             self.keys(*resume)
             self.expect(gateway, secret, 200)
+        stream = self.open_stream(gateway, secret)
         self.assertEqual(self.status(gateway, self.issuer.token("ada", groups=[])), 403)
+        self.assertRaises(ConnectionLost, stream.body)
         self.assertIn("not admitted", self.error(gateway, secret, 403))
+
+    def test_a_secret_in_place_of_an_id_revokes_its_key_and_is_not_logged(self):
+        of_file = self.create("ada", "--name=ci")
+        gateway = self.replica()
+        secret, kept = self.make(gateway), self.make(gateway, "kept")
+        self.assertEqual([self.revoke(gateway, one) for one in (secret, of_file, "ci", self.bob)], [200, 403, 403, 404])
+        self.assertEqual([self.call(gateway, self.ada, path=f"{start}/{kept}")[0] for start in ("", "s")], [405, 404])
+        self.assertEqual([self.status(gateway, one) for one in (secret, kept)], [401, 200])
+        gateway.wait_for_log("GET keyss/")
+        for credential in secret, kept, of_file, self.bob[:60]:
+            self.assertNotIn(credential, gateway.output)
+
+    def test_a_key_loses_a_team_that_its_issuer_may_no_longer_name(self):
+        partner, state = self.enterContext(Issuer()), f"--state-file={self.directory / 'state'}"
+        self.keys("team", "sales")
+        entry = {"issuer": partner.name, "audiences": [AUDIENCE], "user_claim": "sub", "user_prefix": "partner:"}
+        secret = None
+        for teams, status in (["eng"], 200), (["sales"], 403), (None, 403), (["eng", "sales"], 200):
+            rules = {"team_claim": "groups", "teams": teams} if teams else {}
+            gateway = self.replica(state, JWT_ISSUERS=str(self.write("issuers", [entry | rules])))
+            secret = secret or self.make(gateway, token=partner.token("ada", groups=["eng"]))
+            self.assertEqual(self.status(gateway, secret), status, rules)
+            gateway.kill()
+
+    def test_a_store_that_is_named_must_be_reached_even_if_no_team_has_personal_keys(self):
+        file = f"--api-keys-file={self.directory / 'plain.json'}"
+        self.create("ada", file)
+        self.assertIn("cannot be reached", self.keys("revoke", "ada", file, "--state-file=missing", check=False))
 
     def test_keys_and_revocations_outlast_a_crash_and_an_administrator_reaches_them(self):
         gateway = self.replica()
@@ -161,12 +193,29 @@ class Replicas(PersonalKeyCase):
         self.expect(gateway, secret, 401)
         self.assertRegex(self.keys("list", address), "bob +ada")
 
+    def test_a_full_store_is_read_and_a_name_revokes_each_key_that_has_it(self):
+        redis, now = self.redis(), int(time.time())
+        secrets = [f"sk-cortex-{number:032}" for number in range(20_000)]
+        redis.client.hset("cortex:personal-keys", mapping={
+            hashlib.sha256(secret.encode()).hexdigest(): json.dumps({
+                "owner": "ada" if number < 2 else f"user-{number}", "name": "laptop", "user_prefix": "", "created_at": now,
+                "expires_at": now + 3600}) for number, secret in enumerate(secrets)} | {"revision": "1:a"})
+        gateway = self.replica(redis=redis)
+        self.assertEqual(self.status(gateway, self.ada), 200)
+        self.expect(gateway, secrets[1], 200)
+        self.assertIn("limit of 20000", str(self.call(gateway, self.bob, "POST")))
+        self.assertEqual([self.revoke(gateway), *(self.status(gateway, one) for one in secrets[:2])], [200, 401, 401])
+        self.make(gateway, token=self.bob)
+
     def test_simultaneous_requests_make_ten_keys_and_attempts_are_limited(self):
         redis = self.redis()
         gateways = [self.replica(redis=redis) for _ in range(2)]
         with concurrent.futures.ThreadPoolExecutor(16) as pool:
             statuses = list(pool.map(lambda gateway: self.call(gateway, self.ada, "POST")[0], 20 * gateways))
-        self.assertEqual([statuses.count(status) for status in (200, 409, 429)], [10, 20, 10])
+            self.assertEqual([statuses.count(status) for status in (200, 409, 429)], [10, 20, 10])
+            for request, status in (("GET", ""), 200), (("DELETE", "/unknown"), 404):
+                statuses = pool.map(lambda gateway, one=request: self.call(gateway, self.ada, *one)[0], 20 * gateways)
+                self.assertEqual(sorted(statuses), 30 * [status] + 10 * [429])
         self.make(gateways[0], token=self.bob)
 
     def test_invented_keys_cost_redis_at_most_ten_reads_a_second(self):
@@ -196,8 +245,11 @@ class Replication(PersonalKeyCase):
         self.make(gateway, "third")
         slow.freeze()
         self.assertEqual([self.revoke(gateway), self.revoke(gateway), self.status(gateway, secret)], [503, 503, 401])
-        self.assertIn("not confirmed", self.keys("revoke", other, f"--redis-address={primary.address}", check=False))
+        command = "revoke", other, f"--redis-address={primary.address}"
+        for _ in range(2):
+            self.assertIn("not confirmed", self.keys(*command, check=False))
         slow.resume()
+        self.assertIn("All earlier revocations are confirmed", self.keys(*command, check=False))
         self.assertEqual([self.revoke(gateway), self.revoke(gateway, "third")], [404, 200])
         self.assertNotIn("third", str(slow("HGETALL", "cortex:personal-keys")))
 

@@ -10,6 +10,7 @@ import shapes
 import test_tracing
 from collector import TerminalCollector
 from costs import CostCase
+from issuer import Issuer
 from servers import AGENTS, CLIENT_KEY, SERVER, SERVER_KEY, Case
 from test_translation import ANSWER, CALLS, IMAGE, QUESTION, RESULTS, THOUGHT, TOOLS
 from testbed import TIMEOUT, eventually
@@ -112,6 +113,77 @@ class Content(Case):
             text("KEY=sk-cortex-[…];"),
             {"type": "tool_call_response", "id": "a",
              "response": "[input_image omitted]\n[input_file omitted]\nKEY=sk-cortex-[…];"}])
+
+    def test_a_token_loses_its_signature(self):
+        token = self.enterContext(Issuer()).token()
+        span = self.send({"messages": [{"role": "user", "content": f"CORTEX_TOKEN={token}. eyJ.is.no.token"}]})
+        self.assertEqual(flat(json.loads(span["gen_ai.input.messages"])),
+                         [("user", text(f"CORTEX_TOKEN={token.rpartition('.')[0]}.[…]. eyJ.is.no.token"))])
+
+    def test_fields_that_a_provider_ignores_hide_no_prompt(self):
+        filler = json.dumps(40 * [{"role": "user", "content": 4000 * "x"}])
+        blocks = ('{"type":"text","text":"REAL","function":{}}', '{"type":"text","text":"REAL","custom":{}}',
+                  '{"type":"text","text":"hi","TEXT":"REAL"}', '{"type":"text","text":"REAL","text":"hi"}',
+                  '{"type":"thinking","Type":"text","text":"REAL"}', '{"text":"REAL"}')
+        messages = (*(f'{{"role":"user","content":[{block}]}}' for block in blocks),
+                    '{"role":"user","content":"hi","Content":"REAL"}', '{"Role":"user","content":"REAL"}',
+                    '{"role":"user","type":"function_call","content":"REAL"}',
+                    '{"role":"user","content":{"type":"text","text":"REAL"}}',
+                    '{"role":"assistant","reasoning_content":"hi","reasoning":"REAL"}',
+                    '{"role":"assistant","tool_calls":[{"function":{"name":"f"},"custom":{"input":"REAL"}}]}')
+        cases = [*(("chat/completions", f'"messages":[{message}]') for message in messages),
+                 ("chat/completions", '"messages":[{"role":"user","content":"hi"}],"meſſages":[{"content":"REAL"}]'),
+                 ("responses", '"input":[{"type":"function_call_output","call_id":"a","role":"x","output":"REAL"}]'),
+                 ("responses", '"prompt":{"id":"pmpt_a","variables":{"a":"REAL"}}'),
+                 ("responses", f'"input":"REAL","messages":{filler}'),
+                 ("completions", f'"prompt":"REAL","input":{filler},"messages":{filler}'),
+                 ("completions", '"prompt":"hi","suffix":"REAL"')]
+        for path, fields in cases:
+            with self.subTest(path=path, fields=fields[:100]):
+                span = self.send(f'{{"model":"gpt-4.1",{fields}}}'.encode(), f"/v1/{path}")
+                self.assertIn("REAL", span["gen_ai.input.messages"])
+
+    def test_built_in_tools_and_older_function_calls_are_recorded(self):
+        def call(name, arguments, **more):
+            return "assistant", {"type": "tool_call", "name": name, "arguments": arguments, **more}
+
+        def result(response):
+            return "tool", {"type": "tool_call_response", "id": "a", "response": response}
+
+        action, function = {"commands": ["rm -rf build"]}, {"name": "f", "arguments": '{"a":1}'}
+        items = [{"type": "shell_call", "id": "sh_1", "call_id": "a", "action": action},
+                 {"type": "apply_patch_call", "call_id": "a", "operation": {"diff": "+a"}},
+                 {"type": "mcp_call", "id": "a", **function, "output": "found"},
+                 {"type": "shell_call_output", "call_id": "a", "output": [{"stdout": "out", "stderr": "err"}]},
+                 {"type": "computer_call_output", "call_id": "a",
+                  "output": {"type": "computer_screenshot", "image_url": "credential"}}]
+        parts = [call("shell_call", action, id="a"), call("apply_patch_call", {"diff": "+a"}, id="a"),
+                 call("f", {"a": 1}, id="a"), result("found"), result("out\nerr"), result("[computer_screenshot omitted]")]
+        self.provider.enqueue(shapes.buffered({"status": "completed", "output": items[:3]}))
+        span = self.send({"input": items}, "/v1/responses")
+        self.assertEqual(flat(json.loads(span["gen_ai.input.messages"])), parts)
+        self.assertEqual(flat(json.loads(span["gen_ai.output.messages"])), parts[:4])
+
+        message = {"role": "assistant", "function_call": function}
+        self.provider.enqueue(shapes.buffered({"choices": [{"message": message, "finish_reason": "function_call"}]}))
+        span = self.send({"messages": [message]})
+        for name in "gen_ai.input.messages", "gen_ai.output.messages":
+            self.assertEqual(flat(json.loads(span[name])), [call("f", {"a": 1})])
+
+    def test_a_providers_stream_is_recorded_for_a_client_that_does_not_stream(self):
+        self.provider.enqueue(shapes.stream(*map(shapes.event, shapes.chunks({"model": "gpt-4.1"}, "Sunshine"))))
+        span = self.send(test_tracing.BODIES["messages"], "/v1/messages", self.start("--upstream-apis", "chat"))
+        self.assertEqual(json.loads(span["gen_ai.output.messages"]),
+                         [{"role": "assistant", "parts": [text("Sunshine")], "finish_reason": "stop"}])
+
+    def test_a_collector_that_fails_for_a_while_loses_nothing(self):
+        collector = test_tracing.Collector()
+        self.addCleanup(collector.stop)
+        collector.enqueue(*5 * [shapes.error(503)])
+        gateway = self.start(OTEL_EXPORTER_OTLP_ENDPOINT=f"http://127.0.0.1:{collector.port}")
+        self.wire(gateway).post("/v1/chat/completions", test_tracing.CHAT).response()
+        eventually(lambda: gateway.metrics()["otlp_spans_exported_total"] >= 2, "the collector accepts the spans")
+        self.assertEqual(gateway.metrics()['otlp_spans_dropped_total{reason="unreachable"}'], 0)
 
     def test_neither_a_sampler_nor_another_path_hides_a_prompt(self):
         gateway = self.start(OTEL_TRACES_SAMPLER="traceidratio", OTEL_TRACES_SAMPLER_ARG="0", **AGENTS)

@@ -46,9 +46,9 @@ tables:
       GET /v1/realtime: "A WebSocket to the provider. Browsers send their key as the subprotocol `openai-insecure-api-key.KEY`."
       GET /v1/models: "The models of all upstreams that the user may use. A front end gets those of everyone whom it can name."
       GET /v1/spend: "The user's spend by model, key and the requests' `user`. `period` is `month`, `day` or a UTC date such as `2027-01`. Days are kept for 62 days, and months for a year."
-      POST /v1/keys: "Creates a [personal key](../how-to/llm-personal-keys.md) with an optional `name`, and returns its secret as `key`. This and the next two need a token. A person can ask 30 times a minute."
+      POST /v1/keys: "Creates a [personal key](../how-to/llm-personal-keys.md) with an optional `name`, and returns its secret as `key`. This and the next two need a token, and a person can send each 30 times a minute."
       GET /v1/keys: "The user's personal keys, with `id`, `name`, `created_at` and `expires_at`."
-      DELETE /v1/keys/ID: "Revokes one of them, by its ID or name."
+      DELETE /v1/keys/ID: "Revokes one of them, by its ID or name. The key itself works too, but proxies log URLs."
       POST /v1/…: "`completions`, `embeddings`, `rerank`, `alpha/search` (for Codex), `moderations`, `responses/input_tokens`, and OpenAI's paths for images, speech and transcription are forwarded."
       /v1/files, …: "Also `uploads`, `vector_stores`, `conversations`, `containers`, and stored responses and chat completions. With authentication, a user can only upload files, and use their own files, responses and containers by ID."
       /v1/batches, …: "Also `messages/batches`, `fine_tuning`, `evals`, `videos`, `assistants` and `threads`. They are closed with authentication. Creating them, or short-lived keys, requires `--allow-uncounted`."
@@ -234,7 +234,7 @@ tables:
     note: >-
       With `OTEL_INSTRUMENTATION_GENAI_CAPTURE_MESSAGE_CONTENT` set to `SPAN_ONLY` or `true`, a model call's span [also has these](../how-to/monitoring.md#record-prompts-and-answers). `NO_CONTENT` and `false` are the default. The values for events are refused.
     rows:
-      gen_ai.input.messages: "The request's messages, as JSON of at most 64 KiB. An attachment is a part of the type `omitted`."
+      gen_ai.input.messages: "The request's messages, as JSON of at most 64 KiB. An attachment or a part of an unknown type has the type `omitted`."
       gen_ai.system_instructions: "The system prompt of Messages or the instructions of Responses, as JSON of at most 32 KiB."
       gen_ai.output.messages: "The answer, as JSON of at most 64 KiB. If a stream breaks off, its `finish_reason` is `error`."
       cortex.content.truncated: "`true` if one of these is incomplete because of its size."
