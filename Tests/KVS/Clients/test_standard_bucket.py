@@ -4,6 +4,7 @@ import collections
 import http.client
 import itertools
 import json
+import time
 from concurrent.futures import ThreadPoolExecutor, wait
 
 from faulty_bucket import FaultyBucket
@@ -354,14 +355,37 @@ class Listings(OnStandardBucket):
             self.assertEqual((self.replica() if is_probed else writer).keys("d/"), ["d/timed"])
             self.store.objects.pop("d/expired", None)
 
-    def test_the_marker_of_an_unfinished_delete_is_not_listed(self):
-        self.put_unreadable("d/key", (403, "AccessDenied"))
-        refuse = self.store.refuse
-        self.store.refuse = lambda method, name, query, headers: (
-            error(500, "InternalError") if (method, name) == ("DELETE", "d/key") else refuse(method, name, query, headers))
-        self.server.request("DELETE", "/d/key")
-        self.assertEqual(self.store.objects["d/key"].headers["x-amz-meta-kvs-expires"], "0")
+    def test_an_expired_value_that_is_not_in_the_index_is_listed_until_a_request_finds_it(self):
+        for method, path in ("GET", "/d/expired"), ("PROPFIND", "/d/"):
+            self.store.store("d/expired", b"", {"x-amz-meta-kvs-expires": "1"}, "0")
+            self.assertEqual(self.server.keys("d/"), ["d/expired", "d/timed"])
+            self.server.request(method, path, headers={"Depth": "1"})
+            eventually(lambda: list(self.store.objects) == ["d/timed"], "the value and its records are removed")
+
+    def assert_marker_is_hidden(self):
+        self.assertEqual(self.store.objects["d/sub/key"].headers["x-amz-meta-kvs-expires"], "0")
+        self.assertEqual([found.body for name, found in self.store.objects.items() if name.startswith(".http-kvs/expiry/")],
+                         [b"d/sub/key"], "a sweep finds the marker")
+        # A refusal keeps the removal that the first listing starts from hiding a fault in the second.
+        self.store.refuse = lambda method, name, *_: (method, name) == ("DELETE", "d/sub/key") and error(403, "AccessDenied")
+        self.assertEqual(self.server.request("GET", "/?prefix=d/&delimiter=/").json()["prefixes"], [])
         self.assertEqual(self.server.keys("d/"), ["d/timed"])
+
+    def test_the_marker_of_an_unfinished_delete_is_not_listed(self):
+        self.put_unreadable("d/sub/key", (403, "AccessDenied"))
+        refuse = self.store.refuse
+        self.store.refuse = lambda method, name, *rest: (
+            error(500, "InternalError") if (method, name) == ("DELETE", "d/sub/key") else refuse(method, name, *rest))
+        self.server.request("DELETE", "/d/sub/key")
+        self.assert_marker_is_hidden()
+
+    def test_the_marker_of_an_unfinished_creation_is_not_listed(self):
+        # The value has just expired, so no removal is due.
+        self.store.store("d/sub/key", b"", {"x-amz-meta-kvs-expires": str(int(time.time()) - 1)}, "0-2")
+        self.store.refuse = lambda method, name, query, _: (
+            (method, name) == ("POST", "d/sub/key") and "uploadId" in query and error(403, "AccessDenied"))
+        self.assertEqual(self.replica(*PARTS).status("PUT", "/d/sub/key", LARGE, {"If-None-Match": "*"}), 502)
+        self.assert_marker_is_hidden()
 
 
 class Formats(OnStandardBucket):

@@ -26,8 +26,33 @@ final class S3ExpiryIndex: Sendable {
     let step = Int64(1) << max(0, Int64.bitWidth - lifetime.leadingZeroBitCount - 5)
     let time = (now + lifetime + step - 1) / step * step
     let digest = SHA256.hash(data: Array(key.text.utf8)).prefix(16).hexString
+    try await put(.init(time: time, rest: digest), for: key)
+  }
+
+  /// Adds a marker that is about to be written, so that listings skip it and a sweep removes it if it
+  /// stays.
+  ///
+  /// - Returns: An entry that no other change shares, or nil if the credentials may keep none.
+  @discardableResult
+  func add(
+    _ marker: S3Marker, _ capabilities: S3Capabilities
+  ) async throws(ObjectStoreError) -> S3RecordDirectory.Record? {
+    guard capabilities.mayKeepRecords else { return nil }
+    let entry = S3RecordDirectory.Record(time: bucket.clock.objectTime, rest: marker.write.id)
+    try await put(entry, for: marker.write.key)
+    return entry
+  }
+
+  /// Removes the entry of a marker that is not in the bucket. If that fails, a sweep does it.
+  func remove(_ entry: S3RecordDirectory.Record?) async {
+    if let entry { try? await records.delete(entry) }
+  }
+
+  private func put(
+    _ entry: S3RecordDirectory.Record, for key: ObjectKey
+  ) async throws(ObjectStoreError) {
     do throws(ObjectStoreError) {
-      try await records.put(.init(time: time, rest: digest), content: key.text)
+      try await records.put(entry, content: key.text)
     } catch {
       guard error.kind == .denied else { throw error }
       isIncomplete.store(true, ordering: .relaxed)
@@ -37,7 +62,7 @@ final class S3ExpiryIndex: Sendable {
     }
   }
 
-  /// Returns false only if the index shows that no value has an expiry.
+  /// Returns false only if the index is complete and has no entries.
   func mayHaveKeys(_ capabilities: S3Capabilities) async -> Bool {
     // Credentials that may not add entries can still write values with an expiry.
     guard capabilities.mayKeepRecords, !isIncomplete.load(ordering: .relaxed) else { return true }

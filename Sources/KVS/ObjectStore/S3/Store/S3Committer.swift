@@ -232,6 +232,7 @@ struct S3Committer: Sendable {
     _ key: ObjectKey, _ expired: S3ObjectRecord, _ capabilities: S3Capabilities
   ) async throws(ObjectStoreError) -> S3Precondition? {
     let marker = S3Marker(key)
+    try await index.add(marker, capabilities)
     var call = S3Call(.PUT, key)
     call.body = marker.body
     call.headers = marker.write.headers + S3Precondition.version(expired.info.etag).headers

@@ -14,6 +14,7 @@ struct S3Deleter: Sendable {
   let locks: KeyedLock
   let bucketLocks: S3BucketLocks
   let cleanups: DirectoryCleanups
+  let index: S3ExpiryIndex
 
   var bucketLock: OnDemandLock { OnDemandLock(bucket: bucket, locks: bucketLocks) }
 
@@ -85,31 +86,37 @@ struct S3Deleter: Sendable {
       return try await remove(key, record, attempts: attempts)
     }
     let marker = S3Marker(key)
+    var entry: S3RecordDirectory.Record?
     do throws(ObjectStoreError) {
-      guard try await marker.replace(record, metadata, capabilities) else { return false }
+      entry = try await index.add(marker, capabilities)
+      guard try await marker.replace(record, metadata, capabilities) else {
+        await index.remove(entry)
+        return false
+      }
     } catch {
       guard [.denied, .full].contains(error.kind), !error.mayHaveRun else { throw error }
+      await index.remove(entry)
       return try await remove(key, record, attempts: attempts)
     }
     do throws(ObjectStoreError) {
-      try await remove(marker, attempts: attempts)
+      if try await remove(marker, attempts: attempts) { await index.remove(entry) }
     } catch {
       throw ObjectStoreError(error.kind, "\(error)", mayHaveRun: true)
     }
     return true
   }
 
-  private func remove(_ marker: S3Marker, attempts: Int?) async throws(ObjectStoreError) {
+  /// Returns false if the marker may still be in the bucket.
+  private func remove(_ marker: S3Marker, attempts: Int?) async throws(ObjectStoreError) -> Bool {
     let key = marker.write.key
     let lookup = try await metadata.lookUp(key, attempts: attempts)
     if case .refused(let refusal) = lookup {
       // After a server error, the marker stays. It has expired, and so is no value.
-      guard refusal.error.kind == .denied else { return }
+      guard refusal.error.kind == .denied else { return false }
       // A policy that denies every read of this name also denies `If-Match`.
-      _ = try await remove(key, nil, attempts: attempts)
-      return
+      return try await remove(key, nil, attempts: attempts)
     }
-    guard let found = lookup.record?.info, found.writeID == marker.write.id else { return }
+    guard let found = lookup.record?.info, found.writeID == marker.write.id else { return true }
     var call = S3Call(.DELETE, key)
     call.attempts = attempts
     call.headers = S3Precondition.version(found.etag).headers
@@ -117,6 +124,7 @@ struct S3Deleter: Sendable {
     guard response.isSuccess || response.status == 404 || response.status == 412 else {
       throw bucket.storeError(for: call, response)
     }
+    return true
   }
 
   /// Whether a lookup was refused only because the key is missing.

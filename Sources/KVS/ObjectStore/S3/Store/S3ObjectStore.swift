@@ -52,7 +52,7 @@ package final class S3ObjectStore: ObjectStore {
     lister = S3Lister(bucket: bucket, metadata: metadata, index: index)
     deleter = S3Deleter(
       bucket: bucket, metadata: metadata, locks: locks, bucketLocks: bucketLocks,
-      cleanups: DirectoryCleanups(bucket))
+      cleanups: DirectoryCleanups(bucket), index: index)
     sweeper = S3Sweeper(
       bucket: bucket, metadata: metadata, deleter: deleter, index: index,
       expiredKeys: expired.stream)
