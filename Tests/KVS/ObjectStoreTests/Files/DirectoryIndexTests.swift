@@ -1,3 +1,4 @@
+import Core
 import Glibc
 import LocalServers
 import Logging
@@ -17,8 +18,16 @@ struct DirectoryIndexTests {
     var configuration = FileObjectStore.Configuration(directory: directory)
     configuration.indexLimits = .init(
       scannedNames: 4, runLength: 8, blockLength: 3, indexes: 3, changes: 40)
-    configuration.watchesDirectories = watches
+    if !watches {
+      // Only `values/` itself is on a local file system.
+      let local = try StoreDirectory(directory).values.status().st_ino
+      configuration.isWatchable = { (try? $0.status().st_ino) == local }
+    }
     return try FileObjectStore(configuration, clock: clock, logger: Logger(label: "test"))
+  }
+
+  private func makeIndexes(of store: StoreDirectory) -> DirectoryIndexes {
+    DirectoryIndexes(of: store, .init(), isWatchable: { _ in true }, clock: ManualTime())
   }
 
   private func plantKeys(in directory: String) throws -> PlantedFiles {
@@ -120,6 +129,68 @@ struct DirectoryIndexTests {
       let before = try wide.status().st_ctim.tv_nsec
       while try wide.status().st_ctim.tv_nsec == before { try planted.add("wide/0") }
       #expect(try await store.names(ListRequest(limit: 5)) == ["wide/0"] + Self.keys)
+    }
+  }
+
+  @Test("Without inotify, a directory that has just changed gets no index")
+  func unsettled() async throws {
+    try await withTemporaryDirectory { directory in
+      _ = try plantKeys(in: directory)
+      let changed = try Descriptor("\(directory)/values/wide", O_RDONLY).status().st_ctim.tv_sec
+      let clock = ManualTime(unixSeconds: changed + 2)
+      let store = try makeStore(directory, clock: clock, watches: false)
+      let reads = try DirectoryReads(of: "\(directory)/values/wide")
+      for isRead in [true, true, false] {
+        #expect(try await store.list(ListRequest(limit: 1)).entries.map(\.name) == ["wide/100"])
+        #expect(reads.take() == isRead)
+        clock.advance(by: .seconds(1))
+      }
+    }
+  }
+
+  @Test("An index has the changes that arrive while it is built, and no other is built meanwhile")
+  func changeDuringBuild() async throws {
+    try await withTemporaryDirectory { directory in
+      let planted = try PlantedFiles(in: directory)
+      for key in ["wide/old", "other/key"] { try planted.add(key) }
+      let store = try StoreDirectory(directory)
+      let indexes = makeIndexes(of: store)
+      var concurrent: DirectoryIndex?
+      let index = indexes.build("wide") { wide in
+        let index = try? DirectoryIndex(of: wide, in: store, indexes.limits, CancellationFlag())
+        concurrent = indexes.build("other", CancellationFlag())
+        try? planted.add("wide/new")
+        try? planted.remove("wide/old")
+        return index
+      }
+      #expect(try index?.entries(in: 0).map(\.name) == ["new="])
+      #expect(concurrent == nil)
+      #expect(indexes.build("other", CancellationFlag()) != nil)
+    }
+  }
+
+  @Test("An index is not used if the kernel's queue overflows while it is built")
+  func overflow() async throws {
+    try await withTemporaryDirectory { directory in
+      try PlantedFiles(in: directory).add("wide/key")
+      let store = try StoreDirectory(directory)
+      let indexes = makeIndexes(of: store)
+      var text = [UInt8](repeating: 0, count: 16)
+      let setting = try Descriptor("/proc/sys/fs/inotify/max_queued_events", O_RDONLY)
+      let length = withExtendedLifetime(setting) { read(setting.rawValue, &text, 16) }
+      let capacity = try #require(Int(String(decoding: text.prefix(length - 1), as: UTF8.self)))
+      let names = [".nfs1", ".nfs2"]
+      close(creat("\(directory)/values/wide/\(names[0])", 0o600))
+      let index = indexes.build("wide") { wide in
+        let index = try? DirectoryIndex(of: wide, in: store, indexes.limits, CancellationFlag())
+        for step in 0...capacity / 2 {
+          _ = renameat(wide.rawValue, names[step % 2], wide.rawValue, names[1 - step % 2])
+        }
+        return index
+      }
+      #expect(index == nil)
+      #expect(indexes.existing("wide") == nil)
+      #expect(indexes.build("wide", CancellationFlag()) != nil)
     }
   }
 

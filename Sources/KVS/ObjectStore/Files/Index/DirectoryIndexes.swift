@@ -1,4 +1,3 @@
-import CLinux
 import Core
 import Glibc
 import Synchronization
@@ -36,6 +35,8 @@ final class DirectoryIndexes: Sendable {
     var watcher: DirectoryWatcher?
     /// The most recently used is last.
     var entries: [Entry] = []
+    /// A build writes, and so hangs on a frozen disk. One at a time leaves a thread for other listings.
+    var isBuilding = false
 
     mutating func remove(at position: Int) {
       if let watch = entries.remove(at: position).watch { watcher?.remove(watch) }
@@ -65,18 +66,18 @@ final class DirectoryIndexes: Sendable {
 
   let limits: DirectoryIndex.Limits
   private let store: StoreDirectory
-  private let mayWatch: Bool
+  private let isWatchable: @Sendable (Descriptor) -> Bool
   private let clock: any TimeSource
   private let state = Mutex(State())
 
   init(
-    of store: StoreDirectory, _ limits: DirectoryIndex.Limits, mayWatch: Bool, clock: any TimeSource
+    of store: StoreDirectory, _ limits: DirectoryIndex.Limits,
+    isWatchable: @escaping @Sendable (Descriptor) -> Bool, clock: any TimeSource
   ) {
     self.store = store
     self.limits = limits
     self.clock = clock
-    // inotify misses the changes that reach NFS or FUSE through another mount.
-    self.mayWatch = mayWatch && linux_storage_of(store.values.rawValue) != linux_storage_other
+    self.isWatchable = isWatchable
   }
 
   /// Returns the index of a directory, if there is one.
@@ -101,16 +102,24 @@ final class DirectoryIndexes: Sendable {
 
   /// Builds and keeps the index of a directory.
   ///
-  /// - Returns: Nil if the caller must scan instead: another thread builds the index, the disk is
+  /// - Returns: Nil if the caller must scan instead: another thread builds an index, the disk is
   ///   full or hangs, or an index would not stay current.
   func build(_ path: String, _ cancellation: CancellationFlag) -> DirectoryIndex? {
+    build(path) { try? DirectoryIndex(of: $0, in: store, limits, cancellation) }
+  }
+
+  /// Keeps the index that `read` makes of a directory, with the changes that arrive meanwhile.
+  func build(_ path: String, read: (Descriptor) -> DirectoryIndex?) -> DirectoryIndex? {
     guard !FileThreadPool.writes.hasHung, let (directory, status) = open(path),
       register(directory, status)
     else { return nil }
-    let built = try? DirectoryIndex(of: directory, in: store, limits, cancellation)
+    let built = read(directory)
     return state.withLock { (state) -> DirectoryIndex? in
+      state.isBuilding = false
+      // The read can miss a name whose file is replaced meanwhile.
+      state.catchUp(limit: limits.changes)
       guard let position = state.entries.firstIndex(where: { $0.directory === directory }) else {
-        return built
+        return nil
       }
       guard var index = built else {
         state.remove(at: position)
@@ -141,14 +150,19 @@ final class DirectoryIndexes: Sendable {
   /// Starts to collect the changes of a directory that is about to be read. Returns whether it did.
   private func register(_ directory: Descriptor, _ status: stat) -> Bool {
     let isSettled = Int64(status.st_ctim.tv_sec) + Self.timeStampResolution < clock.objectTime
+    // A mount or a link can put any subdirectory on another file system.
+    let mayWatch = isWatchable(directory)
     return state.withLock { (state) -> Bool in
       state.catchUp(limit: limits.changes)
-      if state.entries.contains(where: { $0.isDirectory(status) }) { return false }
+      if state.isBuilding || state.entries.contains(where: { $0.isDirectory(status) }) {
+        return false
+      }
       if mayWatch, state.watcher == nil { state.watcher = DirectoryWatcher() }
-      let watch = state.watcher?.watch(directory)
+      let watch = mayWatch ? state.watcher?.watch(directory) : nil
       guard watch != nil || isSettled else { return false }
       if state.entries.count == limits.indexes { state.remove(at: 0) }
       state.entries.append(Entry(directory: directory, status: status, watch: watch))
+      state.isBuilding = true
       return true
     }
   }

@@ -1,3 +1,4 @@
+import CLinux
 import Glibc
 
 /// Reports the names that any process on this machine adds to directories or removes from them.
@@ -15,6 +16,12 @@ struct DirectoryWatcher: Sendable {
   private static let removals = UInt32(IN_DELETE | IN_MOVED_FROM)
 
   private let queue: Descriptor
+
+  /// Whether a directory is on a local file system. inotify misses the changes that reach NFS or FUSE
+  /// through another mount.
+  static func seesAllChanges(of directory: Descriptor) -> Bool {
+    linux_storage_of(directory.rawValue) != linux_storage_other
+  }
 
   /// Returns nil if the user has no inotify instance left.
   init?() {

@@ -25,8 +25,8 @@ package final class FileObjectStore: ObjectStore {
     /// How long a caller waits for the disk.
     var timeout = Timeouts.outage
     var indexLimits = DirectoryIndex.Limits()
-    /// Whether inotify may keep the indexes of large directories current.
-    var watchesDirectories = true
+    /// Whether inotify sees every change of a directory, and so can keep its index current.
+    var isWatchable: @Sendable (Descriptor) -> Bool = { DirectoryWatcher.seesAllChanges(of: $0) }
 
     package init(
       directory: String, lockTimeout: Duration = .seconds(10),
@@ -65,7 +65,7 @@ package final class FileObjectStore: ObjectStore {
         evictor = try LRUEvictor(limit, directory: directory, timeout: configuration.lockTimeout)
       }
       let indexes = DirectoryIndexes(
-        of: directory, configuration.indexLimits, mayWatch: configuration.watchesDirectories,
+        of: directory, configuration.indexLimits, isWatchable: configuration.isWatchable,
         clock: clock)
       files = try BlockingFileStore(
         directory, evictor: evictor, indexes: indexes, isDurable: configuration.isDurable,
