@@ -100,18 +100,23 @@ final class CacheDirectory: Sendable {
   /// Repairs and trims the directory and removes expired copies, until the task is cancelled.
   func run() async {
     var nextSweep = clock.now
-    repeat {
+    while !Task.isCancelled {
       if !acceptsCopies {
         // If the disk hangs, the directory is open once this has ended.
         try? await FileThreadPool.checks.run { self.reopen(isStarting: false) }
       }
       let files = state.withLock { $0.files }
-      await files?.trim()
-      if clock.now >= nextSweep {
-        await files?.sweepAndLog()
-        nextSweep = clock.now + configuration.sweepInterval
+      await withDiscardingTaskGroup { group in
+        group.addTask { await files?.keepTrimmed() }
+        if clock.now >= nextSweep {
+          await files?.sweepAndLog()
+          nextSweep = clock.now + configuration.sweepInterval
+        }
+        try? await clock.sleep(for: Self.repairInterval)
+        // A repair replaces the store.
+        group.cancelAll()
       }
-    } while (try? await clock.sleep(for: Self.repairInterval)) != nil
+    }
   }
 
   private func reopen(isStarting: Bool) {

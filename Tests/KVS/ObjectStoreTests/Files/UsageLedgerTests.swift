@@ -8,7 +8,8 @@ import Testing
     var totals = UsageLedger.Totals()
     totals.record(old: 0, new: recorded)
     let start = totals
-    totals.correct(scanned: 100, since: start)
+    let accuracy = totals.correct(scanned: 100, since: start)
+    #expect(accuracy == .exact)
     #expect(totals.used == 100)
   }
 
@@ -20,7 +21,19 @@ import Testing
     let start = totals
     totals.record(old: 30, new: 0)
     totals.record(old: 0, new: 20)
-    totals.correct(scanned: scanned, since: start)
+    let accuracy = totals.correct(scanned: scanned, since: start)
+    #expect(accuracy == .plausible)
     #expect(totals.used == 90)
+  }
+
+  @Test(arguments: [0, 500])
+  func aScanDuringChangesGivesAWrongTotalItsUpperBound(_ recorded: Int) {
+    var totals = UsageLedger.Totals()
+    totals.record(old: 0, new: recorded)
+    let start = totals
+    totals.record(old: 0, new: 20)
+    let accuracy = totals.correct(scanned: 100, since: start)
+    #expect(accuracy == .estimated)
+    #expect(totals.used == 120)
   }
 }

@@ -1,3 +1,4 @@
+import Core
 import Glibc
 import Synchronization
 
@@ -10,10 +11,26 @@ import Synchronization
 ///
 /// A value is refused if it would exceed the limit together with the values that are protected.
 final class LRUEvictor: Sendable {
-  /// The most files that one step of ``trim(_:)`` evicts.
+  /// The outcome of one step of ``makeRoom(for:_:)``.
+  struct Room: Sendable {
+    /// The bytes that a further step should free for the value.
+    let missingBytes: Int
+    /// Whether ``trim(_:)`` has work to do.
+    let needsTrim: Bool
+  }
+
+  /// The most files that one step evicts.
   private static let stepLength = 64
-  /// How often a write on a full disk asks a scan that has seen too few evictable files.
-  private static let maximumAttempts = 4
+  /// The number of evictions that a step gives up for each step of a scan.
+  private static let scanCost = 4
+  /// The most steps of a scan that a write on a full disk takes to find a file.
+  private static let maximumScanSteps = 64
+
+  /// Returns the most steps that a write takes, which grows with its value and not with the store.
+  /// They suffice even if each evicted file has one block, and the scan has to find it first.
+  static func maximumSteps(toFree bytes: Int) -> Int {
+    1 + bytes / (FileUsage.blockSize * stepLength / 2)
+  }
 
   let reads: ReadLog
   private let limit: SizeLimit
@@ -21,13 +38,15 @@ final class LRUEvictor: Sendable {
   private let accounts: UsageAccounts
   private let queue: Mutex<EvictionQueue>
 
-  init(_ limit: SizeLimit, directory: StoreDirectory, timeout: Duration) throws(FileError) {
+  init(
+    _ limit: SizeLimit, directory: StoreDirectory, timeout: Duration, clock: any TimeSource
+  ) throws(FileError) {
     self.limit = limit
     tree = ValueFileTree(root: directory.values)
     reads = ReadLog(root: directory.values)
     let accounts = try UsageAccounts(limit, in: directory.root, timeout: timeout)
     self.accounts = accounts
-    queue = Mutex(EvictionQueue(root: directory.values, limit, accounts))
+    queue = Mutex(EvictionQueue(root: directory.values, limit, accounts, clock: clock))
   }
 
   /// Runs `change`, which places or removes the file at `path`, and records the difference.
@@ -60,22 +79,29 @@ final class LRUEvictor: Sendable {
     }
   }
 
-  /// Evicts values for one that has just been written, but leaves any further excess to
-  /// ``trim(_:)``. The work grows with that value, and not with the store.
+  /// Takes one short step toward evicting values for one that has just been written. It leaves any
+  /// further excess to ``trim(_:)``.
   ///
-  /// - Parameter bytes: The disk space of the new value.
-  /// - Returns: Whether ``trim(_:)`` has work to do.
-  func makeRoom(for bytes: Int, _ cancellation: CancellationFlag) throws(ObjectStoreError) -> Bool {
+  /// - Parameter bytes: The disk space of the new value, less what earlier steps have freed.
+  func makeRoom(for bytes: Int, _ cancellation: CancellationFlag) throws(ObjectStoreError) -> Room {
     reads.flush()
-    return try queue.withLock { (queue) throws(ObjectStoreError) -> Bool in
+    return try queue.withLock { (queue) throws(ObjectStoreError) -> Room in
       if !queue.hasScanned, !queue.isScanning { try queue.advanceScan(cancellation) }
-      var freed = 0
-      while try isOverLimit() {
+      var missing = bytes
+      var budget = Self.stepLength
+      while try isOverLimit(queue) {
         try cancellation.check()
-        guard freed < bytes, let oldest = try queue.next(cancellation) else { return true }
-        if try evictExcess(oldest, of: &queue) { freed += oldest.size }
+        guard missing > 0, budget > 0 else { return Room(missingBytes: missing, needsTrim: true) }
+        if let oldest = queue.next(sparingRecent: true) {
+          if try evictExcess(oldest, of: &queue) { missing -= oldest.size }
+          budget -= 1
+        } else {
+          try queue.advanceScan(cancellation)
+          guard queue.mayHaveFiles else { break }
+          budget -= Self.scanCost
+        }
       }
-      return queue.needsScan
+      return Room(missingBytes: 0, needsTrim: queue.needsScan)
     }
   }
 
@@ -89,33 +115,34 @@ final class LRUEvictor: Sendable {
       if queue.hasScanned, !queue.isScanning {
         for _ in 0..<Self.stepLength {
           try cancellation.check()
-          guard try isOverLimit(), let oldest = queue.nextCandidate() else { break }
+          guard try isOverLimit(queue), let oldest = queue.nextCandidate() else { break }
           _ = try evictExcess(oldest, of: &queue)
         }
-        if try isOverLimit() {
+        if try isOverLimit(queue) {
           if queue.hasCandidates { return true }
         } else if !queue.needsScan {
           return false
         }
       }
       try queue.advanceScan(cancellation)
-      return queue.isScanning || queue.hasCandidates
+      return queue.mayHaveFiles
     }
   }
 
   /// The disk space that evictions could free, in bytes.
-  var evictableBytes: Int { (try? accounts.all.totals().used - protectedBytes()) ?? 0 }
+  var evictableBytes: Int { (try? accounts.evictableBytes()) ?? 0 }
 
   /// Evicts the least recently used value whatever the limit, and returns whether it found one.
   func evictOldest() throws(ObjectStoreError) -> Bool {
     try queue.withLock { (queue) throws(ObjectStoreError) -> Bool in
-      var attempts = 0
-      while attempts < Self.maximumAttempts {
-        if let oldest = try queue.next(CancellationFlag()) {
+      var steps = 0
+      while steps < Self.maximumScanSteps {
+        if let oldest = queue.next(sparingRecent: false) {
           if try evict(oldest, above: .min) == true { return true }
         } else {
-          guard queue.isScanning else { return false }
-          attempts += 1
+          try queue.advanceScan(CancellationFlag())
+          guard queue.mayHaveFiles else { return false }
+          steps += 1
         }
       }
       return false
@@ -124,11 +151,15 @@ final class LRUEvictor: Sendable {
 
   /// Evicts every value that is not protected.
   func evictAll() throws(ObjectStoreError) {
-    while try evictOldest() || queue.withLock({ $0.isScanning }) {}
+    while try evictOldest() || queue.withLock({ $0.mayHaveFiles }) {}
   }
 
-  private func isOverLimit() throws(ObjectStoreError) -> Bool {
-    try accounts.all.totals().used > limit.bytes
+  private func currentLimit(_ queue: EvictionQueue) -> Int {
+    queue.hasScanned ? limit.bytes : limit.bytesBeforeScan
+  }
+
+  private func isOverLimit(_ queue: EvictionQueue) throws(ObjectStoreError) -> Bool {
+    try accounts.all.totals().used > currentLimit(queue)
   }
 
   private func protectedBytes() throws(ObjectStoreError) -> Int {
@@ -139,7 +170,7 @@ final class LRUEvictor: Sendable {
   private func evictExcess(
     _ file: FileUsage, of queue: inout EvictionQueue
   ) throws(ObjectStoreError) -> Bool {
-    if let isEvicted = try evict(file, above: limit.bytes) { return isEvicted }
+    if let isEvicted = try evict(file, above: currentLimit(queue)) { return isEvicted }
     queue.putBack(file)
     return false
   }

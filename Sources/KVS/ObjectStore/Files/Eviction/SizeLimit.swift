@@ -30,6 +30,10 @@ package struct SizeLimit: Sendable {
     self.onEviction = onEviction
   }
 
+  /// The limit until the first scan has ended. Before that, neither the total nor the order of use is
+  /// certain, so evictions are put off.
+  var bytesBeforeScan: Int { bytes + bytes / 20 }
+
   var protectsValues: Bool { !evictableDirectories.isEmpty }
 
   /// - Parameter path: The file of a value, relative to `values/`.

@@ -17,13 +17,25 @@ struct UsageAccounts: Sendable {
     (try all.totals(), try protected?.totals() ?? UsageLedger.Totals())
   }
 
+  /// Returns the disk space that evictions could free, in bytes.
+  func evictableBytes() throws(ObjectStoreError) -> Int {
+    let current = try totals()
+    return current.all.used - current.protected.used
+  }
+
+  /// Corrects both totals, and returns the lower of their accuracies.
+  ///
   /// - Parameter start: The totals when the scan began.
-  func correct(with scan: UsageScan, since start: Totals) throws(ObjectStoreError) {
-    try protected?.update { (totals) throws(ObjectStoreError) -> Void in
+  func correct(
+    with scan: UsageScan, since start: Totals
+  ) throws(ObjectStoreError) -> UsageLedger.Accuracy {
+    let ofProtected = try protected?.update {
+      (totals) throws(ObjectStoreError) -> UsageLedger.Accuracy in
       totals.correct(scanned: scan.protected, since: start.protected)
     }
-    try all.update { (totals) throws(ObjectStoreError) -> Void in
+    let ofAll = try all.update { (totals) throws(ObjectStoreError) -> UsageLedger.Accuracy in
       totals.correct(scanned: scan.total, since: start.all)
     }
+    return min(ofAll, ofProtected ?? .exact)
   }
 }

@@ -7,6 +7,16 @@ import Synchronization
 /// The file is not synced, and a process can be killed between changing a file and recording it.
 /// Each scan of the directory therefore corrects the total.
 final class UsageLedger: Sendable {
+  /// What a scan has shown about a total, from the least certain to the most.
+  enum Accuracy: Comparable {
+    /// The total was wrong, and is now an upper bound.
+    case estimated
+    /// The total is within the scan's bounds.
+    case plausible
+    /// Nothing changed during the scan.
+    case exact
+  }
+
   /// The content of the file, in bytes of disk space.
   struct Totals: BitwiseCopyable, Equatable {
     private(set) var used = 0
@@ -23,12 +33,18 @@ final class UsageLedger: Sendable {
 
     /// Corrects the total with the sum that a scan found.
     ///
-    /// A scan may or may not see what changes while it runs, so it only gives bounds.
+    /// A scan may or may not see what changes while it runs, so it only gives bounds. A total
+    /// outside them becomes the upper one, which keeps the store within its limit.
     ///
     /// - Parameter start: The totals when the scan began.
-    mutating func correct(scanned: Int, since start: Totals) {
-      used = min(used, scanned &+ (added &- start.added))
-      used = max(used, scanned &- (removed &- start.removed), 0)
+    @discardableResult
+    mutating func correct(scanned: Int, since start: Totals) -> Accuracy {
+      let lower = max(0, scanned &- (removed &- start.removed))
+      let upper = max(0, scanned &+ (added &- start.added))
+      let isWithinBounds = lower <= used && used <= upper
+      if !isWithinBounds { used = upper }
+      if lower == upper { return .exact }
+      return isWithinBounds ? .plausible : .estimated
     }
   }
 

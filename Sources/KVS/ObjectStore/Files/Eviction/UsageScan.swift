@@ -75,17 +75,17 @@ struct UsageScan {
     return false
   }
 
-  var hasCandidates: Bool { !candidates.isEmpty }
-
   /// Returns the candidates so far, with the oldest last.
   mutating func sortedCandidates() -> [FileUsage] {
     sort()
     return candidates
   }
 
-  mutating func removeOldest() -> FileUsage? {
+  /// - Parameter time: In nanoseconds since 1970.
+  mutating func removeOldest(usedBefore time: Int) -> FileUsage? {
     sort()
-    let oldest = candidates.popLast()
+    guard let oldest = candidates.last, oldest.lastUse < time else { return nil }
+    candidates.removeLast()
     // Further files must be able to stand in, even if older ones have been dropped.
     if candidates.isEmpty { cutoff = .max }
     return oldest

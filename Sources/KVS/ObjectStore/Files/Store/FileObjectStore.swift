@@ -62,7 +62,8 @@ package final class FileObjectStore: ObjectStore {
       let directory = try StoreDirectory(configuration.directory)
       var evictor: LRUEvictor?
       if let limit = configuration.sizeLimit {
-        evictor = try LRUEvictor(limit, directory: directory, timeout: configuration.lockTimeout)
+        evictor = try LRUEvictor(
+          limit, directory: directory, timeout: configuration.lockTimeout, clock: clock)
       }
       let indexes = DirectoryIndexes(
         of: directory, configuration.indexLimits, isWatchable: configuration.isWatchable,
@@ -230,10 +231,23 @@ package final class FileObjectStore: ObjectStore {
     }
     let size =
       header.length + header.info.size + BlockChecksums.length(forContent: header.info.size)
-    let hasWorkLeft = await evict { (evictor, cancellation) throws(ObjectStoreError) in
-      try evictor.makeRoom(for: FileUsage.space(for: size), cancellation)
+    await makeRoom(for: FileUsage.space(for: size))
+  }
+
+  /// Evicts values for a new one of this size. Other writes take their turns between the steps.
+  private func makeRoom(for bytes: Int) async {
+    guard files.evictor != nil else { return }
+    var room = LRUEvictor.Room(missingBytes: bytes, needsTrim: true)
+    for _ in 0..<LRUEvictor.maximumSteps(toFree: bytes) {
+      let missing = room.missingBytes
+      guard missing > 0 else { break }
+      let next = await evict { (evictor, cancellation) throws(ObjectStoreError) in
+        try evictor.makeRoom(for: missing, cancellation)
+      }
+      guard let next else { break }
+      room = next
     }
-    if hasWorkLeft { needsTrim.update { $0 = true } }
+    if room.needsTrim { needsTrim.update { $0 = true } }
   }
 
   /// Repeats `change` after short random delays while another process holds the key's lock.
@@ -273,11 +287,7 @@ package final class FileObjectStore: ObjectStore {
   package func run() async throws {
     await cancelWhenGracefulShutdown {
       await withDiscardingTaskGroup { group in
-        group.addTask {
-          while (try? await self.needsTrim.first { $0 ? true : nil }) != nil, !Task.isCancelled {
-            await self.trim()
-          }
-        }
+        group.addTask { await self.keepTrimmed() }
         repeat {
           await self.sweepAndLog()
           self.needsTrim.update { $0 = true }
@@ -339,24 +349,31 @@ package final class FileObjectStore: ObjectStore {
     }
   }
 
+  /// Trims the store now and whenever a write leaves work to do, until the task is cancelled.
+  func keepTrimmed() async {
+    repeat {
+      await trim()
+    } while (try? await needsTrim.first { $0 ? true : nil }) != nil
+  }
+
   /// Completes the scan for the size limit, and evicts values until the store is within it. Writes
   /// take their turns between its steps.
   func trim() async {
     needsTrim.update { $0 = false }
-    var hasWorkLeft = true
-    while hasWorkLeft {
-      hasWorkLeft = await evict { (evictor, cancellation) throws(ObjectStoreError) in
+    var hasWorkLeft: Bool? = true
+    while hasWorkLeft == true {
+      hasWorkLeft = await evict { (evictor, cancellation) throws(ObjectStoreError) -> Bool in
         try evictor.trim(cancellation)
       }
     }
   }
 
-  /// Runs a step of the evictor, and returns its result. A failure is logged and returns false, and
+  /// Runs a step of the evictor, and returns its result. A failure is logged and returns nil, and
   /// the next write tries again.
-  private func evict(
-    _ step: @escaping @Sendable (LRUEvictor, CancellationFlag) throws(ObjectStoreError) -> Bool
-  ) async -> Bool {
-    guard let evictor = files.evictor else { return false }
+  private func evict<Value: Sendable>(
+    _ step: @escaping @Sendable (LRUEvictor, CancellationFlag) throws(ObjectStoreError) -> Value
+  ) async -> Value? {
+    guard let evictor = files.evictor else { return nil }
     do throws(ObjectStoreError) {
       return try await FileThreadPool.eviction.runCancellable(timeout: timeout) {
         (cancellation) throws(ObjectStoreError) in
@@ -366,7 +383,7 @@ package final class FileObjectStore: ObjectStore {
       if error.kind != .cancelled {
         logger.error("cannot enforce the size limit", metadata: ["reason": "\(error)"])
       }
-      return false
+      return nil
     }
   }
 }
