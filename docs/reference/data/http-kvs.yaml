@@ -22,7 +22,7 @@ tables:
       "DELETE /KEY": "Deletes a value. Supports `If-Match`. A missing key returns 404."
       "DELETE /DIRECTORY/": "Deletes all keys with this prefix, up to 100,000, unless one is locked. It also needs the right `list`. If a non-empty value has this name too, the request is refused, and `If-Match: *` deletes that value. `DELETE /` is refused."
       "COPY, MOVE": "Copies or moves a value, or a directory of up to 100,000 keys, to `Destination`. Supports `Overwrite`, and `If-Match` for a value. A directory also needs the right `list`. A directory is merged into an existing one, and a value does not replace a directory."
-      "GET /?prefix=&limit=&after=&delimiter=": "Lists keys as JSON. `limit` defaults to 100, up to 1000. `delimiter` groups keys into `prefixes`. Pass the response's `next` as `after`. On S3, `modified` is the time of the upload, and each key costs one `HeadObject` request while any value has an expiry."
+      "GET /?prefix=&limit=&after=&delimiter=": "Lists keys as JSON. `limit` defaults to 100, up to 1000. `delimiter` groups keys into `prefixes`. Pass the response's `next` as `after`. On S3, `modified` is the time of the upload, and each key costs one `HeadObject` request while the index of expiry times has entries or cannot be used."
       "LOCK /KEY, UNLOCK /KEY": "Acquires or releases an OpenTofu lock. Changes to a locked key need `?ID=`. OpenTofu's lock requests with other methods are recognised, and are not stored as values."
       "PROPFIND, MKCOL": "WebDAV, for rclone and sccache. Empty directories are not stored, and listing one returns 404. `PROPPATCH` and WebDAV locks are not supported."
       "GET /healthz, /readyz": "Liveness and readiness. Neither needs a token."
