@@ -13,7 +13,7 @@ struct LostHolders: Sendable {
   }
 
   /// How long a key waits for a successor once its holder is gone.
-  private static let timeout = Duration.seconds(StartTimeout.defaultSeconds)
+  static let timeout = Duration.seconds(StartTimeout.defaultSeconds)
 
   private(set) var byKey: [NamespacedKey: [Loss]] = [:]
 

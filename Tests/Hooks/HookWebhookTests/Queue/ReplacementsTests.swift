@@ -40,4 +40,20 @@ import Testing
     try decide(held: [])
     #expect(replacements.reservedCount == 1)
   }
+
+  @Test(arguments: [false, true])
+  func aKeyWaitsForTheFallbackOfAReleaseUnlessThatHasCrashedToo(hasCrashed: Bool) throws {
+    var view = KeyView(key: RuleRunner<QueueRule>.key, resource: .lock, now: .zero)
+    view.workloads = try Deployments.rollout(replicas: 1, pods: 2)
+    view.pods = try [
+      .ofRevision(1, "old", hasCrashed: hasCrashed),
+      .ofRevision(2, "new", condition: .withdrawn, hasCrashed: true),
+    ]
+    var replacements = Replacements()
+    replacements.update(KeyRecord(held: []), view)
+    #expect(replacements.reservedCount == (hasCrashed ? 0 : 1))
+    view.now = .seconds(300)
+    replacements.update(KeyRecord(held: []), view)
+    #expect(replacements.reservedCount == 0)
+  }
 }

@@ -1,6 +1,7 @@
 import Coordination
 import HookFacts
 import Kubernetes
+import PodContract
 
 /// Counts the permits that the successors of a key's ``LostHolders`` need. Each of its `UnguardedHolders` uses
 /// one too, and its successor must not queue behind the Jobs that wait for it to end.
@@ -11,6 +12,8 @@ struct Replacements {
   private(set) var reservedCount = 0
   /// The UIDs of the lost Pods that their workloads did not want replaced. A later scale-up does not go first.
   private var unwanted: Set<String> = []
+  /// Since when each Pod of a release has been seen to crash beside an old Pod that may take over, by UID.
+  private var crashedAt: [String: Duration] = [:]
 
   mutating func update(_ record: KeyRecord, _ view: KeyView) {
     reservedCount = view.unguardedHolders?.count ?? 0
@@ -24,6 +27,7 @@ struct Replacements {
       // A holder that crashes is not replaced. It gives way.
       if pod.isFailing { losses[pod.reference.uid] = nil }
     }
+    for pod in podsWithFallback(view) { losses[pod.reference.uid] = pod.deployment }
     unwanted = unwanted.filter { losses[$0] != nil }
     for uid in unwanted { losses[uid] = nil }
     for (workload, losses) in Dictionary(grouping: losses, by: \.value) {
@@ -41,6 +45,26 @@ struct Replacements {
       // A successor that is deleted before it has started needs a successor too.
       if replicas <= staying.count(where: { $0.stage == .started }) { unwanted.formUnion(lost) }
       reservedCount += max(expected - (holders.count - staying.count), 0)
+    }
+  }
+
+  /// Returns the Pods whose crash hands the key to another revision of their Deployment, for as long as a key
+  /// waits for any successor.
+  private mutating func podsWithFallback(_ view: KeyView) -> [ManagedPod] {
+    let pods = view.pods.filter { $0.deployment != nil && $0.isStaying }
+    let crashed = pods.filter { pod in
+      guard pod.runs.crash != nil, !pod.isReady else { return false }
+      return pods.contains { other in
+        let isUntried =
+          other.runs.crash == nil && !other.cannotStart && other.condition != .withdrawn
+        return other.deployment == pod.deployment && other.controller != pod.controller && isUntried
+      }
+    }
+    crashedAt = Dictionary(
+      crashed.map { ($0.reference.uid, crashedAt[$0.reference.uid] ?? view.now) }
+    ) { $1 }
+    return crashed.filter {
+      view.now < crashedAt[$0.reference.uid, default: view.now] + LostHolders.timeout
     }
   }
 }
