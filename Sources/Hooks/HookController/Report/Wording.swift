@@ -42,7 +42,7 @@ struct Wording {
     case .podAwaited: "It lacks a Pod."
     case .podMissing(let warning):
       "It lacks a Pod. \(warning.map(quote(refusal:)) ?? "No Event says why.")"
-    case .noPod: "It has no Pod. It is paused, or waits for an old Pod to end."
+    case .noPod: "It has no Pod yet. It may be paused, or wait for another Pod."
     case .unsafeVolume(let node, let reason):
       "Its node \(node) is not ready, and \(reason). A second mount could corrupt the "
         + "data, so the Pod is left to Kubernetes, which mounts it elsewhere after about six minutes. "

@@ -7,6 +7,7 @@ struct FailureReport: Sendable {
 
   /// What is kept from the failure of a fallback until that is available after all.
   private struct DoubleFailure {
+    let replicaSet: WorkloadReference
     var fallback: FailedRevision
     var questions: Set<Lookup>
     var shared: [String]?
@@ -25,10 +26,13 @@ struct FailureReport: Sendable {
     _ roles: RevisionRoles, of rollout: Rollout, haveBothFailed: Bool, _ view: KeyView,
     _ decision: inout Decision
   ) {
-    guard let deployment = rollout.deployment, let fallback = roles.fallbacks.last else {
+    guard let deployment = rollout.deployment, let last = roles.fallbacks.last else {
       problem = nil
       return
     }
+    // With hot standbys, an earlier revision's Pod can be next in line.
+    let holding = Set(roles.oldPods.filter { $0.stage == .started }.map(\.controller))
+    let fallback = roles.fallbacks.last { holding.contains($0.workload) } ?? last
     cause = Self.cause(among: roles.newPods) ?? cause
     let newest = FailedRevision(number: roles.newest.revision ?? 0, cause: cause)
     if roles.isFallbackAvailable || roles.isNewestSuperseded {
@@ -38,7 +42,8 @@ struct FailureReport: Sendable {
       reportAt = .zero
     }
     receive(view.answers)
-    if let cause = Self.cause(among: roles.oldPods) { double?.fallback.cause = cause }
+    let failedPods = double.map { rollout.pods(of: $0.replicaSet) } ?? []
+    if let cause = Self.cause(among: failedPods) { double?.fallback.cause = cause }
     let next: RolloutProblem =
       if let double {
         .bothFail(newest, fallback: double.fallback, shared: double.shared)
@@ -61,12 +66,14 @@ struct FailureReport: Sendable {
     _ decision: inout Decision
   ) -> DoubleFailure {
     var questions = [Lookup.sharedSettings(roles.newest.workload, fallback.workload)]
-    if cause(among: roles.oldPods) == nil {
+    let pods = roles.oldPods.filter { $0.controller == fallback.workload }
+    if cause(among: pods) == nil {
       questions.append(
-        roles.oldPods.first.map(Lookup.warning) ?? .warning(fallback.reference, .creation))
+        pods.first.map(Lookup.warning) ?? .warning(fallback.reference, .creation))
     }
     decision.actions += questions.map(KeyAction.lookUp)
     return DoubleFailure(
+      replicaSet: fallback.workload,
       fallback: FailedRevision(number: fallback.revision ?? 0, cause: .cannotStart(warning: nil)),
       questions: Set(questions), deadline: view.now + lookupTimeout)
   }

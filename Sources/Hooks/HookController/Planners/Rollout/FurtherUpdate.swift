@@ -21,7 +21,14 @@ struct FurtherUpdate: Sendable {
       for: old.workload, among: view.pods, try view.record(allowsCached: true),
       now: view.unixMilliseconds)
     guard left <= .zero else {
-      step.holds.reasons[rollout.workload] = .updateWaits(forRevision: old.revision ?? 0)
+      let newest = rollout.revisions.last
+      // A scaling also leaves the Deployment without a current ReplicaSet for a moment.
+      let waits =
+        rollout.current.map { rollout.pods(of: $0.workload).allSatisfy { $0.runs.crash == nil } }
+        ?? (rollout.deployment?.revision != newest?.revision)
+      if waits {
+        step.holds.reasons[rollout.workload] = .updateWaits(forRevision: old.revision ?? 0)
+      }
       return step.decision.decideAgain(at: view.now + left)
     }
     var next = earlier ?? (view.now, view.now + Self.firstPause)

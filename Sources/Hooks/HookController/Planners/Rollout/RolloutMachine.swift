@@ -31,6 +31,8 @@ struct RolloutMachine: Sendable {
 
   /// How often an old revision that has failed is tried again. It is the kubelet's longest restart delay.
   private static let fallbackRetryInterval = Duration.seconds(300)
+  /// The first such delay for one that has been available since the failure. Its crash has probably passed.
+  private static let firstRetryInterval = Duration.seconds(10)
   private static let interval = Duration.seconds(1)
 
   private(set) var phase = Phase.unknown
@@ -38,6 +40,7 @@ struct RolloutMachine: Sendable {
   private var revisionID: String?
   /// The revision number that each ReplicaSet had in the last step, by UID.
   private var numbers: [String: Int] = [:]
+  private var retryInterval = Self.fallbackRetryInterval
   private var trial = RevisionTrial()
   private var fallback = FallbackWatch()
   private var failure = FailureReport()
@@ -82,6 +85,7 @@ struct RolloutMachine: Sendable {
     if exchange(&revisionID, with: newest.revisionID) != newest.revisionID {
       let isUndo = numbers[newest.reference.uid].map { $0 != newest.revision } ?? false
       phase = .unknown
+      retryInterval = Self.fallbackRetryInterval
       trial = RevisionTrial(earlierPods: isUndo ? roles.newPods : [])
       fallback = FallbackWatch()
       failure = FailureReport()
@@ -126,12 +130,13 @@ struct RolloutMachine: Sendable {
         failure = FailureReport()
         break
       }
+      if roles.isFallbackAvailable { retryInterval = Self.firstRetryInterval }
       // A template that has been replaced gets no further try.
       guard !roles.isNewestSuperseded,
         try fallback.hasFailed(
           roles.oldPods, isAvailable: roles.isFallbackAvailable, view, &decision)
       else { break }
-      phase = .bothFailed(retryAt: view.now + Self.fallbackRetryInterval)
+      scheduleRetry(now: view.now)
       fallback = FallbackWatch()
     case .bothFailed:
       let hasFreshPod =
@@ -143,6 +148,11 @@ struct RolloutMachine: Sendable {
         phase = .fallenBack
       }
     }
+  }
+
+  private mutating func scheduleRetry(now: Duration) {
+    phase = .bothFailed(retryAt: now + retryInterval)
+    retryInterval = min(retryInterval * 2, Self.fallbackRetryInterval)
   }
 
   // MARK: Directives
@@ -167,7 +177,7 @@ struct RolloutMachine: Sendable {
       directives.merge(roles.directivesOfFallback()) { $1 }
     case .bothFailed(let retryAt):
       let isRetry = step.decision.hasReached(retryAt, now: view.now) && roles.isNewestStuck
-      if isRetry { phase = .bothFailed(retryAt: view.now + Self.fallbackRetryInterval) }
+      if isRetry { phase = .bothFailed(retryAt: view.now + retryInterval) }
       try directives.merge(roles.directivesOfDoubleFailure(isRetry: isRetry, view)) { $1 }
     }
     if phase != .advancing {

@@ -185,6 +185,35 @@ struct WorkingRevisionTests {
     #expect(runner.problem.hasPrefix("Revisions 2 and 1 both fail"))
   }
 
+  @Test func aFallbackThatHasBeenAvailableIsTriedAgainSoon() throws {
+    var runner = try fallenBack(to: .withExporter(1, "old", isReady: true))
+    try runner.deploy(Revision(number: 1, replicas: 1, available: 1), Self.second)
+    runner.decide()
+    runner.view.pods[0] = try .withExporter(1, "old", crashed: "app", isDown: true)
+    try runner.deploy(Self.first, Self.second)
+    _ = runner.run(until: 15)
+    runner.view.pods = try [
+      .withExporter(1, "old", crashed: "app", condition: .withdrawn),
+      .withExporter(2, "new", crashed: "app", isDown: true),
+    ]
+    runner.record = KeyRecord(held: ["new"])
+    #expect(runner.steps(until: 25).contains("25: delete old"))
+  }
+
+  @Test func theProblemNamesTheOldRevisionThatHasTheKey() throws {
+    var runner = RuleRunner(
+      RolloutRule(),
+      try [
+        .standby(1, "first", holds: true), .standby(2, "second"),
+        .withExporter(3, "new", crashed: "app", condition: .withdrawn),
+      ])
+    try runner.deploy(Self.first, Self.second, Revision(number: 3, replicas: 1))
+    runner.failures = ["web-3/3"]
+    runner.record = KeyRecord(held: ["first"])
+    runner.decide()
+    #expect(runner.problem.contains("--to-revision=1"))
+  }
+
   @Test func thatTryInterruptsNoStartOfTheCurrentTemplate() throws {
     var runner = try bothFailed()
     runner.view.pods[1] = try .withExporter(2, "new", crashed: "app")
