@@ -40,7 +40,7 @@ package struct BudgetStores: Sendable {
     personalKeys = keys
     shared = nil
     tables = [
-      "tokens": tokens, "money": money, "spend": ledger, "owner": owners,
+      "tokens": tokens, "money": money, "spend": ledger, MemoryOwnershipStore.name: owners,
       MemoryPersonalKeyStore.name: keys,
     ]
   }

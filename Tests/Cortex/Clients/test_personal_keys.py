@@ -3,8 +3,11 @@
 import concurrent.futures
 import hashlib
 import json
+import shutil
 import subprocess
 import time
+
+from redis import StrictRedis
 
 from fault_proxy import FaultProxy
 from issuer import AUDIENCE, Issuer
@@ -120,6 +123,8 @@ class OneGateway(PersonalKeyCase):
         gateway.wait_for_log("GET keyss/")
         for credential in secret, kept, of_file, self.bob[:60]:
             self.assertNotIn(credential, gateway.output)
+        self.assertIn("kept", self.personal(gateway, "list", token=self.ada + "\n"))
+        self.assertIn("CORTEX_TOKEN", self.personal(gateway, "list", token=f"Bearer {self.ada}", check=False))
 
     def test_a_key_loses_a_team_that_its_issuer_may_no_longer_name(self):
         partner, state = self.enterContext(Issuer()), f"--state-file={self.directory / 'state'}"
@@ -132,6 +137,17 @@ class OneGateway(PersonalKeyCase):
             secret = secret or self.make(gateway, token=partner.token("ada", groups=["eng"]))
             self.assertEqual(self.status(gateway, secret), status, rules)
             gateway.kill()
+
+    def test_the_commands_trust_neither_a_state_file_that_is_left_over_nor_a_copy_of_the_keys_file(self):
+        state, copy = f"--state-file={self.directory / 'keys.json.state'}", self.directory / "copy.json"
+        gateway = self.replica(state)
+        secret = self.make(gateway)
+        self.assertRegex(self.keys("list"), "ada +laptop")
+        shutil.copy(self.directory / "keys.json", copy)
+        self.assertIn("not confirmed", self.keys("revoke", secret, state, f"--api-keys-file={copy}", check=False))
+        self.assertEqual(self.status(gateway, secret), 200)
+        gateway.kill()
+        self.assertIn("no gateway is using", self.keys("revoke", "ada", check=False))
 
     def test_a_store_that_is_named_must_be_reached_even_if_no_team_has_personal_keys(self):
         file = f"--api-keys-file={self.directory / 'plain.json'}"
@@ -147,6 +163,8 @@ class OneGateway(PersonalKeyCase):
         stream = self.open_stream(gateway, running)
         self.assertEqual(self.keys("revoke", "ada/running", state), "revoked ada/running")
         self.assertRaises(ConnectionLost, stream.body)
+        removals = eventually(lambda: gateway.log("A personal key is no longer in the store"), "the removal is logged")
+        self.assertEqual([line["key"] for line in removals], ["running"])
         self.assertEqual(self.revoke(gateway), 200)
         gateway.kill()
         self.keys("revoke", stopped, state)
@@ -192,6 +210,54 @@ class Replicas(PersonalKeyCase):
         self.assertEqual(self.keys("revoke", "ada", address), "revoked ada/laptop")
         self.expect(gateway, secret, 401)
         self.assertRegex(self.keys("list", address), "bob +ada")
+
+    def test_a_waiting_request_gets_503_when_redis_is_lost(self):
+        redis = self.redis()
+        gateway = self.replica(redis=redis)
+        secret = self.make(gateway)
+        self.provider.enqueue([self.gate()])
+        waiting = self.wire(gateway).post(CHAT, PROMPT, X_Api_Key=secret)
+        self.provider.request()
+        redis.kill()
+        self.assertIn("cannot be checked", self.assert_error(waiting, 503)["message"])
+        line, = eventually(lambda: [line for line in gateway.log("request") if line["endpoint"] == "chat"], "it is logged")
+        self.assertEqual((line["status"], line.get("left")), ("503", None))
+
+    def test_a_newer_token_ends_a_stream_on_another_replica_and_holds_when_redis_is_set_back(self):
+        self.keys("team", "sales")
+        redis, now = self.redis(), int(time.time())
+        first, second = self.replica(redis=redis), self.replica(redis=redis)
+        secret = self.make(first, token=self.issuer.token("ada", groups=["eng"], iat=now - 60))
+        stream = self.open_stream(second, secret)
+        client = self.enterContext(StrictRedis.from_url(f"redis://{redis.address}"))
+        saved = {name: client.dump(name) for name in client.keys("cortex:{owners}:*")}
+        self.assertTrue(saved)
+        self.assertEqual(self.status(first, self.issuer.token("ada", groups=["sales"], iat=now)), 200)
+        self.assertRaises(ConnectionLost, stream.body)
+        for name, value in saved.items():
+            client.restore(name, 0, value, replace=True)
+
+        def is_restored():
+            self.assertEqual(self.status(first, secret), 403)
+            return any(client.dump(name) != value for name, value in saved.items())
+        eventually(is_restored, "the team is written again")
+        self.assertEqual(self.status(self.replica(redis=redis), secret), 403)
+
+    def test_the_commands_know_an_owner_and_a_team_that_only_a_token_has_named(self):
+        redis = self.redis()
+        for options, store in (({"redis": redis}, f"--redis-address={redis.address}"), ({}, None)):
+            self.keys("team", "eng", "--personal-key-days=365")
+            gateway = self.replica(**options)
+            store = store or f"--state-file={gateway.directory / 'state'}"
+            created = self.call(gateway, self.ada, "POST")[1]["created_at"]
+            self.keys("team", "eng", "--personal-key-days=7")
+            self.assertIn(time.strftime("%FT%TZ", time.gmtime(created + 7 * 86400)), self.keys("list", store))
+            for name, option, warning in (("ada", store, "^$"), ("adda", store, "no record and no key;"),
+                                          ("ada", "--state-file=missing", "personal keys were not checked")):
+                done = subprocess.run([SERVER, "keys", "block", name, option], cwd=self.directory, text=True,
+                                      capture_output=True, check=True)
+                self.assertRegex(done.stderr, warning)
+                self.keys("unblock", name)
 
     def test_a_full_store_is_read_and_a_name_revokes_each_key_that_has_it(self):
         redis, now = self.redis(), int(time.time())

@@ -247,7 +247,7 @@ class Teams(TokenCase):
         waiting = self.wire(gateway).post(CHAT, {**PROMPT, "model": "o3"}, X_Api_Key=token)
         request = self.provider.request()
         self.keys("block", ADA.title())
-        self.assertRaises(ConnectionLost, waiting.head)
+        self.assertIn("blocked", self.assert_error(waiting, 403)["message"])
         self.assertTrue(request.disconnected.wait(TIMEOUT))
         for stream in streams:
             self.assertRaises(ConnectionLost, stream.body)

@@ -170,6 +170,11 @@ class Content(Case):
         for name in "gen_ai.input.messages", "gen_ai.output.messages":
             self.assertEqual(flat(json.loads(span[name])), [call("f", {"a": 1})])
 
+        block = {"type": "bash_code_execution_tool_result", "tool_use_id": "a", "content": {"stdout": "out", "stderr": ""}}
+        span = self.send({"max_tokens": 50, "messages": [{"role": "assistant", "content": [block]}]}, "/v1/messages",
+                         self.start("--upstream-apis", "messages"))
+        self.assertEqual(flat(json.loads(span["gen_ai.input.messages"])), [result("out")])
+
     def test_a_providers_stream_is_recorded_for_a_client_that_does_not_stream(self):
         self.provider.enqueue(shapes.stream(*map(shapes.event, shapes.chunks({"model": "gpt-4.1"}, "Sunshine"))))
         span = self.send(test_tracing.BODIES["messages"], "/v1/messages", self.start("--upstream-apis", "chat"))

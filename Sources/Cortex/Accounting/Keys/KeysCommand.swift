@@ -31,12 +31,16 @@ package struct KeysCommand: ParsableCommand {
     }
   }
 
-  private static func warnOfUnknownUser(_ name: String, among known: [String]) {
+  /// - Parameter lacksPersonalKeys: Whether `known` lacks the owners of personal keys.
+  private static func warnOfUnknownUser(
+    _ name: String, among known: [String], lacksPersonalKeys: Bool
+  ) {
+    let keys = lacksPersonalKeys ? "no key of the file (personal keys were not checked)" : "no key"
     if let pattern = UserPattern(name) {
       guard name != "*", !known.contains(where: pattern.matches) else { return }
-      warn("\(name) matches no record and no key; compare it with the names in the log")
+      warn("\(name) matches no record and \(keys); compare it with the names in the log")
     } else if !known.contains(name) {
-      warn("\(name) has no record and no key; compare the name with the one in the log")
+      warn("\(name) has no record and \(keys); compare the name with the one in the log")
     }
   }
 
@@ -113,7 +117,9 @@ package struct KeysCommand: ParsableCommand {
       try file.edit { contents, keys in
         let matches = try find(key, in: keys)
         guard let old = matches.first, matches.count == 1 else {
-          throw FatalError("\(matches.count) keys match: use an ID from `cortex-api keys list`")
+          let note = contents.mentionsPersonalKeys ? ". Personal keys cannot be updated" : ""
+          throw FatalError(
+            "\(matches.count) keys match: use an ID from `cortex-api keys list`\(note)")
         }
         let others = keys.filter { $0.keyHash != old.keyHash }
         let before = contents.keys[old.entryNumber - 1]
@@ -163,8 +169,10 @@ package struct KeysCommand: ParsableCommand {
           teams),
       ]
       print(tables.compactMap { $0 }.joined(separator: "\n"), terminator: "")
-      let personal = try await store.keys(beside: file, contents).map { key in
-        let team = keys.record(of: key.owner)?.team
+      let stored = try await store.keys(beside: file, contents)
+      let claimed = try await store.claimedTeams(of: Set(stored.map(\.owner)), beside: file)
+      let personal = stored.map { key in
+        let team = try? keys.team(of: key.owner, claimed: claimed[key.owner])
         let end = key.end(after: try? keys.personalKeyDays(of: team))
         let entry: JSONValue = [
           "owner": .string(key.owner), "name": .string(key.label),
@@ -326,7 +334,9 @@ package struct KeysCommand: ParsableCommand {
     func run() throws {
       var entry = JSONObject()
       var known: [String] = []
+      var hasPersonalKeys = false
       try file.edit { contents, keys in
+        hasPersonalKeys = contents.mentionsPersonalKeys
         known = contents.users.members.map(\.key) + keys.map(\.owner)
         let before = contents.users[name]?.object
         entry = before ?? JSONObject()
@@ -341,28 +351,35 @@ package struct KeysCommand: ParsableCommand {
         contents.deleteRecord(of: name)
       }
       let isNew = !known.contains(name)
-      if isNew, !entry.members.isEmpty { warnOfUnknownUser(name, among: known) }
+      if isNew, !entry.members.isEmpty {
+        warnOfUnknownUser(name, among: known, lacksPersonalKeys: hasPersonalKeys)
+      }
       print("\(delete ? "deleted" : isNew ? "added" : "updated") \(name)")
     }
   }
 
-  struct Block: ParsableCommand {
+  struct Block: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       abstract:
         "Refuse a user's keys, tokens and requests through front ends, and end their open streams.")
 
     @OptionGroup var file: KeysFile
+    @OptionGroup var store: PersonalKeyStoreOptions
     @Argument(
       help:
         "The user's name, as the log and the operator's page show it, or a pattern. Case is ignored.",
       transform: { UserName.normalized(ConfiguredName.trimmed($0)) })
     var name: String
 
-    func run() throws {
+    func run() async throws {
       // A block in a new file, because of a wrong path, would stop nobody.
-      let (_, before) = try file.read()
-      warnOfUnknownUser(name, among: Array(before.owners) + before.users.keys)
+      let (contents, before) = try file.read()
       try file.edit { contents, _ in contents.set("blocked", to: true, for: name) }
+      // The block does not wait for the store.
+      let personal =
+        contents.mentionsPersonalKeys ? try? await store.keys(beside: file, contents) : []
+      let known = Array(before.owners) + before.users.keys + (personal ?? []).map(\.owner)
+      warnOfUnknownUser(name, among: known, lacksPersonalKeys: personal == nil)
       print("blocked \(name)")
     }
   }

@@ -31,6 +31,9 @@ final class MemoryOwnershipStore: OwnershipStore, SavedTable {
   private let capacity: Int
   private let state = Mutex(State())
 
+  /// The table's name in the state file.
+  static let name = "owner"
+
   init(capacity: Int = Ownership.capacity) { self.capacity = capacity }
 
   func add(_ names: [String], as claim: Ownership.Claim) {

@@ -1,6 +1,7 @@
 import Core
 import JSON
 import LLMProtocols
+import Logging
 
 /// An API key that a person has made with their token. It has no limits of its own, only those of its owner.
 final class PersonalKey: Sendable {
@@ -50,6 +51,10 @@ final class PersonalKey: Sendable {
       "owner": .string(owner), "name": .string(label), "user_prefix": .string(userPrefix),
       "created_at": .whole(creation), "expires_at": .whole(expiry),
     ]
+  }
+
+  var logMetadata: Logger.Metadata {
+    ["user": "\(owner)", "key": "\(label)", "id": "\(keyHash.abbreviation)"]
   }
 
   /// The key in the form of an entry of the keys file.

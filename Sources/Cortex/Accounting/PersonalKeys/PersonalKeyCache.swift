@@ -20,7 +20,11 @@ final class PersonalKeyCache: Service {
     /// Those of them that are in the store.
     var revived: Set<SHA256Hash> = []
 
-    mutating func apply(_ changes: PersonalKeyChanges) {
+    /// Returns the keys that have left the store, except those whose removal was already known.
+    mutating func apply(_ changes: PersonalKeyChanges) -> [PersonalKey] {
+      let missing = changes.isComplete ? keys.keys.filter { changes.keys[$0] == nil } : []
+      let gone = Set(missing + changes.removed).filter { !removed.contains($0) }
+        .compactMap { keys[$0] }
       revision = changes.revision
       if changes.isComplete {
         keys = changes.keys
@@ -30,6 +34,7 @@ final class PersonalKeyCache: Service {
       for hash in changes.removed { keys[hash] = nil }
       noteRemoval(of: changes.removed)
       revived = revived.union(changes.keys.keys).filter { removed.contains($0) && keys[$0] != nil }
+      return gone
     }
 
     mutating func noteRemoval(of hashes: [SHA256Hash]) {
@@ -131,9 +136,12 @@ final class PersonalKeyCache: Service {
     let start = time.now
     do {
       let changes = try await store.changes(since: state.withLock { $0.revision })
-      state.withLock { state in
-        state.apply(changes)
+      let gone = state.withLock { state -> [PersonalKey] in
         state.validUntil = start + Self.maximumAge
+        return state.apply(changes)
+      }
+      for key in gone {
+        logger.notice("A personal key is no longer in the store", metadata: key.logMetadata)
       }
       await removeRevoked()
       reads.update { $0 = Reads(begun: $0.begun, ended: $0.begun, succeeded: $0.begun) }

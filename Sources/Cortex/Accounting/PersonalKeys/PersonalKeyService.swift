@@ -60,7 +60,7 @@ package struct PersonalKeyService: Sendable {
         "You have \(Self.maximumPerOwner) keys, which is the limit. Revoke one first.",
         code: "too_many_keys")
     }
-    log("A personal key was created", key)
+    logger.notice("A personal key was created", metadata: key.logMetadata)
     var body = description(of: key, for: caller)
     body["key"] = .string(secret)
     return body
@@ -96,7 +96,7 @@ package struct PersonalKeyService: Sendable {
         try await store.remove(hashes)
         cache.noteRemoval(of: hashes)
       }
-      for key in matches { log("A personal key was revoked", key) }
+      for key in matches { logger.notice("A personal key was revoked", metadata: key.logMetadata) }
       // Also without a key, because this may repeat a revocation that was not confirmed.
       try await store.confirmRemoval(of: hashes)
     } catch {
@@ -148,14 +148,6 @@ package struct PersonalKeyService: Sendable {
       "object": "api_key", "id": .string(key.keyHash.abbreviation), "name": .string(key.label),
       "created_at": .whole(key.creation), "expires_at": .whole(key.end(after: days)),
     ]
-  }
-
-  private func log(_ message: Logger.Message, _ key: PersonalKey) {
-    logger.notice(
-      message,
-      metadata: [
-        "user": "\(key.owner)", "key": "\(key.label)", "id": "\(key.keyHash.abbreviation)",
-      ])
   }
 
   /// Logs the cause, which can name the store's address, and returns the error for the client.

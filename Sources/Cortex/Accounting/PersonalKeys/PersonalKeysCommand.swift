@@ -94,10 +94,13 @@ struct PersonalKeysCommand: ParsableCommand {
       guard let server = url.flatMap({ try? ServerURL($0) }), let origin = HTTPOrigin(server) else {
         throw UsageError("cortex-url", value: nil, allowed: "an http:// or https:// URL")
       }
-      guard let token = token?.reveal, token.utf8.allSatisfy({ (0x21...0x7e).contains($0) }) else {
+      let words = token?.reveal.split(whereSeparator: \.isWhitespace) ?? []
+      guard words.count == 1, let token = words.first,
+        token.utf8.allSatisfy({ (0x21...0x7e).contains($0) })
+      else {
         throw UsageError(
-          "cortex-token-file", value: nil,
-          allowed: "a file with nothing but your token, unless CORTEX_TOKEN has it")
+          variable: "CORTEX_TOKEN", value: nil,
+          allowed: "your token, without `Bearer`; or a file with it, in --cortex-token-file")
       }
       var folders = server.path.split(separator: "/").map(String.init)
       if folders.last != "v1" { folders.append("v1") }

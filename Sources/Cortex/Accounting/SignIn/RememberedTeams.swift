@@ -28,6 +28,11 @@ final class RememberedTeams: Service {
       }
     }
 
+    func isNewer(than other: Entry) -> Bool {
+      guard let issuedAt, let otherTime = other.issuedAt else { return false }
+      return issuedAt > otherTime
+    }
+
     /// Without two different times, the token that was used last counts.
     func replaces(_ other: Entry?) -> Bool {
       guard let issuedAt, let otherTime = other?.issuedAt else { return self != other }
@@ -113,10 +118,12 @@ final class RememberedTeams: Service {
     guard found != nil || cached != nil else {
       throw .unavailable("Your team cannot be read, because Redis is unavailable.")
     }
-    let entry = found?.value.map(Entry.init(parsing:)) ?? cached?.entry
+    let stored = found?.value.map(Entry.init(parsing:))
+    let isSetBack = stored.map { cached?.entry?.isNewer(than: $0) == true } ?? false
+    let entry = isSetBack ? cached?.entry : stored ?? cached?.entry
     keep(entry, of: user)
-    // Redis has lost it, and other replicas would give the user the default team.
-    if let entry, found == .unknown { await write(entry, of: user) }
+    // Redis has lost it, and other replicas would give the user an earlier team or the default team.
+    if let entry, isSetBack || found == .unknown { await write(entry, of: user) }
     return entry
   }
 

@@ -260,7 +260,11 @@ package final class StateFile: Service {
       let fields = parse(line)?.elements ?? []
       guard let name = fields.first?.string,
         tables[name]?.restore(Array(fields.dropFirst())) == true
-      else { throw FatalError("line \(number) is damaged; delete that line to keep the rest") }
+      else {
+        throw FatalError(
+          "line \(number) is damaged; delete that line to keep the rest. If it has revoked a personal key, "
+            + "revoke that key again")
+      }
     }
   }
 }

@@ -13,4 +13,6 @@ struct AccessLogEntry {
   var failure: String?
   /// Whether the client disconnected before the response was complete.
   var clientDisconnected = false
+  /// Whether the gateway closed the connection, because the caller had lost the right to the response.
+  var isRevoked = false
 }

@@ -36,9 +36,30 @@ struct ResponseWriter: Sendable {
     client(context).startKeepAlive(every: keepAliveInterval)
   }
 
-  /// Closes the connection if the caller loses the right to the response, until the watch is cancelled.
+  /// Ends the request if the caller loses the right to the response, until the watch is cancelled.
   func watchForRevocation(_ context: RequestContext) -> RevocationWatch? {
-    RevocationWatch(users, context) { _ in context.exchange.channel.close(promise: nil) }
+    RevocationWatch(users, context) { revoke(context, with: $0) }
+  }
+
+  /// Sends the error unless the client has a part of the response, and closes the connection, which cancels the
+  /// request's task.
+  private func revoke(_ context: RequestContext, with error: APIError) {
+    let exchange = context.exchange
+    defer { exchange.channel.close(promise: nil) }
+    context.log.refusal = error.error.message
+    context.log.isRevoked = true
+    guard exchange.isResponseUnsent, exchange.request.method != .HEAD,
+      let response = try? ErrorMiddleware().response(to: error, context)
+    else { return }
+    _ = exchange.discardUnsentResponse()
+    exchange.closeAfterResponse()
+    context.log.status = response.status
+    let bytes = body(of: error, context)
+    // The server holds back the end of a body until `finish()`, after which closing would not cancel the task.
+    // So the body ends with a line break that goes directly to the channel.
+    try? exchange.begin(head(of: response, context), length: bytes.count + 1)
+    try? exchange.writeWithoutWaiting(bytes)
+    exchange.channel.writeAndFlush(ByteBuffer(string: "\n"), promise: nil)
   }
 
   /// Sends as much of a response as it takes to know its usage, which goes to `context.outcome`.
@@ -46,7 +67,7 @@ struct ResponseWriter: Sendable {
   /// - Throws: `APIError` if a stream fails before its first event, or `CancellationError`.
   func begin(_ response: Response, _ context: RequestContext) async throws -> Remainder {
     let exchange = context.exchange
-    context.log.status = response.status
+    if !context.log.isRevoked { context.log.status = response.status }
     if let usage = response.usage {
       context.outcome.usage = usage
       context.outcome.firstToken = SystemTime().now
@@ -60,9 +81,7 @@ struct ResponseWriter: Sendable {
       try exchange.begin(head, length: bytes.readableBytes)
       return .bytes(bytes)
     case .error(let error):
-      let bytes =
-        context.usesAnthropicFormat
-        ? MessagesError(error).encoded(requestID: context.id) : error.error.encoded
+      let bytes = body(of: error, context)
       try exchange.begin(head, length: bytes.count)
       return .bytes(ByteBuffer(bytes: bytes))
     case .relayed(let reply):
@@ -145,6 +164,11 @@ struct ResponseWriter: Sendable {
 
   private func client(_ context: RequestContext) -> StreamClient {
     StreamClient(context.exchange, endpoint: context.endpoint)
+  }
+
+  private func body(of error: APIError, _ context: RequestContext) -> [UInt8] {
+    context.usesAnthropicFormat
+      ? MessagesError(error).encoded(requestID: context.id) : error.error.encoded
   }
 
   private func head(of response: Response, _ context: RequestContext) -> HTTPServerResponseHead {

@@ -45,7 +45,7 @@ struct ErrorMiddleware: Sendable {
       guard error.kind == .sourceFailed, let cause = error.cause else { return APIError(error) }
       return try failure(for: cause, context)
     case is HTTPUpstreamError, is CancellationError, HTTPServerError.closed:
-      context.log.clientDisconnected = true
+      context.log.clientDisconnected = !context.log.isRevoked
       throw HTTPServerError.closed
     case HTTPServerError.incompleteBody, HTTPServerError.malformed:
       return .invalidRequest("The request body is incomplete.", code: "incomplete_body")

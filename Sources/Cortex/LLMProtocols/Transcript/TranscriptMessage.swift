@@ -68,7 +68,7 @@ extension TranscriptMessage.Part {
         case "text", "input_text", "output_text", "summary_text", "reasoning_text", "refusal": .text
         case "thinking": .thinking
         case "reasoning": .reasoning
-        case "tool_result", "mcp_tool_result": .toolResult
+        case _ where type.hasSuffix("tool_result"): .toolResult
         case _ where type.hasSuffix("tool_use") || type.hasSuffix("_call"): .toolCall
         case _ where type.hasSuffix("_call_output"): .toolOutput
         default: .unknown

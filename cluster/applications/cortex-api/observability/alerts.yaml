@@ -81,8 +81,8 @@ groups:
         annotations:
           summary: The Redis of cortex-api in {{ $labels.namespace }} has lost data
           description: >-
-            Replicas have restored the budgets that they knew. Other budgets, the spend reports and
-            the owners of IDs lack what was lost. Check the persistence of Redis.
+            Replicas have restored the budgets that they knew. Other budgets, the spend reports, the
+            personal keys and the owners of IDs lack what was lost. Check the persistence of Redis.
           runbook_url: https://github.com/OWNER/REPOSITORY/blob/main/docs/troubleshooting.md#cortexredislostdata
 
       - alert: CortexStateUnsaved
