@@ -26,7 +26,7 @@ struct QueueHistoryTests {
     for seed in part * count..<(part + 1) * count { try await expectNoViolation(seed: seed) }
   }
 
-  @Test(arguments: [246, 1023, 1168] as [UInt64])
+  @Test(arguments: [246, 798, 1023, 1168] as [UInt64])
   func thePromisesHoldInHistoriesThatOnceBrokeThem(seed: UInt64) async throws {
     try await expectNoViolation(seed: seed)
   }

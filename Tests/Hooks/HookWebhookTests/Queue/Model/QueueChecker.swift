@@ -212,10 +212,11 @@ struct QueueChecker {
   private mutating func checkDelays(of jobs: [ModelJob], by tick: Double, _ cluster: ModelCluster) {
     let waiting = jobs.filter { job in job.hooks.contains { isNext(job, in: $0) } }
     // A Job that has run counts as healthy for one timeout, and any Job while it waits for its first permit.
+    // The leader can end that timeout a second early, because a kubelet reports the end of a run in whole seconds.
     let stuck = jobs.filter {
       let isBroken = $0.defect != nil && $0.ranAt == nil && self[$0].resumedAt != nil
       return isBroken || self[$0].gaveWayAt != nil && $0.defect != nil
-        || idleTime(of: $0) ?? 0 > $0.timeout
+        || idleTime(of: $0) ?? 0 > $0.timeout - 1
     }
     func fits(_ job: ModelJob, in hook: ModelHook) -> Bool {
       let users = jobs.filter { user in hasTurn(user, in: hook) && !stuck.contains { $0 === user } }
@@ -238,7 +239,8 @@ struct QueueChecker {
         self[job].delayedAt = now
         for culprit in culprits where self[culprit].gaveWayAt == nil {
           let turn = "\(culprit.name) \(self[culprit].admittedAt)"
-          let left = culprit.ranAt == nil ? culprit.timeout : 0
+          let idle = culprit.ranAt == nil ? 0 : idleTime(of: culprit) ?? culprit.timeout
+          let left = max(culprit.timeout - idle, 0)
           self[job].culprits[turn] =
             self[job].culprits[turn] ?? left + Self.givingWayTime
         }
