@@ -5,7 +5,8 @@ import shutil
 import images
 import registry
 from case import is_ready, require, scenario
-from installation import LOCK
+from certificates import self_signed
+from installation import HOOKS, LOCK
 from workloads import KEY, PORT, beat_script, container, lock, probe
 
 from .releases import expect_successor, replace, web
@@ -31,6 +32,24 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(response.read())
     do_HEAD = do_GET
+http.server.ThreadingHTTPServer(("", {PORT}), Handler).serve_forever()
+"""
+
+# A proxy that allows one host by name, and is alone in knowing it. It also ends the TLS for the plain registry.
+PROXY = f"""
+import http.server, select, socket, ssl, sys
+context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+context.load_cert_chain("/tls.crt", "/tls.key")
+class Handler(http.server.BaseHTTPRequestHandler):
+    def do_CONNECT(self):
+        if self.path != "images.test:443":
+            return self.send_error(403)
+        self.send_response(200)
+        self.end_headers()
+        host, port = sys.argv[1].split(":")
+        with context.wrap_socket(self.connection, server_side=True) as client, socket.create_connection((host, port)) as server:
+            while data := (source := select.select([client, server], [], [])[0][0]).recv(1 << 16):
+                (server if source is client else client).sendall(data)
 http.server.ThreadingHTTPServer(("", {PORT}), Handler).serve_forever()
 """
 
@@ -99,3 +118,24 @@ def rate_limit_and_denial(case):
     case.delete(old)
     case.wait("the replacement to run", lambda: len(case.history().pods) == 3, timeout=90)
     return "released through 429s, and replaced after a 403 by a webhook that had restarted"
+
+
+@scenario(limit=600, alone=True, store="leases")
+def proxy_that_allows_names(case):
+    """The nodes pull through their mirror, and the webhook reaches the registry only through the proxy."""
+    hooks = case.cluster.hooks
+    certificate, key = self_signed(case.folder / "tls", "DNS:images.test")
+    files = {"/proxy.py": PROXY.encode(), "/tls.crt": certificate.read_bytes(), "/tls.key": key.read_bytes()}
+    image = case.cluster.images.publish("proxy", files=images.python() | files)
+    case.create("proxy", container(image=image, command=["python3", "/proxy.py", case.cluster.registry],
+                                   readinessProbe=probe({"tcpSocket": {"port": PORT}})), annotations={})
+    address = f"{case.wait_for_pod('proxy', 'to be ready', is_ready, timeout=120)['status']['podIP']}:{PORT}"
+    case.cleanup.callback(hooks.install)
+    for hook in HOOKS:
+        case.cluster.kubectl("create", "configmap", "registry-ca", f"--namespace={hook}", f"--from-file=ca.crt={certificate}")
+    values = hooks.values(dict.fromkeys(HOOKS, {"HTTPS_PROXY": f"http://{address}"}))
+    hooks.make("install", f"VALUES={values}", "SET=registries.caConfigMap=registry-ca")
+    hooks.wait_until_ready()
+    expect_twins_to_run(case, "app", container(image=publish(case, "app", "images.test")))
+    require('"CONNECT images.test:443 HTTP/1.1" 200' in case.logs("proxy"), f"the proxy was not asked: {case.logs('proxy')}")
+    return "runs, and the proxy got the registry's name"
