@@ -34,8 +34,9 @@ struct RevisionTrial: Sendable {
 
   /// How long a Pod has the key before a crash is a failure. The kubelet restarts it twice in that time.
   static let crashTime = Duration.seconds(15)
-  /// How long after a sidecar's release the kubelet has reported the crash that caused it.
-  private static let statusDelay = Duration.seconds(10)
+  /// How long after a sidecar's release the kubelet has reported the crash that caused it. A busy kubelet or API
+  /// server needs much of this, and the old revision runs meanwhile.
+  private static let statusDelay = Duration.seconds(60)
   private static let retryInterval = Duration.seconds(1)
 
   /// By UID.
@@ -140,7 +141,9 @@ struct RevisionTrial: Sendable {
     history.heldSince = nil
     if pod.runs.crash != nil {
       // A container can also end while it waits, which says nothing about the application.
-      if pod.condition == .lastRun { history.hasCrashedWithKey = true }
+      // An earlier leader may have written the label, and died before it posted its notices.
+      let wasHeldBack = pod.condition == .withdrawn && !revision.isRestored
+      if pod.condition == .lastRun || wasHeldBack { history.hasCrashedWithKey = true }
       if history.hasCrashedWithKey == nil {
         history.hasCrashedWithKey = try view.isPosted(crashNotice(for: pod, of: revision, view))
       }

@@ -108,7 +108,13 @@ import Testing
   @Test func aLastRunThatEndsWithoutACrashIsNoFailure() throws {
     var runner = try afterHandover(.ofRevision(2, "new", condition: .lastRun))
     runner.record = KeyRecord(held: [])
-    #expect(runner.steps(until: 10) == ["10: new is normal"])
+    #expect(runner.steps(until: 60) == ["60: new is normal"])
+  }
+
+  @Test func aNewLeaderTakesTheLabelOfACrashedPodForAFailure() throws {
+    var runner = try afterHandover(.ofRevision(2, "new", condition: .withdrawn, hasCrashed: true))
+    runner.record = KeyRecord(held: [])
+    #expect(runner.steps(until: 0) == ["0: web RevisionFailed"])
   }
 
   @Test func anInitContainerThatRunsGetsNoLabel() throws {
