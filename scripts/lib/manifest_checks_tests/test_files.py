@@ -76,7 +76,7 @@ class DocumentedOverlayTests(unittest.TestCase):
 
     def test_a_pinned_hook_has_one_image(self):
         text = (ROOT / MANIFESTS / "README.md").read_text(encoding="utf-8")
-        container = self.render(re.search(r"```yaml\n(.*?)```", text, re.DOTALL)[1])
+        container = self.render(re.search(r"## Use your own registry\n.*?```yaml\n(.*?)```", text, re.DOTALL)[1])
         variables = {entry["name"]: entry.get("value") for entry in container["env"]}
         self.assertTrue(container["image"].endswith(":1.2.3"))
         self.assertEqual(variables["SIDECAR_IMAGE"], container["image"])
