@@ -136,10 +136,12 @@ struct FaultyReadTests {
     }
   }
 
-  @Test("A 403 means a missing key only if listing is not allowed")
+  @Test("A 403 means a missing key only if listing is not allowed, and another read works")
   func missingWithoutList() async throws {
-    for (isListAllowed, status) in [(true, 403), (false, 403), (false, 404)] {
+    let cases = [(true, true, 403), (false, true, 403), (false, false, 403), (false, false, 404)]
+    for (isListAllowed, isReadAllowed, status) in cases {
       try await withFaultyStore { request in
+        if isReadAllowed, request.target.contains("read-check") { return .none }
         if request.target.contains("list-type") {
           return isListAllowed ? .none : .refuse(403, "AccessDenied")
         }
@@ -150,7 +152,8 @@ struct FaultyReadTests {
           let head = try await store.head(try ObjectKey("key"), ReadRequest())
           #expect(read == .missing && head == .missing)
         }
-        #expect(kind == (isListAllowed ? .denied : nil))
+        let isMissing = status == 404 || (isReadAllowed && !isListAllowed)
+        #expect(kind == (isMissing ? nil : .denied))
         try await store.check()
       }
     }
