@@ -64,6 +64,7 @@ final class CacheDirectory: Sendable {
   /// Removes a key's copy, even if the task is cancelled.
   func remove(_ key: ObjectKey) async {
     guard let files = state.withLock({ $0.files }) else { return }
+    // An unstructured task does not inherit the cancellation, which would leave an outdated copy.
     await Task {
       do throws(ObjectStoreError) {
         try await files.delete(key, if: .none)

@@ -30,7 +30,7 @@ struct FailureReport: Sendable {
       problem = nil
       return
     }
-    // With hot standbys, an earlier revision's Pod can be next in line.
+    // With hot standbys, an earlier revision's Pod can be first in the wait queue.
     let holding = Set(roles.oldPods.filter { $0.stage == .started }.map(\.controller))
     let fallback = roles.fallbacks.last { holding.contains($0.workload) } ?? last
     cause = Self.cause(among: roles.newPods) ?? cause
