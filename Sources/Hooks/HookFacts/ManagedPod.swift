@@ -121,6 +121,9 @@ package struct ManagedPod: Sendable, Hashable {
   package let isWithdrawable: Bool
   /// The value of its condition label.
   package let condition: PodCondition?
+  /// Whether another hook has labelled it `withdrawn`. Its containers then wait in their supervisors, and so this
+  /// hook may never see them crash.
+  package let isWithdrawnByOtherHook: Bool
   /// Whether it has no application. See `AdoptionRule`.
   package let isPlaceholder: Bool
   /// Whether either hook has made it a placeholder.
@@ -215,6 +218,9 @@ package struct ManagedPod: Sendable, Hashable {
     isWithdrawable = isSidecarRunning || !pod.containers.contains { $0.state == .running }
     canComplete = !guarded.neverEnds
     condition = try pod.label(identity.conditionLabel).flatMap(PodCondition.init)
+    isWithdrawnByOtherHook = try pod.hasLabel(PodCondition.withdrawn.rawValue) {
+      HookIdentity.isConditionLabel($0) && $0 != identity.conditionLabel
+    }
     runs = guarded.runs
     isPlaceholder = try pod.annotation(identity.placeholderAnnotation) == "true"
     isGated = try pod.label(identity.queueLabel) == nil ? pod.hasGate(identity.queueLabel) : false
@@ -239,6 +245,10 @@ package struct ManagedPod: Sendable, Hashable {
   package var cannotStart: Bool {
     isUnschedulable || (waitingReason != nil && waitingReason != "CrashLoopBackOff")
   }
+  /// Whether it has crashed, or cannot start.
+  package var hasHadTry: Bool { isDown || cannotStart || runs.crash != nil }
+  /// Whether it has not had a try, and no hook holds it back as a failure.
+  package var isUntried: Bool { !hasHadTry && condition != .withdrawn && !isWithdrawnByOtherHook }
   /// Whether it is Ready because its application runs with the key, unlike a standby or a placeholder.
   package var isReadyHolder: Bool {
     isReady && (stage == .started || need == .over) && !lacksApplication

@@ -239,6 +239,11 @@ package final class HookIdentity: Sendable {
     hooks.contains { name.hasSuffix($0.placeholderAnnotation) }
   }
 
+  /// Whether a label is the condition label of either hook, in any variant.
+  package static func isConditionLabel(_ name: String) -> Bool {
+    hooks.contains { name.hasSuffix($0.conditionLabel) }
+  }
+
   /// Whether a label or a scheduling gate is that of either hook's queue, in any variant.
   package static func isQueueLabel(_ name: String) -> Bool {
     hooks.contains { name.hasSuffix($0.queueLabel) }

@@ -54,10 +54,8 @@ struct Replacements {
     let pods = view.pods.filter { $0.deployment != nil && $0.isStaying }
     let crashed = pods.filter { pod in
       guard pod.runs.crash != nil, !pod.isReady else { return false }
-      return pods.contains { other in
-        let isUntried =
-          other.runs.crash == nil && !other.cannotStart && other.condition != .withdrawn
-        return other.deployment == pod.deployment && other.controller != pod.controller && isUntried
+      return pods.contains {
+        $0.deployment == pod.deployment && $0.controller != pod.controller && $0.isUntried
       }
     }
     crashedAt = Dictionary(

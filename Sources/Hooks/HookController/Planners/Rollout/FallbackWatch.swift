@@ -12,20 +12,10 @@ struct FallbackWatch: Sendable {
   /// Since when no Pod has been able to run, without a break.
   private var stuckSince: Duration?
 
-  /// Whether a Pod lacks only the key, and has not had a try.
-  static func isUntried(_ pod: ManagedPod) -> Bool {
-    pod.isPrepared && !hasHadTry(pod) && pod.condition != .withdrawn
-  }
-
-  /// Whether a Pod has crashed, or cannot start.
-  static func hasHadTry(_ pod: ManagedPod) -> Bool {
-    pod.isDown || pod.cannotStart || pod.runs.crash != nil
-  }
-
   /// Whether a Pod has crashed, and now lacks the other hook's key. If that hook has found the failure first, the
   /// container only waits in its supervisor, and never crashes again.
   private static func isHeldBackAfterCrash(_ pod: ManagedPod) -> Bool {
-    pod.runs.crash != nil && pod.lacksOtherKey
+    pod.runs.crash != nil && pod.lacksOtherKey || pod.isWithdrawnByOtherHook
   }
 
   /// Returns whether the revision is neither available nor starting.
@@ -39,11 +29,13 @@ struct FallbackWatch: Sendable {
       self = FallbackWatch()
       return false
     }
+    // While two hooks disagree, neither revision runs.
+    if !pods.isEmpty, pods.allSatisfy(\.isWithdrawnByOtherHook) { return true }
     let hasCrashedPod = pods.contains { $0.isDownAfterCrash || Self.isHeldBackAfterCrash($0) }
     if hasCrashedPod { crashedAt = crashedAt ?? view.now }
     let blocked = pods.filter { $0.isDown || $0.cannotStart || Self.isHeldBackAfterCrash($0) }
     var isStuck = pods.isEmpty || !blocked.isEmpty
-    if isStuck, !pods.allSatisfy(Self.hasHadTry) {
+    if isStuck, !pods.allSatisfy({ $0.hasHadTry || $0.isWithdrawnByOtherHook }) {
       isStuck =
         crashedAt.map { decision.hasReached($0 + Self.takeoverTime, now: view.now) } ?? false
     }

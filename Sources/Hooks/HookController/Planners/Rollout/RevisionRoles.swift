@@ -53,9 +53,10 @@ struct RevisionRoles {
   /// Whether a new Pod takes an old one's room. If none does, it restarts as it would without the guard.
   var isContested: Bool { !fallbacks.isEmpty && newPods.count > room(beside: fallbacks) }
 
-  /// Whether each new Pod is down after a crash, or cannot start. Holding them back then interrupts nothing.
+  /// Whether each new Pod is down after a crash, cannot start, or has failed for the other hook. Holding them back
+  /// then interrupts nothing.
   var isNewestStuck: Bool {
-    newPods.allSatisfy { $0.cannotStart || $0.isDownAfterCrash }
+    newPods.allSatisfy { $0.cannotStart || $0.isDownAfterCrash || $0.isWithdrawnByOtherHook }
   }
 
   /// A revision that was never available runs only while it is the current template. A start that has begun goes on.
@@ -125,7 +126,7 @@ struct RevisionRoles {
     let record = try view.record(allowsCached: true)
     // A deferred Pod goes on preparing, and so shows when its revision can start again.
     let failed = surplus(of: oldPods, beside: [newest]).filter {
-      let hasFailed = $0.condition != .deferred && FallbackWatch.hasHadTry($0)
+      let hasFailed = $0.condition != .deferred && $0.hasHadTry
       return hasFailed || $0.condition == .withdrawn
     }
     var directives = Self.directives(.yield(.revisionFailed), for: failed)

@@ -99,8 +99,8 @@ struct RevisionTrial: Sendable {
     // It would need another handover, which is a new start.
     if !holdsKey { history.wasAvailable = false }
     if history.wasAvailable { return .healthy }
-    // The other hook's placeholder can have this key, and wait for its own for good.
-    let isDown = pod.isDown || pod.lacksApplication
+    // The other hook's placeholder, or a Pod that has failed for it, can have this key and wait for its own for good.
+    let isDown = pod.isDown || pod.lacksApplication || pod.isWithdrawnByOtherHook
     history.downSince = isDown ? history.downSince ?? (holdsKey ? view.now : nil) : nil
     if let since = history.downSince, decision.hasReached(since + crashTime, now: view.now) {
       return .failed

@@ -140,7 +140,7 @@ struct RolloutMachine: Sendable {
       fallback = FallbackWatch()
     case .bothFailed:
       let hasFreshPod =
-        roles.isNewestStuck && roles.oldPods.contains(where: FallbackWatch.isUntried)
+        roles.isNewestStuck && roles.oldPods.contains { $0.isPrepared && $0.isUntried }
       if roles.isNewestAvailable {
         phase = .advancing
         failure = FailureReport()

@@ -174,6 +174,34 @@ struct WorkingRevisionTests {
     #expect(runner.steps(until: 15).contains("15: old is withdrawn") == !hasOtherKey)
   }
 
+  private static func withdrawByOtherHook(_ pod: inout JSONValue) {
+    let label = HookIdentity.atLeastSemaphore(variant: "blue").conditionLabel
+    pod["metadata"]?["labels"]?[label] = "withdrawn"
+  }
+
+  @Test func bothHaveFailedOnceTheOtherHookSaysSo() throws {
+    var runner = try fallenBack(to: .withExporter(1, "old", edit: Self.withdrawByOtherHook))
+    #expect(runner.steps(until: 0).contains("0: new is normal"))
+    #expect(runner.problem.hasPrefix("Revisions 2 and 1 both fail"))
+  }
+
+  @Test func aFreshPodGetsItsTryOnceTheOtherHookHoldsTheNewOneBack() throws {
+    var runner = try bothFailed()
+    runner.view.pods = try [.ofRevision(1, "fresh"), .withExporter(2, "new")]
+    #expect(runner.steps(until: 20) == [])
+    runner.view.pods[1] = try .withExporter(2, "new", edit: Self.withdrawByOtherHook)
+    #expect(runner.steps(until: 20) == ["20: new is withdrawn"])
+  }
+
+  @Test func aNewPodThatHasFailedForTheOtherHookCannotKeepTheKey() throws {
+    var runner = RuleRunner(
+      RolloutRule(),
+      try [.ofRevision(1, "old"), .withExporter(2, "new", edit: Self.withdrawByOtherHook)])
+    try runner.deploy(Self.first, Self.second)
+    runner.record = KeyRecord(held: ["new"], waiting: ["old"])
+    #expect(runner.steps(until: 15) == ["15: web RevisionFailed", "15: new is withdrawn"])
+  }
+
   @Test func theOldRevisionGetsAFreshPodEveryFiveMinutes() throws {
     var runner = try bothFailed()
     #expect(runner.steps(until: 315) == ["315: delete old"])
