@@ -322,7 +322,7 @@ struct ClusterState: Sendable {
     let wereUnready = unreadyNodes
     switch change {
     case .updated(let node, let old):
-      if mounts.update(node, now: now), isWatched { markKeysWaitingForVolumes() }
+      if mounts.update(node, old: old, now: now), isWatched { markKeysWaitingForVolumes() }
       if node.isReady == old?.isReady, node.isUnreachable == old?.isUnreachable { return }
       forgetNode(node.name)
       if !node.isReady { unreadyNodes.insert(node.name) }

@@ -2,6 +2,17 @@ import Kubernetes
 
 /// The nodes that may have a revoked mount, from the watch of Nodes. In a healthy cluster there are hardly any.
 struct NodeMountIndex: Sendable {
+  /// What is kept from the loss of a node until it is steady again.
+  private struct Outage {
+    var boot: String?
+    /// The disks that the node had mounted, and has not reported as unmounted.
+    var mounted: Set<String> = []
+    /// Set while the node is back.
+    var steadyAt: Duration?
+    /// Set while the Node is deleted.
+    var forgetAt: Duration?
+  }
+
   /// How long a kubelet that has returned gets to unmount, and to report its volumes. After a restart it is
   /// ready before it has found its mounts, and it waits up to 122 seconds before it repeats an unmount.
   static let settlingTime = Duration.seconds(150)
@@ -11,67 +22,74 @@ struct NodeMountIndex: Sendable {
   /// The CSI drivers whose detach revokes access. Without one, no node is kept.
   var drivers: Set<String> = []
   private(set) var nodes: [String: NodeMounts] = [:]
-  /// When each node that has returned counts as steady.
-  private var steadyAt: [String: Duration] = [:]
-  /// The boot in which each node that is not steady was lost.
-  private var lostBoots: [String: String] = [:]
-  /// When each deleted Node is forgotten.
-  private var forgetAt: [String: Duration] = [:]
+  private var outages: [String: Outage] = [:]
 
   /// Returns whether ``nodes`` has changed.
-  mutating func update(_ node: KubernetesNode, now: Duration) -> Bool {
+  ///
+  /// - Parameter old: The Node's previous version, if this replica has seen one.
+  mutating func update(_ node: KubernetesNode, old: KubernetesNode?, now: Duration) -> Bool {
     if drivers.isEmpty { return false }
-    forgetAt[node.name] = nil
-    if node.isSilent {
-      steadyAt[node.name] = nil
-      lostBoots[node.name] = node.boot?.id ?? lostBoots[node.name]
-    } else if let lost = lostBoots[node.name], let boot = node.boot, boot.id != lost {
-      // No mount outlasts a reboot.
-      steadyAt[node.name] = nil
-      lostBoots[node.name] = nil
-    } else if nodes[node.name]?.contact == .lost {
-      steadyAt[node.name] = now + Self.settlingTime
-    }
+    let before = nodes[node.name]
+    let lastBoot = outages[node.name]?.boot ?? old?.boot?.id
+    // No mount outlasts a reboot.
+    if !node.isSilent, let lastBoot, let boot = node.boot, boot.id != lastBoot { forget(node.name) }
     let inUse = node.volumesInUse.filter { CSIVolume.isName($0, ofAnyOf: drivers) }
-    var mounts: NodeMounts? = NodeMounts(
+    var mounts = NodeMounts(
       contact: node.isSilent ? .lost : .regained, inUse: inUse,
-      attached: inUse.intersection(node.volumesAttached))
-    if !node.isSilent, steadyAt[node.name] == nil { mounts = mounts.flatMap(Self.settled) }
-    return exchange(&nodes[node.name], with: mounts) != mounts
+      attached: inUse.intersection(node.volumesAttached), revoked: nodes[node.name]?.revoked ?? [])
+    var outage = outages[node.name]
+    if node.isSilent {
+      outage = Outage(boot: node.boot?.id ?? outage?.boot, mounted: outage?.mounted ?? [])
+      // A disk that was not attached yet had no mount.
+      if before?.contact != .lost {
+        outage?.mounted.formUnion(inUse.intersection(old?.volumesAttached ?? inUse))
+      }
+    } else {
+      // A kubelet removes the entry of a disk that it has unmounted. A Node that registers again has none yet.
+      // After a further list, the hook's release and the node's return can be one change.
+      let unmounted = old.flatMap { $0.isSilent ? nil : $0.volumesInUse.subtracting(inUse) } ?? []
+      mounts.revoked.subtract(unmounted)
+      outage?.mounted.subtract(unmounted)
+      outage?.forgetAt = nil
+      if before?.contact == .lost { outage?.steadyAt = now + Self.settlingTime }
+    }
+    mounts.revoked.formUnion(outage?.mounted.subtracting(node.volumesAttached) ?? [])
+    outages[node.name] = outage
+    nodes[node.name] = outage == nil ? Self.settled(mounts) : mounts
+    return nodes[node.name] != before
   }
 
   /// Returns whether ``nodes`` has changed.
   mutating func remove(_ name: String, now: Duration) -> Bool {
     // Deleting the Node of a machine that is only cut off leaves its mounts, and its kubelet can register again.
-    if let mounts = nodes[name], mounts.contact == .lost, !mounts.inUse.isEmpty {
-      forgetAt[name] = now + Self.deletedLifetime
+    if let mounts = nodes[name], mounts.contact == .lost,
+      !mounts.inUse.isEmpty || !mounts.revoked.isEmpty
+    {
+      outages[name]?.forgetAt = now + Self.deletedLifetime
       return false
     }
     return forget(name)
   }
 
+  /// Trusts the nodes that have had their time, and returns whether there was one.
+  mutating func settle(now: Duration) -> Bool {
+    let due = outages.filter { ($1.steadyAt ?? $1.forgetAt).map { $0 <= now } == true }
+    for (name, outage) in due {
+      outages[name] = nil
+      nodes[name] = outage.forgetAt == nil ? nodes[name].flatMap(Self.settled) : nil
+    }
+    return !due.isEmpty
+  }
+
+  @discardableResult
   private mutating func forget(_ name: String) -> Bool {
-    steadyAt[name] = nil
-    lostBoots[name] = nil
-    forgetAt[name] = nil
+    outages[name] = nil
     return nodes.removeValue(forKey: name) != nil
   }
 
-  /// Trusts the nodes that have had their time, and returns whether there was one.
-  mutating func settle(now: Duration) -> Bool {
-    let names = steadyAt.filter { $0.value <= now }.keys
-    for name in names {
-      steadyAt[name] = nil
-      lostBoots[name] = nil
-      nodes[name] = nodes[name].flatMap(Self.settled)
-    }
-    let gone = forgetAt.filter { $0.value <= now }.keys
-    for name in gone { _ = forget(name) }
-    return !names.isEmpty || !gone.isEmpty
-  }
-
   private static func settled(_ mounts: NodeMounts) -> NodeMounts? {
-    let detached = mounts.inUse.subtracting(mounts.attached)
-    return detached.isEmpty ? nil : NodeMounts(contact: .steady, inUse: detached)
+    let revoked = mounts.revoked.intersection(mounts.inUse)
+    let doubtful = mounts.inUse.subtracting(mounts.attached).union(revoked)
+    return doubtful.isEmpty ? nil : NodeMounts(contact: .steady, inUse: doubtful, revoked: revoked)
   }
 }

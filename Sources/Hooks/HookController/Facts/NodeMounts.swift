@@ -14,16 +14,20 @@ struct NodeMounts: Sendable, Hashable {
   }
 
   var contact: Contact
-  /// The disks in its `volumesInUse`. With steady contact, only those that are not attached.
+  /// The disks in its `volumesInUse`. With steady contact, only those that are revoked or not attached.
   var inUse: Set<String> = []
   /// Those of them that are attached.
   var attached: Set<String> = []
+  /// The disks that were detached while the node was lost, and that it is not known to have unmounted. An unguarded
+  /// Pod can take such a mount over, and have the disk attached again.
+  var revoked: Set<String> = []
 
   /// Whether a new Pod with these disks could get a revoked mount here, now or later.
   ///
   /// - Parameter shared: The disks that a Pod on this node uses. Kubernetes does not detach those.
   func endangers(_ disks: Set<String>, shared: Set<String>) -> Bool {
-    switch contact {
+    guard disks.isDisjoint(with: revoked) else { return true }
+    return switch contact {
     case .lost: !disks.isEmpty
     case .regained: !disks.isSubset(of: shared)
     case .steady: !disks.intersection(inUse).isSubset(of: shared)

@@ -55,7 +55,7 @@ struct Wording {
         + "it, after about six minutes. The hook may not release it: \(reason.truncated(toBytes: 400))"
     case .keptOffNode(let node):
       "It fits nowhere, and is kept off node \(node), which may still have its disk mounted. It is replaced "
-        + "once that node has returned and unmounted the disk."
+        + "once that node has returned and unmounted the disk, which it does only if no Pod there uses it."
     case .nodeNotReady(let node): "Its node \(node) is not ready."
     case .hiddenFromSidecar: "Its application cannot start: see the Event SupervisorNotVisible."
     case .notReady(let container):

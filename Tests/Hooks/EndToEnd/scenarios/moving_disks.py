@@ -14,6 +14,7 @@ from workloads import FOLDER, LABELS, container, deployment, lock, shell, statef
 
 from .disks import check_disk, pods_by_workload
 from .evictions import EXPIRATION, LIMIT, deploy, fault, without_writable_host_path
+from .off_switch import guard
 
 # Writes a file a second to each disk, and lists it in the scenario's folder once it is on the disk.
 WRITER = """
@@ -248,6 +249,37 @@ def long_outage(case):
     control = "a revoked" if "control" in storage.reused_mounts() else "a fresh"
     return (f"a new leader moved a disk in {leaderless:.0f} s, and Kubernetes the refused one after {refused:.0f} s; all ran "
             f"{max(back.values()):.0f} s after the node's return; {figures}; an unguarded Pod got {control} mount")
+
+
+@scenario(alone=True, limit=1500)
+def backup_on_the_old_node(case):
+    """An unguarded Pod takes the revoked mount over, and the off switch would do the same."""
+    storage, fit = Storage(case), Fit(case)
+    disk, selector = storage.disk("data"), fit.selector("workload")
+    start_on_holder_node(case, workload(case, "workload", stateful_set, disk, **selector))
+    backup = workload(case, "backup", deployment, disk, annotations={}, **selector)
+    backup["spec"]["template"]["spec"]["containers"][0]["command"] = shell("trap 'exit 0' TERM; sleep 3600 & wait")
+    with fault(case, "cut the node off", case.cluster.cut_off, case.cluster.reconnect) as cut:
+        fit.allow_other_node("workload")
+        wait_for_new_run(case, "workload", cut, 2 * LIMIT)
+        case.sleep(5)
+        fit.forbid_other_node("workload")
+        case.delete("workload-0")
+        case.wait("a Lock that names the old node", lambda: f"is kept off node {case.holder_node}" in problems(case))
+        guard(case, "off", "statefulset", refusal=f"kubectl cordon {case.holder_node}")
+        # Bound at once, so that its kubelet sees it together with the old Pod's deletion.
+        backup["spec"]["template"]["spec"]["nodeName"] = case.holder_node
+        case.apply(backup)
+        returned = time.time()
+    case.wait("the backup's revoked mount", storage.reused_mounts, START_SECONDS)
+    (case.folder / "data.reused").unlink()
+    case.sleep(max(returned + 200 - time.time(), 0))
+    require(case.history("workload").runs[-1].start < returned, "the application has started beside the backup")
+    case.kubectl("delete", "deployment", "backup")
+    ended = time.time()
+    seconds = wait_for_new_run(case, "workload", returned, START_SECONDS) - ended
+    require_one_run_at_a_time(case, "workload")
+    return f"the application ran {seconds:.0f} s after the backup's end; {check_disks(case, storage)}"
 
 
 @scenario(alone=True, limit=900)

@@ -6,6 +6,7 @@ import Testing
 @Suite struct NodeMountIndexTests {
   private static let disk = "kubernetes.io/csi/disk.example^1"
   private var index = NodeMountIndex()
+  private var last: KubernetesNode?
 
   init() { index.drivers = ["disk.example"] }
 
@@ -18,7 +19,8 @@ import Testing
     node.boot = .init(id: boot, machine: nil)
     node.volumesInUse = inUse
     node.volumesAttached = attached
-    _ = index.update(node, now: .seconds(second))
+    _ = index.update(node, old: last, now: .seconds(second))
+    last = node
     return index.nodes["n"]
   }
 
@@ -38,6 +40,51 @@ import Testing
     #expect(report(inUse: [], at: 260) == nil)
   }
 
+  /// Loses a node that has the disk mounted, and has the disk detached.
+  private mutating func revoke(isReleased: Bool) {
+    report(attached: [Self.disk])
+    report(isSilent: true, attached: [Self.disk])
+    report(isSilent: true, inUse: isReleased ? [] : [Self.disk])
+    report(inUse: isReleased ? [] : [Self.disk], at: 500)
+  }
+
+  private var isDangerousBesideANeighbour: Bool {
+    index.nodes["n"]?.endangers([Self.disk], shared: [Self.disk]) == true
+  }
+
+  @Test(arguments: [false, true], ["1", "2"])
+  mutating func aRevokedMountThatAnotherPodTakesOverStaysDangerousUntilItEnds(
+    isReleased: Bool, lastBoot: String
+  ) {
+    revoke(isReleased: isReleased)
+    report(attached: [Self.disk], at: 510)
+    #expect(isDangerousBesideANeighbour)
+    _ = index.settle(now: .seconds(9000))
+    report(attached: [Self.disk], at: 9000)
+    #expect(isDangerousBesideANeighbour)
+    let inUse: Set = lastBoot == "1" ? [] : [Self.disk]
+    #expect(report(inUse: inUse, attached: inUse, boot: lastBoot, at: 9010) == nil)
+  }
+
+  @Test(arguments: [false, true])
+  mutating func aMountThatFollowsAnUnmountIsNotRevoked(isReleased: Bool) {
+    revoke(isReleased: isReleased)
+    report(at: 510)
+    report(inUse: [], at: 520)
+    report(at: 530)
+    report(attached: [Self.disk], at: 540)
+    #expect(!isDangerousBesideANeighbour)
+  }
+
+  @Test(arguments: [false, true])
+  mutating func aDiskThatWasNotDetachedIsNotRevoked(wasAttachedBefore: Bool) {
+    report(attached: wasAttachedBefore ? [Self.disk] : [])
+    report(isSilent: true, attached: wasAttachedBefore ? [Self.disk] : [])
+    report(isSilent: true, attached: [Self.disk])
+    report(attached: [Self.disk], at: 500)
+    #expect(!isDangerousBesideANeighbour)
+  }
+
   @Test mutating func aNodeThatFailsAgainDoesNotSettle() {
     report(isSilent: true)
     report(at: 100)
@@ -55,7 +102,9 @@ import Testing
     report(isSilent: true)
     #expect(index.remove("n", now: .seconds(100)) == false)
     #expect(index.nodes["n"]?.contact == .lost)
-    #expect(report(inUse: [], at: 200)?.contact == .regained)
+    last = nil
+    #expect(
+      report(inUse: [], at: 200) == NodeMounts(contact: .regained, revoked: [Self.disk]))
   }
 
   @Test mutating func aDeletedNodeIsForgottenAfterADay() {
