@@ -6,9 +6,22 @@ import Prometheus
 /// family, a `record` locates one sample in its bytes, and a `point` is a decoded protobuf
 /// `Metric`. The source label is added to each sample to identify its scrape target.
 struct TextWriter {
+  private struct Name {
+    let text: String
+    let isQuoted: Bool
+
+    init(_ text: String) {
+      self.text = text
+      isQuoted = !LegacyName.accepts(text, allowsColon: true)
+    }
+  }
+
   private let output: NegotiatedFormat
   private let rules: LabelRules
   private let sink: ByteSink
+  /// The encoded labels of a series, which all lines of a histogram share.
+  private let labels = ByteSink(capacity: 256)
+  private var spellings = BoundSpellings()
   /// The kind of the family that is being written.
   private var kind = FamilyKind.unknown
 
@@ -26,7 +39,7 @@ struct TextWriter {
     let name = metadata.name(in: output)
     if !metadata.help.isEmpty {
       writeComment("# HELP ", name)
-      writeEscaped(metadata.help, quotes: isOpenMetrics)
+      sink.append(ExpositionEncoder.escaped(metadata.help, quotes: isOpenMetrics))
       sink.append(UInt8(ascii: "\n"))
     }
     writeComment("# TYPE ", name)
@@ -41,20 +54,34 @@ struct TextWriter {
 
   private func writeComment(_ start: StaticString, _ name: String) {
     sink.append(start)
-    if isLegacy(name) { sink.append(name) } else { writeQuoted(name) }
+    if Name(name).isQuoted { sink.writeQuoted(name) } else { sink.append(name) }
     sink.append(UInt8(ascii: " "))
   }
 
-  private func writeLine(
-    name: String, labels: [SeriesLabel], value: String, timestamp: String?,
+  /// Sets the labels of the next lines.
+  private func setLabels(_ originalLabels: [SeriesLabel], of selection: SampleSelection) {
+    labels.removeAll()
+    labels.writeTextLabels(rules.labels(originalLabels, sourceLabel: selection.sourceLabel))
+  }
+
+  private mutating func writeLine(
+    name: Name, bound: (name: String, value: Double)? = nil, value: String, timestamp: String?,
     exemplar: SampleLine.Exemplar?
   ) {
-    let isQuoted = !isLegacy(name)
-    if !isQuoted { sink.append(name) }
-    if isQuoted || !labels.isEmpty {
+    let hasLabels = labels.count > 0
+    if !name.isQuoted { sink.append(name.text) }
+    if name.isQuoted || hasLabels || bound != nil {
       sink.append(UInt8(ascii: "{"))
-      if isQuoted { writeQuoted(name) }
-      writeLabels(labels, isFirst: !isQuoted)
+      if name.isQuoted { sink.writeQuoted(name.text) }
+      if name.isQuoted, hasLabels { sink.append(UInt8(ascii: ",")) }
+      sink.append(labels)
+      if let bound {
+        if name.isQuoted || hasLabels { sink.append(UInt8(ascii: ",")) }
+        sink.append(bound.name)
+        sink.append("=\"" as StaticString)
+        spellings.withText(of: bound.value) { [sink] in sink.append($0) }
+        sink.append(UInt8(ascii: "\""))
+      }
       sink.append(UInt8(ascii: "}"))
     }
     sink.append(UInt8(ascii: " "))
@@ -65,7 +92,7 @@ struct TextWriter {
     }
     if let exemplar, isOpenMetrics {
       sink.append(" # {")
-      writeLabels(rules.labels(exemplar.labels, sourceLabel: nil), isFirst: true)
+      sink.writeTextLabels(rules.labels(exemplar.labels, sourceLabel: nil))
       sink.append("} ")
       sink.append(exemplar.value)
       if let timestamp = exemplar.timestamp {
@@ -76,45 +103,15 @@ struct TextWriter {
     sink.append(UInt8(ascii: "\n"))
   }
 
-  private func writeLabels(_ labels: [SeriesLabel], isFirst: Bool) {
-    var isFirst = isFirst
-    for label in labels {
-      if !isFirst { sink.append(UInt8(ascii: ",")) }
-      isFirst = false
-      if LegacyName.accepts(label.name, allowsColon: false) {
-        sink.append(label.name)
-      } else {
-        writeQuoted(label.name)
-      }
-      sink.append(UInt8(ascii: "="))
-      writeQuoted(label.value)
-    }
-  }
-
   /// Encodes a label as `name="value"`.
   static func text(of label: SeriesLabel) -> [UInt8] {
     let sink = ByteSink()
-    let writer = TextWriter(NegotiatedFormat(.text, escaping: .allowUTF8), sink: sink)
-    writer.writeLabels([label], isFirst: true)
+    sink.writeTextLabels([label])
     return sink.bytes
   }
 
-  private func isLegacy(_ name: String) -> Bool {
-    LegacyName.accepts(name, allowsColon: true)
-  }
-
-  private func writeQuoted(_ text: String) {
-    sink.append(UInt8(ascii: "\""))
-    writeEscaped(text, quotes: true)
-    sink.append(UInt8(ascii: "\""))
-  }
-
-  private func writeEscaped(_ text: String, quotes: Bool) {
-    sink.append(ExpositionEncoder.escaped(text, quotes: quotes))
-  }
-
   /// Writes samples until the sink holds `limit` bytes, and returns the index to resume at.
-  func writeSamples(_ selection: SampleSelection, from start: Int, limit: Int) -> Int {
+  mutating func writeSamples(_ selection: SampleSelection, from start: Int, limit: Int) -> Int {
     if selection.exposition.format == .protobuf {
       return writePoints(selection, from: start, limit: limit)
     }
@@ -122,7 +119,8 @@ struct TextWriter {
   }
 
   /// Copies lines, with the source label between the name and the other labels.
-  private func writeLines(_ selection: SampleSelection, from start: Int, limit: Int) -> Int {
+  private mutating func writeLines(_ selection: SampleSelection, from start: Int, limit: Int) -> Int
+  {
     let exposition = selection.exposition
     var needsEncoding: SampleRecord.Flags = [.irregular, .reservedLabel, .quotedNames, .duplicate]
     if exposition.format != format { needsEncoding.formUnion([.timestamp, .exemplar]) }
@@ -194,7 +192,7 @@ struct TextWriter {
   }
 
   /// Re-encodes a line that cannot be copied.
-  private func writeLine(_ record: SampleRecord, _ selection: SampleSelection) {
+  private mutating func writeLine(_ record: SampleRecord, _ selection: SampleSelection) {
     var line = selection.exposition.line(record)
     if let name = labelToNormalize(in: selection.part) {
       BoundLabel.normalize(name, in: &line.labels)
@@ -202,9 +200,9 @@ struct TextWriter {
     let isFromOpenMetrics = selection.exposition.format == .openMetrics
     let milliseconds = line.milliseconds(isFromOpenMetrics)
     guard canEncode(milliseconds) else { return }
+    setLabels(line.labels, of: selection)
     writeLine(
-      name: rules.name(of: selection.part, record.suffix),
-      labels: rules.labels(line.labels, sourceLabel: selection.sourceLabel), value: line.value,
+      name: Name(rules.name(of: selection.part, record.suffix)), value: line.value,
       timestamp: isFromOpenMetrics && isOpenMetrics
         ? line.timestamp : milliseconds.map(text(ofTime:)),
       exemplar: line.exemplar)
@@ -218,24 +216,26 @@ struct TextWriter {
     isOpenMetrics ? UnixTime(milliseconds: milliseconds).text : String(milliseconds)
   }
 
-  private func writePoints(_ selection: SampleSelection, from start: Int, limit: Int) -> Int {
+  private mutating func writePoints(_ selection: SampleSelection, from start: Int, limit: Int)
+    -> Int
+  {
     var index = start
+    var names = [Name?](repeating: nil, count: SampleSuffix.allCases.count)
     while index < selection.part.records.upperBound, sink.count < limit {
       let record = selection.exposition.records[index]
       index += 1
       guard !record.flags.contains(.duplicate),
         let point = selection.exposition.point(record), canEncode(point.timestamp)
       else { continue }
-      let labels = rules.labels(point.labels, sourceLabel: selection.sourceLabel)
+      setLabels(point.labels, of: selection)
       let timestamp = point.timestamp.map(text(ofTime:))
       for line in point.lines(of: selection.part)
       where selection.suffixes.contains(line.suffix) {
-        var all = labels
-        if let (name, bound) = line.bound {
-          all.append(SeriesLabel(name, BoundLabel.text(of: bound)))
-        }
+        let slot = Int(line.suffix.rawValue)
+        let name = names[slot] ?? Name(rules.name(of: selection.part, line.suffix))
+        names[slot] = name
         writeLine(
-          name: rules.name(of: selection.part, line.suffix), labels: all,
+          name: name, bound: line.bound,
           value: ExpositionEncoder.text(of: line.value), timestamp: timestamp,
           exemplar: line.exemplar.map(Self.text(of:)))
       }
@@ -247,5 +247,26 @@ struct TextWriter {
     SampleLine.Exemplar(
       labels: exemplar.labels, value: ExpositionEncoder.text(of: exemplar.value),
       timestamp: exemplar.timestamp?.text)
+  }
+}
+
+extension ByteSink {
+  fileprivate func writeTextLabels(_ labels: [SeriesLabel]) {
+    for (index, label) in labels.enumerated() {
+      if index > 0 { append(UInt8(ascii: ",")) }
+      if LegacyName.accepts(label.name, allowsColon: false) {
+        append(label.name)
+      } else {
+        writeQuoted(label.name)
+      }
+      append(UInt8(ascii: "="))
+      writeQuoted(label.value)
+    }
+  }
+
+  fileprivate func writeQuoted(_ text: String) {
+    append(UInt8(ascii: "\""))
+    append(ExpositionEncoder.escaped(text, quotes: true))
+    append(UInt8(ascii: "\""))
   }
 }

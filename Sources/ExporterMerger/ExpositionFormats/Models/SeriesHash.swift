@@ -31,9 +31,13 @@ enum SeriesHash {
   }
 
   static func name(_ text: String, seed: UInt64) -> UInt64 {
-    let bytes = Array(text.utf8) + [UInt8](repeating: 0, count: ByteWords.padding)
-    return bytes.withUnsafeBufferPointer { buffer in
-      buffer.baseAddress.map { name($0, count: text.utf8.count, seed: seed) } ?? seed
+    var text = text
+    return text.withUTF8 { bytes in
+      withUnsafeTemporaryAllocation(of: UInt8.self, capacity: bytes.count + ByteWords.padding) {
+        padded in
+        padded[padded.initialize(fromContentsOf: bytes)...].initialize(repeating: 0)
+        return padded.baseAddress.map { name($0, count: bytes.count, seed: seed) } ?? seed
+      }
     }
   }
 

@@ -4,6 +4,9 @@
 /// The field numbers are from
 /// https://github.com/prometheus/client_model/blob/master/io/prometheus/client/metrics.proto.
 enum MetricDecoder {
+  /// Most series have no more labels than this, and no more than twice as many buckets.
+  private static let usualCount = 8
+
   /// Decodes a `Metric` message.
   ///
   /// `kind` is the type of its family. Pass nil if the message has already been validated.
@@ -25,6 +28,7 @@ enum MetricDecoder {
         guard point.labels.count < limits.labelsPerSample else {
           throw ProtobufError(reason: "more than \(limits.labelsPerSample) labels")
         }
+        if point.labels.isEmpty { point.labels.reserveCapacity(usualCount) }
         point.labels.append(try label(bytes, value.range()))
       case 2, 3, 5:
         point.content = try simple(bytes, value.range())
@@ -150,7 +154,9 @@ enum MetricDecoder {
         native.count = try value.unsigned()
         histogram.count = histogram.count ?? Double(native.count)
       case 2: histogram.sum = try value.double()
-      case 3: histogram.buckets.append(try bucket(bytes, value.range()))
+      case 3:
+        if histogram.buckets.isEmpty { histogram.buckets.reserveCapacity(2 * usualCount) }
+        histogram.buckets.append(try bucket(bytes, value.range()))
       case 4:
         native.floatCount = try value.double()
         histogram.count = native.floatCount

@@ -29,6 +29,8 @@ struct ProtobufParser {
   private let limits: ExpositionLimits
   private var result = Result()
   private var familyNumber = 0
+  /// The labels of the last metric, and the flags that their names gave. The next one usually has the same names.
+  private var checked: (labels: [SeriesLabel], flags: SampleRecord.Flags) = ([], [])
 
   init(
     _ bytes: UnsafeBufferPointer<UInt8>, count: Int, reservedLabel: String,
@@ -92,6 +94,7 @@ struct ProtobufParser {
   private mutating func add(_ family: Family) throws(ExpositionError) {
     let firstPart = result.parts.count
     let nameHash = SeriesHash.name(family.name, seed: SeriesHash.seeds.name)
+    let isQuoted = !LegacyName.accepts(family.name, allowsColon: true)
     for (index, range) in family.metrics.enumerated() {
       if index & 0x3FF == 0 { try limits.checkDeadline() }
       do throws(ProtobufError) {
@@ -101,7 +104,7 @@ struct ProtobufParser {
         if index == 0 || result.parts.last?.isNative != isNative {
           try beginPart(of: family, isNative: isNative)
         }
-        try add(point, range, of: family, nameHash: nameHash)
+        try add(point, range, of: family, nameHash: nameHash, isQuoted: isQuoted)
       } catch {
         throw ExpositionError(location: .family(familyNumber), reason: error.reason)
       }
@@ -130,25 +133,22 @@ struct ProtobufParser {
   }
 
   private mutating func add(
-    _ point: MetricPoint, _ range: Range<Int>, of family: Family, nameHash: UInt64
+    _ point: MetricPoint, _ range: Range<Int>, of family: Family, nameHash: UInt64, isQuoted: Bool
   ) throws(ProtobufError) {
-    var flags: SampleRecord.Flags = []
-    if !LegacyName.accepts(family.name, allowsColon: true) { flags.insert(.quotedNames) }
-    try check(point.labels, &flags)
+    let hasSameNames = point.labels.elementsEqual(checked.labels) {
+      ByteExactString($0.name) == ByteExactString($1.name)
+    }
+    if !hasSameNames { checked = (point.labels, try check(point.labels)) }
+    var flags = checked.flags.union(isQuoted ? .quotedNames : [])
     for exemplar in point.exemplars {
-      var exemplarFlags = SampleRecord.Flags()
-      try check(exemplar.labels, &exemplarFlags)
-      flags.formUnion(exemplarFlags.intersection(.quotedNames))
+      flags.formUnion(try check(exemplar.labels).intersection(.quotedNames))
     }
     if let bound = family.kind.boundLabel, point.labels.contains(where: { $0.name == bound }) {
       throw ProtobufError(
         reason: "a histogram has the label 'le', or a summary the label 'quantile'")
     }
     var hash = UInt64(bitPattern: point.timestamp ?? 0)
-    for label in point.labels {
-      if label.name == reservedLabelName { flags.insert(.reservedLabel) }
-      hash = hash &+ SeriesHash.label(label)
-    }
+    for label in point.labels { hash = hash &+ SeriesHash.label(label) }
     result.sampleCount += point.lineCount
     result.records.append(
       SampleRecord(
@@ -157,10 +157,9 @@ struct ProtobufParser {
         flags: flags, hash: SeriesHash.series(name: nameHash, labels: hash)))
   }
 
-  /// Rejects invalid or repeated label names, and flags those that the text formats must quote.
-  private func check(
-    _ labels: [SeriesLabel], _ flags: inout SampleRecord.Flags
-  ) throws(ProtobufError) {
+  /// Rejects invalid or repeated label names, and returns the flags that the names give a sample.
+  private func check(_ labels: [SeriesLabel]) throws(ProtobufError) -> SampleRecord.Flags {
+    var flags: SampleRecord.Flags = []
     var names: Set<ByteExactString> = []
     for label in labels {
       guard !label.name.isEmpty, label.name.utf8.count <= limits.nameBytes,
@@ -172,6 +171,8 @@ struct ProtobufParser {
         throw ProtobufError(reason: "a label name is repeated")
       }
       if !LegacyName.accepts(label.name, allowsColon: false) { flags.insert(.quotedNames) }
+      if label.name == reservedLabelName { flags.insert(.reservedLabel) }
     }
+    return flags
   }
 }
