@@ -6,7 +6,9 @@ struct NodeMountIndex: Sendable {
   private struct Outage {
     var boot: String?
     /// The disks that the node had mounted, and has not reported as unmounted.
-    var mounted: Set<String> = []
+    var mounted: Set<String>
+    /// Whether the node was already lost when this replica first saw it.
+    var isStartUnknown: Bool
     /// Set while the node is back.
     var steadyAt: Duration?
     /// Set while the Node is deleted.
@@ -33,16 +35,20 @@ struct NodeMountIndex: Sendable {
     let lastBoot = outages[node.name]?.boot ?? old?.boot?.id
     // No mount outlasts a reboot.
     if !node.isSilent, let lastBoot, let boot = node.boot, boot.id != lastBoot { forget(node.name) }
-    let inUse = node.volumesInUse.filter { CSIVolume.isName($0, ofAnyOf: drivers) }
+    let inUse = disks(node.volumesInUse)
     var mounts = NodeMounts(
       contact: node.isSilent ? .lost : .regained, inUse: inUse,
       attached: inUse.intersection(node.volumesAttached), revoked: nodes[node.name]?.revoked ?? [])
     var outage = outages[node.name]
     if node.isSilent {
-      outage = Outage(boot: node.boot?.id ?? outage?.boot, mounted: outage?.mounted ?? [])
+      // A kubelet reports a new boot before its node loses the taint.
+      outage = Outage(
+        boot: outage?.boot ?? node.boot?.id, mounted: outage?.mounted ?? [],
+        isStartUnknown: outage?.isStartUnknown ?? (old == nil))
       // A disk that was not attached yet had no mount.
-      if before?.contact != .lost {
-        outage?.mounted.formUnion(inUse.intersection(old?.volumesAttached ?? inUse))
+      if let old, before?.contact != .lost {
+        let mounted = disks(old.volumesInUse).union(inUse).intersection(old.volumesAttached)
+        outage?.mounted.formUnion(mounted)
       }
     } else {
       // A kubelet removes the entry of a disk that it has unmounted. A Node that registers again has none yet.
@@ -52,6 +58,10 @@ struct NodeMountIndex: Sendable {
       outage?.mounted.subtract(unmounted)
       outage?.forgetAt = nil
       if before?.contact == .lost { outage?.steadyAt = now + Self.settlingTime }
+    }
+    // The kubelet's first report restores the entries that were released. No new Pod has come by then.
+    if outage?.isStartUnknown == true, node.isSilent || before?.contact == .lost {
+      outage?.mounted.formUnion(inUse)
     }
     mounts.revoked.formUnion(outage?.mounted.subtracting(node.volumesAttached) ?? [])
     outages[node.name] = outage
@@ -79,6 +89,10 @@ struct NodeMountIndex: Sendable {
       nodes[name] = outage.forgetAt == nil ? nodes[name].flatMap(Self.settled) : nil
     }
     return !due.isEmpty
+  }
+
+  private func disks(_ volumes: Set<String>) -> Set<String> {
+    volumes.filter { CSIVolume.isName($0, ofAnyOf: drivers) }
   }
 
   @discardableResult

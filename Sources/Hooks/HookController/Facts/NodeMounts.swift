@@ -22,6 +22,9 @@ struct NodeMounts: Sendable, Hashable {
   /// Pod can take such a mount over, and have the disk attached again.
   var revoked: Set<String> = []
 
+  /// All disks that it may have mounted, as far as is known.
+  var disks: Set<String> { inUse.union(revoked) }
+
   /// Whether a new Pod with these disks could get a revoked mount here, now or later.
   ///
   /// - Parameter shared: The disks that a Pod on this node uses. Kubernetes does not detach those.

@@ -85,6 +85,16 @@ import Testing
     #expect(!isDangerousBesideANeighbour)
   }
 
+  @Test(arguments: [false, true])
+  mutating func aReplicaThatHasMissedTheReleaseFindsTheRevokedMount(isNew: Bool) {
+    if !isNew { report(attached: [Self.disk]) }
+    report(isSilent: true, inUse: [])
+    report(isSilent: true, at: 495)
+    report(at: 500)
+    report(attached: [Self.disk], at: 510)
+    #expect(isDangerousBesideANeighbour)
+  }
+
   @Test mutating func aNodeThatFailsAgainDoesNotSettle() {
     report(isSilent: true)
     report(at: 100)
@@ -95,6 +105,7 @@ import Testing
 
   @Test mutating func aNodeThatHasRebootedIsTrustedAtOnce() {
     report(isSilent: true)
+    report(isSilent: true, inUse: [], boot: "2", at: 95)
     #expect(report(inUse: [], boot: "2", at: 100) == nil)
   }
 

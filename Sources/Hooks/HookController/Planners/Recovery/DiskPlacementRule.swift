@@ -27,7 +27,7 @@ struct DiskPlacementRule: KeyRule {
     let concerned = unbound.filter { pod in
       guard let placement = pod.diskPlacement else { return false }
       let mayBeStuck = pod.isUnschedulable && placement.excludesMore(than: [])
-      let mayBeExposed = nodes.contains { !$1.inUse.isEmpty && !placement.excludes($0) }
+      let mayBeExposed = nodes.contains { !$1.disks.isEmpty && !placement.excludes($0) }
       return placement.isGated || mayBeStuck || mayBeExposed
     }
     waiting = waiting.filter { pod, _ in concerned.contains { $0.reference == pod } }
@@ -46,10 +46,16 @@ struct DiskPlacementRule: KeyRule {
       let isOverdue = placement.isGated && result.age >= Self.lookupTimeout
       return isOverdue ? .removeDiskGate(pod.reference, excluding: Set(nodes.keys)) : nil
     }
+    var nodes = nodes
+    // Another replica has seen the unmount that this one has missed, and let the workload return.
+    for holder in view.pods
+    where holder.isReadyHolder && holder.replacingWorkload == pod.replacingWorkload {
+      if let node = holder.node, !view.isStranded(holder) { nodes[node]?.revoked = [] }
+    }
     let dangerous = nodes.filter { $1.endangers(usage.disks, shared: usage.shared[$0] ?? []) }
     if placement.isGated { return .removeDiskGate(pod.reference, excluding: Set(dangerous.keys)) }
     // A node that fails later matters only if it has one of the disks.
-    let holders = dangerous.filter { !$1.inUse.isDisjoint(with: usage.disks) }.keys
+    let holders = dangerous.filter { !$1.disks.isDisjoint(with: usage.disks) }.keys
     waiting[pod.reference] = pod.isUnschedulable ? holders.min() : nil
     let isExposed = !holders.allSatisfy(placement.excludes)
     let isStuck = pod.isUnschedulable && placement.excludesMore(than: Set(dangerous.keys))

@@ -127,7 +127,7 @@ struct RevisionRoles {
     // A deferred Pod goes on preparing, and so shows when its revision can start again.
     let failed = surplus(of: oldPods, beside: [newest]).filter {
       let hasFailed = $0.condition != .deferred && $0.hasHadTry
-      return hasFailed || $0.condition == .withdrawn
+      return hasFailed || $0.condition == .withdrawn || $0.isWithdrawnByOtherHook
     }
     var directives = Self.directives(.yield(.revisionFailed), for: failed)
     guard isRetry, let record else { return directives }

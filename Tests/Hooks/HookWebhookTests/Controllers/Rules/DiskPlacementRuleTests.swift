@@ -8,6 +8,7 @@ import Testing
 
 @Suite struct DiskPlacementRuleTests {
   private static let revoked = NodeMounts(contact: .steady, inUse: ["d"])
+  private static let takenOver = NodeMounts(contact: .steady, inUse: ["d"], revoked: ["d"])
   private static let dead = NodeMounts(contact: .lost, inUse: ["d"], attached: ["d"])
 
   private func runner(
@@ -38,7 +39,7 @@ import Testing
     (dead, false, true), (dead, true, true), (NodeMounts(contact: .lost), false, true),
     (NodeMounts(contact: .regained), false, true),
     (NodeMounts(contact: .regained, inUse: ["d"], attached: ["d"]), true, false),
-    (revoked, false, true), (revoked, true, false),
+    (revoked, false, true), (revoked, true, false), (takenOver, true, true),
     (NodeMounts(contact: .steady, inUse: ["other"]), false, false),
   ]
 
@@ -56,6 +57,23 @@ import Testing
       isGated: true, ["old": NodeMounts(contact: .steady, inUse: ["d", "e"])])
     runner.disks = .disks(.init(disks: ["d", "e"], shared: ["old": ["d"]]))
     #expect(runner.decide() == [#"ungate a, not on ["old"]"#])
+  }
+
+  @Test(arguments: ["StatefulSet/db", "Job/backup"])
+  func aNodeIsTrustedAgainOnlyIfTheWorkloadItselfRunsThere(owner: String) throws {
+    var runner = try runner(isGated: true, ["node-1": Self.takenOver])
+    runner.view.pods.append(
+      try .running("b", owner: owner) {
+        $0["status"]?["conditions"] = [["type": "Ready", "status": "True"]]
+      })
+    runner.disks = .disks(.init(disks: ["d"], shared: ["node-1": ["d"]]))
+    #expect(runner.decide() == ["ungate a, not on \(owner == "Job/backup" ? ["node-1"] : [])"])
+  }
+
+  @Test func aPodThatFitsNowhereNamesTheNodeFromWhichItsDiskWasReleased() throws {
+    var runner = try runner(excluded: "old", ["old": NodeMounts(contact: .lost, revoked: ["d"])])
+    #expect(runner.run(until: 60) == [])
+    #expect(Array(runner.rule.waiting.values) == ["old"])
   }
 
   @Test func aPodWithoutDisksIsKeptOffNoNode() throws {

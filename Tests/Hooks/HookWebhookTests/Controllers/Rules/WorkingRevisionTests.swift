@@ -181,7 +181,8 @@ struct WorkingRevisionTests {
 
   @Test func bothHaveFailedOnceTheOtherHookSaysSo() throws {
     var runner = try fallenBack(to: .withExporter(1, "old", edit: Self.withdrawByOtherHook))
-    #expect(runner.steps(until: 0).contains("0: new is normal"))
+    #expect(
+      Set(runner.steps(until: 0)).isSuperset(of: ["0: old is withdrawn", "0: new is normal"]))
     #expect(runner.problem.hasPrefix("Revisions 2 and 1 both fail"))
   }
 
