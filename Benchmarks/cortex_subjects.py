@@ -1,4 +1,4 @@
-"""The subjects of Benchmarks/cortex-api: a provider and the gateways in front of it."""
+"""The subjects of the benchmarks of cortex-api: a provider and the gateways in front of it."""
 
 import functools
 import os
@@ -18,6 +18,14 @@ BODY = b'{"model":"constant","messages":[{"role":"user","content":"Hello."}]}'
 def package_version(python, package):
     return subprocess.check_output(
         [python, "-c", f"import importlib.metadata as m; print(m.version({package!r}))"], text=True).strip()
+
+
+def conversation():
+    """Returns 201 messages of this repository's source code, 200 KB as JSON."""
+    source = "".join(path.read_text(encoding="utf-8") for path in sorted(ROOT.glob("Sources/**/*.swift")))
+    length = 930
+    return [{"role": ("user", "assistant")[index % 2], "content": source[index * length:(index + 1) * length]}
+            for index in range(201)]
 
 
 class Subject(MeasuredProcess):

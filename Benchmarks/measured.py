@@ -57,6 +57,16 @@ def record(scenario, subject, peer=False, **figures):
                               "figures": figures}, ensure_ascii=False), file=file)
 
 
+def interleave(subjects, rounds, measure):
+    """Measures each subject once per round, in varying order, and returns the lists of results by name."""
+    results = {name: [] for name in subjects}
+    for number in range(rounds):
+        names = list(subjects)
+        for name in names[number % len(names):] + names[:number % len(names)]:
+            results[name].append(measure(subjects[name]))
+    return results
+
+
 def cpu_seconds(pid):
     """The user and system time of a process, at the resolution of its CPU clock (nanoseconds)."""
     clock = ctypes.c_int()
