@@ -201,7 +201,8 @@ struct Wording {
       return Self.describe(starter, because: Self.sentence(quote(warning)))
     case .bothFail(let current, let fallback, let shared):
       return "Revisions \(current.number) and \(fallback.number) both fail, so revision "
-        + "\(current.number) gets the key and keeps restarting. \(Self.describe(shared: shared))"
+        + "\(current.number) gets the key and keeps restarting, apart from a try of revision "
+        + "\(fallback.number) at least every five minutes. \(Self.describe(shared: shared))"
         + "\(describe(cause: current)) \(describe(cause: fallback))"
     case .revisionFailed(let revision, let deployment, let fallback):
       let (cause, logs) = describe(failure: revision.cause)

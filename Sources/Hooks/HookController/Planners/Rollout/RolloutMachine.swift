@@ -31,8 +31,11 @@ struct RolloutMachine: Sendable {
 
   /// How often an old revision that has failed is tried again. It is the kubelet's longest restart delay.
   private static let fallbackRetryInterval = Duration.seconds(300)
-  /// The first such delay for one that has been available since the failure. Its crash has probably passed.
+  /// The first such delay for one that has worked since the failure. Its crash has probably passed.
   private static let firstRetryInterval = Duration.seconds(10)
+  /// How long it must have been available for that. A hot standby, or a Pod without a readiness probe, is available
+  /// for a moment before each crash.
+  private static let workingTime = Duration.seconds(30)
   private static let interval = Duration.seconds(1)
 
   private(set) var phase = Phase.unknown
@@ -41,6 +44,8 @@ struct RolloutMachine: Sendable {
   /// The revision number that each ReplicaSet had in the last step, by UID.
   private var numbers: [String: Int] = [:]
   private var retryInterval = Self.fallbackRetryInterval
+  /// Since when the fallback has been available without a break.
+  private var availableSince: Duration?
   private var trial = RevisionTrial()
   private var fallback = FallbackWatch()
   private var failure = FailureReport()
@@ -86,6 +91,7 @@ struct RolloutMachine: Sendable {
       let isUndo = numbers[newest.reference.uid].map { $0 != newest.revision } ?? false
       phase = .unknown
       retryInterval = Self.fallbackRetryInterval
+      availableSince = nil
       trial = RevisionTrial(earlierPods: isUndo ? roles.newPods : [])
       fallback = FallbackWatch()
       failure = FailureReport()
@@ -130,7 +136,10 @@ struct RolloutMachine: Sendable {
         failure = FailureReport()
         break
       }
-      if roles.isFallbackAvailable { retryInterval = Self.firstRetryInterval }
+      if let availableSince, view.now - availableSince >= Self.workingTime {
+        retryInterval = Self.firstRetryInterval
+      }
+      availableSince = roles.isFallbackAvailable ? availableSince ?? view.now : nil
       // A template that has been replaced gets no further try.
       guard !roles.isNewestSuperseded,
         try fallback.hasFailed(

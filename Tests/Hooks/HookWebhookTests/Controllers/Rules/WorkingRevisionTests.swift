@@ -214,19 +214,20 @@ struct WorkingRevisionTests {
     #expect(runner.problem.hasPrefix("Revisions 2 and 1 both fail"))
   }
 
-  @Test func aFallbackThatHasBeenAvailableIsTriedAgainSoon() throws {
+  @Test(arguments: [(1, 316), (29, 344), (30, 55)])
+  func onlyAFallbackThatHasWorkedIsTriedAgainSoon(availableFor: Int, retryAt: Int) throws {
     var runner = try fallenBack(to: .withExporter(1, "old", isReady: true))
     try runner.deploy(Revision(number: 1, replicas: 1, available: 1), Self.second)
-    runner.decide()
+    _ = runner.run(until: Double(availableFor))
     runner.view.pods[0] = try .withExporter(1, "old", crashed: "app", isDown: true)
     try runner.deploy(Self.first, Self.second)
-    _ = runner.run(until: 15)
+    _ = runner.run(until: Double(availableFor + 15))
     runner.view.pods = try [
       .withExporter(1, "old", crashed: "app", condition: .withdrawn),
       .withExporter(2, "new", crashed: "app", isDown: true),
     ]
     runner.record = KeyRecord(held: ["new"])
-    #expect(runner.steps(until: 25).contains("25: delete old"))
+    #expect(runner.steps(until: Double(retryAt)) == ["\(retryAt): delete old"])
   }
 
   @Test func theProblemNamesTheOldRevisionThatHasTheKey() throws {
