@@ -45,7 +45,8 @@ struct ReplicaSetAdmission: Sendable {
     let key = pods.claims.hook.annotationRules.limits.resolve(before.key.key, in: request.namespace)
     let record = try? await pods.claims.hook.store.read(key, .recent, deadline: deadline)
     let left = HandoverTimer.timeLeft(
-      for: before.workload, among: pods.existingPods(key), record, now: pods.time.unixMilliseconds)
+      for: before.workload, availableCount: before.availableCount, among: pods.existingPods(key),
+      record, now: pods.time.unixMilliseconds)
     guard left > .zero else { return .allowed }
     return .denied(
       "revision \(superseded.number) is not available yet, and revision \(number) runs again if it fails"

@@ -104,10 +104,14 @@ def fall_back_from_starved(case, script):
 @scenario(limit=480)
 def second_release_during_the_handover(case):
     """Kubernetes would make room for it by giving up the old revision, which has no available Pod then."""
-    start(case, release(case))
+    def settling(workload):
+        """A Pod is then Ready for a while before it is available."""
+        return workload | {"spec": workload["spec"] | {"minReadySeconds": 3}}
+
+    start(case, settling(release(case)))
     for delay in (0, 8, 17):
         old, = running(case)
-        replace(case, release(case, container(command=["false", str(delay)])), "release")
+        replace(case, settling(release(case, container(command=["false", str(delay)]))), "release")
         case.wait("the handover", lambda: old not in running(case), interval=0.1)
         case.sleep(delay)
         case.kubectl("rollout", "restart", "deployment/workload")

@@ -18,7 +18,8 @@ struct FurtherUpdate: Sendable {
       old.availableCount < old.replicas
     else { return }
     let left = HandoverTimer.timeLeft(
-      for: old.workload, among: view.pods, try view.record(allowsCached: true),
+      for: old.workload, availableCount: old.availableCount, among: view.pods,
+      try view.record(allowsCached: true),
       now: view.unixMilliseconds)
     guard left <= .zero else {
       let newest = rollout.revisions.last

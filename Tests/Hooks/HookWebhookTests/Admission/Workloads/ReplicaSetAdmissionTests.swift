@@ -110,14 +110,18 @@ struct ReplicaSetAdmissionTests {
   }
 
   /// The seconds that revision 1 has left, 300 seconds after its Pod was deleted.
-  private func secondsLeft(_ pods: [ManagedPod], holder: String? = nil, since: Int = 0) -> Int64 {
+  private func secondsLeft(
+    _ pods: [ManagedPod], holder: String? = nil, since: Int = 0, available: Int = 0
+  ) -> Int64 {
     let grant = holder.map {
       KeyRecord.Grant(token: Token($0), holder: Holder(pod: $0, podUID: "uid-\($0)", since: since))
     }
     let record = KeyRecord(
       grants: [grant].compactMap(\.self), waiters: [Holder(pod: "new", podUID: "uid-new", since: 0)]
     )
-    return HandoverTimer.timeLeft(for: Self.old, among: pods, record, now: 300_000).components
+    return HandoverTimer.timeLeft(
+      for: Self.old, availableCount: available, among: pods, record, now: 300_000
+    ).components
       .seconds
   }
 
@@ -141,6 +145,17 @@ struct ReplicaSetAdmissionTests {
     let started = try Self.pod(since: 200_000, isGated: false)
     #expect(secondsLeft([started, crashed], holder: "new") == -40)
     #expect(secondsLeft([started, crashed], holder: "replacement", since: 295) == 55)
+  }
+
+  @Test func itIsKeptWhileItsReadyPodIsNotAvailableYet() throws {
+    let pods = try [ManagedPod.ofRevision(1, "old", isReady: true), .ofRevision(2, "new")]
+    #expect(secondsLeft(pods, holder: "old") == 60)
+    #expect(secondsLeft(pods, holder: "old", available: 1) < 0)
+  }
+
+  @Test func aNewPodThatIsReadyAndNotAvailableYetKeepsItsMinute() throws {
+    let pods = try [Self.pod(since: 0), .ofRevision(2, "new", isReady: true)]
+    #expect(secondsLeft(pods, holder: "new", since: 290) == 50)
   }
 
   @Test func itIsKeptWhileTheKeyIsBetweenTwoPods() throws {
