@@ -65,7 +65,8 @@ let shared: [Target] = [
 let hooks: [Target] = [
   .systemLibrary(name: "CLibYAML", path: "Sources/Hooks/CLibYAML"),
   library("Hooks/ImageRegistry", ["CloudCredentials", .crypto, .logging]),
-  library("Hooks/Kubernetes", ["CLibYAML", "HTTPClient", "JSON", .heap, .lifecycle, .logging]),
+  library(
+    "Hooks/Kubernetes", ["CLibYAML", "HTTPClient", "JSON", .crypto, .heap, .lifecycle, .logging]),
   library(
     "Hooks/EtcdClient", exclude: ["Protocol"],
     ["Core", .grpc, .grpcProtobuf, .grpcTransport, .lifecycle, .logging, .nioSSL, .protobuf]),

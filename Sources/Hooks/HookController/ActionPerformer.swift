@@ -73,6 +73,13 @@ struct ActionPerformer: Sendable {
     case .markAvailable(let replicaSet, let revision):
       try await writer.markAvailable(replicaSet, revision: revision)
     case .removeDiskGate(let pod, let nodes): try await disks.removeGate(of: pod, excluding: nodes)
+    case .fenceDisks(let pod, let node):
+      do {
+        try await disks.fenceDisks(of: pod, on: node)
+      } catch let error as KubernetesError where error.isDenial {
+        // Such a cluster refuses the release too. Its guarded Pods are still kept off the node.
+        report(error, of: action, key)
+      }
     case .releaseDisks(let names, let node):
       guard try await disks.release(names, from: node) else { return }
       logger.notice(
@@ -148,7 +155,7 @@ struct ActionPerformer: Sendable {
     // `StoreMonitor` reports an outage, and the cache will show an entry's newer version.
     case .join, .leave, .setLength: return
     case .setState, .clearStartTime, .dequeue, .direct(_, .schedule), .removeDiskGate,
-      .releaseDisks:
+      .fenceDisks, .releaseDisks:
       if (error as? KubernetesError)?.kind == .conflict { return }
     case .setHolderLabel, .direct(_, .run), .direct(_, .yield): metrics.labelFailures.increment()
     default: break
@@ -162,6 +169,7 @@ struct ActionPerformer: Sendable {
       case .remind(let pod): ("could not annotate a Pod", pod.name)
       case .markAvailable(let replicaSet, _): ("could not label a ReplicaSet", replicaSet.name)
       case .removeDiskGate(let pod, _): ("could not remove a scheduling gate", pod.name)
+      case .fenceDisks(_, let node): ("could not fence disks on an unreachable node", node)
       case .releaseDisks(_, let node): ("could not release disks from an unreachable node", node)
       case .direct(let pod, let directive): (Self.failure(of: directive), pod.name)
       case .setState(let entry, _, _), .clearStartTime(let entry), .dequeue(let entry):

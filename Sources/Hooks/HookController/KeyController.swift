@@ -120,6 +120,9 @@ package struct KeyController: Service {
     var sweptAt = cache.gaps.current
     try await withThrowingDiscardingTaskGroup { group in
       group.addTask { try await actions.statuses.lead() }
+      if !cache.drivers.isEmpty {
+        group.addTask { try await FenceLifter(cache: cache, disks: actions.disks).run() }
+      }
       // Releases the claims of Pods that were deleted while no leader watched.
       while true {
         sweptAt = try await cache.gaps.first { [sweptAt] in $0 > sweptAt ? $0 : nil }

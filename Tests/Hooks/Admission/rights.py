@@ -32,6 +32,12 @@ def issued_token(running):
     return json.loads(sidecar_file(running, "--store-state-file").read_text())["token"]
 
 
+def fences(*lines):
+    """Returns the patch of a Node that gives it these fences."""
+    key = "hippocampus.kaidotio.github.io/fenced-disks"
+    return {"metadata": {"labels": {key: "true" if lines else None}, "annotations": {key: "\n".join(lines) or None}}}
+
+
 class RightsCase(ChartCase):
     @classmethod
     def setUpClass(cls):
@@ -367,8 +373,33 @@ class Evictions(RightsCase):
             self.assertIn("may only remove attached volumes", patch({"status": {"volumesInUse": names}}).text, names)
         for content in ({"status": {"volumesAttached": None}}, {"status": {"capacity": {"cpu": "9"}}},
                         {"status": {"conditions": [{"type": "Ready", "status": "True"}]}},
-                        {"metadata": {"labels": {"a": "b"}}}, {"metadata": {"finalizers": ["example.test/a"]}}):
-            self.assertIn("only a node's volumesInUse", patch(content).text, content)
+                        {"metadata": {"labels": {"a": "b"}}}, {"metadata": {"annotations": {"a": "b"}}},
+                        {"metadata": {"finalizers": ["example.test/a"]}}):
+            for node in ("dead", "healthy"):
+                self.assertIn("only a node's volumesInUse", patch(content, node).text, content)
+
+        self.assertIn("only the status of unreachable nodes", patch(fences(f"b csi-1 {disk}"), "healthy").text)
+        for name in (detached, other):
+            self.assertIn("may only fence attached volumes", patch(fences(f"b csi-1 {disk}", f"b csi-2 {name}")).text, name)
+        self.assertEqual(patch(fences(f"b csi-1 {disk}")).status, 200)
+        self.api.request("PATCH", "/api/v1/nodes/healthy", fences(f"b csi-1 {disk}", f"b csi-2 {detached}"))
+        self.assertEqual([patch(content, "healthy").status for content in (fences(f"b csi-2 {detached}"), fences())], [200, 200])
+
+    def test_a_fenced_disk_is_not_attached_to_its_node_until_that_reboots(self):
+        def attach(name, node="healthy"):
+            spec = {"attacher": "ebs.csi.aws.com", "nodeName": node, "source": {"persistentVolumeName": "data"}}
+            return self.api.send("POST", "/apis/storage.k8s.io/v1/volumeattachments?dryRun=All",
+                                 {"metadata": {"name": name}, "spec": spec})
+
+        def boot(identifier):
+            self.api.request("PATCH", "/api/v1/nodes/healthy/status", {"status": {"nodeInfo": {"bootID": identifier}}})
+
+        boot("b")
+        self.api.request("PATCH", "/api/v1/nodes/healthy", fences("a csi-1 first", "b csi-22 second"))
+        poll(lambda: "may still have its stale mount" in attach("csi-22").text, "the fence holds")
+        self.assertEqual([each.status for each in (attach("csi-1"), attach("csi-2"), attach("csi-22", "dead"))], [201] * 3)
+        boot("c")
+        poll(lambda: attach("csi-22").status == 201, "the reboot ends the fence")
 
     def test_on_a_healthy_node_a_webhook_can_delete_only_guarded_pods_that_are_replaced(self):
         def delete(hook, owner, options=None, is_guarded=True, node="healthy"):
@@ -407,7 +438,8 @@ class Evictions(RightsCase):
         policies = self.api.request("GET", f"{ADMISSION}/validatingadmissionpolicies")[1]["items"]
         self.assertEqual([rule["resources"] for policy in policies
                           if policy["spec"].get("paramKind", {}).get("kind") == "Node"
-                          for rule in policy["spec"]["matchConstraints"]["resourceRules"]], [["pods/status"]])
+                          for rule in policy["spec"]["matchConstraints"]["resourceRules"]],
+                         [["pods/status"], ["volumeattachments"]])
 
 
 class QueuedJobs(RightsCase):

@@ -172,7 +172,12 @@ package final class ClusterCache: Service {
   /// Whether a node may have a mount of a disk that has been, or will be, detached from it.
   package var mayHaveRevokedMounts: Bool {
     if drivers.isEmpty || nodes.isForbidden { return false }
-    return !nodes.isCurrent || state.withLock { !$0.mounts.nodes.isEmpty }
+    return !nodes.isCurrent || state.withLock { $0.mounts.needsPlacement }
+  }
+
+  /// See ``NodeMountIndex/obsoleteFences``.
+  var obsoleteFences: [String: Set<String>] {
+    nodes.isCurrent ? state.withLock { $0.mounts.obsoleteFences } : [:]
   }
 
   /// Gives a new replica a few seconds to list the queue, or to learn that it may not. Without the

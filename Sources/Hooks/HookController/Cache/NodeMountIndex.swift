@@ -25,12 +25,32 @@ struct NodeMountIndex: Sendable {
   var drivers: Set<String> = []
   private(set) var nodes: [String: NodeMounts] = [:]
   private var outages: [String: Outage] = [:]
+  /// The nodes that are back, and have fences.
+  private var fenced: [String: KubernetesNode] = [:]
+
+  /// Whether the leader must place new Pods with disks. While a detached disk has a fence, it may know less than
+  /// this replica.
+  var needsPlacement: Bool {
+    !nodes.isEmpty || fenced.values.contains { !$0.fencedDisks.isSubset(of: $0.volumesAttached) }
+  }
+
+  /// By node, the disks that have a fence and no mount that is revoked, or could still be.
+  var obsoleteFences: [String: Set<String>] {
+    fenced.compactMapValues { node in
+      let needed = (outages[node.name]?.mounted ?? []).union(nodes[node.name]?.revoked ?? [])
+        // Kubernetes would detach these at once if the node were lost again.
+        .union(node.volumesInUse.intersection(node.volumesAttached))
+      let obsolete = node.disksWithFences.subtracting(needed.intersection(node.fencedDisks))
+      return obsolete.isEmpty ? nil : obsolete
+    }
+  }
 
   /// Returns whether ``nodes`` has changed.
   ///
   /// - Parameter old: The Node's previous version, if this replica has seen one.
   mutating func update(_ node: KubernetesNode, old: KubernetesNode?, now: Duration) -> Bool {
     if drivers.isEmpty { return false }
+    fenced[node.name] = node.isSilent || node.disksWithFences.isEmpty ? nil : node
     let before = nodes[node.name]
     let lastBoot = outages[node.name]?.boot ?? old?.boot?.id
     // No mount outlasts a reboot.
@@ -50,10 +70,20 @@ struct NodeMountIndex: Sendable {
         let mounted = disks(old.volumesInUse).union(inUse).intersection(old.volumesAttached)
         outage?.mounted.formUnion(mounted)
       }
+      outage?.mounted.formUnion(node.fencedDisks)
     } else {
+      // This replica has missed the return, or the outage.
+      let known = old.flatMap { $0.isSilent ? nil : $0.fencedDisks } ?? []
+      if outage == nil, !node.fencedDisks.isSubset(of: known.union(node.volumesAttached)) {
+        outage = Outage(
+          boot: node.boot?.id, mounted: node.fencedDisks, isStartUnknown: false,
+          steadyAt: now + Self.settlingTime)
+      }
       // A kubelet removes the entry of a disk that it has unmounted. A Node that registers again has none yet.
       // After a further list, the hook's release and the node's return can be one change.
-      let unmounted = old.flatMap { $0.isSilent ? nil : $0.volumesInUse.subtracting(inUse) } ?? []
+      var unmounted = old.flatMap { $0.isSilent ? nil : $0.volumesInUse.subtracting(inUse) } ?? []
+      // The leader, or an administrator, knows of the unmount.
+      unmounted.formUnion(old?.fencedDisks.subtracting(node.fencedDisks) ?? [])
       mounts.revoked.subtract(unmounted)
       outage?.mounted.subtract(unmounted)
       outage?.forgetAt = nil
@@ -71,6 +101,7 @@ struct NodeMountIndex: Sendable {
 
   /// Returns whether ``nodes`` has changed.
   mutating func remove(_ name: String, now: Duration) -> Bool {
+    fenced[name] = nil
     // Deleting the Node of a machine that is only cut off leaves its mounts, and its kubelet can register again.
     if let mounts = nodes[name], mounts.contact == .lost,
       !mounts.inUse.isEmpty || !mounts.revoked.isEmpty

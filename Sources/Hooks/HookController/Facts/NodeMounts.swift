@@ -18,8 +18,8 @@ struct NodeMounts: Sendable, Hashable {
   var inUse: Set<String> = []
   /// Those of them that are attached.
   var attached: Set<String> = []
-  /// The disks that were detached while the node was lost, and that it is not known to have unmounted. An unguarded
-  /// Pod can take such a mount over, and have the disk attached again.
+  /// The disks that were detached while the node was lost, and that it is not known to have unmounted. Without a
+  /// fence, an unguarded Pod can take such a mount over, and have the disk attached again.
   var revoked: Set<String> = []
 
   /// All disks that it may have mounted, as far as is known.

@@ -21,6 +21,8 @@ enum KeyAction: Sendable, Equatable {
   case markAvailable(ObjectReference, revision: Int)
   /// Removes the scheduling gate of a Pod with disks, and keeps it off these nodes for good.
   case removeDiskGate(ObjectReference, excluding: Set<String>)
+  /// Keeps the disks of a Pod on a dead node from being attached there again while their mounts may remain.
+  case fenceDisks(of: ObjectReference, on: String)
   /// Lets Kubernetes detach disks from a dead node without its kubelet's confirmation.
   case releaseDisks(Set<String>, from: String)
   /// Makes a workload's controller try soon to create its Pods.
@@ -65,7 +67,7 @@ enum KeyAction: Sendable, Equatable {
   /// Whether the actions after this one must wait until it has succeeded.
   var isPrerequisite: Bool {
     switch self {
-    case .setHolderLabel(_, isHolder: false), .join, .setLength: true
+    case .setHolderLabel(_, isHolder: false), .join, .setLength, .fenceDisks: true
     default: false
     }
   }
@@ -84,9 +86,8 @@ enum KeyAction: Sendable, Equatable {
   var server: Server? {
     switch self {
     case .release, .post, .revokeCredentials, .join, .leave, .setLength: .store
-    case .setHolderLabel, .direct, .remind, .markAvailable, .removeDiskGate, .releaseDisks,
-      .setState,
-      .clearStartTime, .dequeue:
+    case .setHolderLabel, .direct, .remind, .markAvailable, .removeDiskGate, .fenceDisks,
+      .releaseDisks, .setState, .clearStartTime, .dequeue:
       .apiServer
     case .collectClaims, .wake, .lookUp, .report, .publish, .reportStart, .reportRollout, .export,
       .setStatus:

@@ -124,7 +124,8 @@ package final class KubernetesClient: Sendable {
     patch["metadata"]?["uid"] = .string(pod.uid)
     try await change(
       Request(
-        method: .PATCH, target: Self.path("pods", pod.name, in: pod.namespace), body: patch.encoded,
+        method: .PATCH, target: Self.path("pods", pod.name, in: pod.namespace),
+        accept: ObjectSelector.metadataType(isList: false), body: patch.encoded,
         contentType: "application/merge-patch+json",
         timeout: .seconds(5)))
   }
@@ -143,6 +144,7 @@ package final class KubernetesClient: Sendable {
     try await change(
       Request(
         method: .PATCH, target: patch["status"] == nil ? path : path + "/status",
+        accept: ObjectSelector.metadataType(isList: false),
         body: patch.encoded, contentType: "application/merge-patch+json", timeout: Self.mergeTimeout
       ))
   }

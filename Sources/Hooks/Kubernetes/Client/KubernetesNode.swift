@@ -41,6 +41,7 @@ package struct KubernetesNode: Sendable {
   package internal(set) var volumesInUse: Set<String> = []
   /// The CSI volumes that are attached to it. Kubernetes removes an entry before it begins to detach.
   package internal(set) var volumesAttached: Set<String> = []
+  var fences = DiskFences()
   /// The value of the label `topology.kubernetes.io/zone`.
   package private(set) var zone: String?
   /// The taints that reserve it for some Pods, as `key=value`. Those that pass are left out.
@@ -51,6 +52,12 @@ package struct KubernetesNode: Sendable {
   /// For ``NodeFit``.
   private(set) var labels: JSONValue = [:]
   private(set) var taints: [JSONValue] = []
+
+  /// The disks whose attachment to it is refused.
+  package var fencedDisks: Set<String> { fences.disks(duringBoot: boot?.id ?? "") }
+
+  /// The disks that have a fence, also from before a reboot.
+  package var disksWithFences: Set<String> { fences.disks }
 
   /// Whether it takes no new Pods, as during a drain.
   package var isCordoned: Bool {
@@ -94,6 +101,8 @@ package struct KubernetesNode: Sendable {
     let attached = (try? node.field("status", "volumesAttached"))?.elements ?? []
     volumesAttached = Set(
       attached.compactMap { (try? $0.field("name"))?.string }.filter(CSIVolume.isName))
+    fences = DiskFences(
+      annotation: try? node.field("metadata", "annotations", DiskFences.key)?.string)
     self.taints = taints
     labels = (try? node.field("metadata", "labels").map(JSONValue.init)) ?? [:]
     zone = labels["topology.kubernetes.io/zone"]?.string

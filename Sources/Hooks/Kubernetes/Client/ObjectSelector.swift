@@ -51,7 +51,11 @@ package struct ObjectSelector: Sendable {
 
   /// The `Accept` header of a list or watch request.
   func mediaType(isList: Bool) -> String {
-    guard isMetadataOnly else { return "application/json" }
+    isMetadataOnly ? Self.metadataType(isList: isList) : "application/json"
+  }
+
+  /// Asks for only the metadata, which saves the API server from encoding a large object.
+  static func metadataType(isList: Bool) -> String {
     let kind = isList ? "PartialObjectMetadataList" : "PartialObjectMetadata"
     return "application/json;as=\(kind);g=meta.k8s.io;v=v1,application/json"
   }

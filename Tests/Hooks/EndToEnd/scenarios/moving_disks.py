@@ -28,6 +28,7 @@ WRITER = """
 START_SECONDS = 300
 # Kubernetes detaches a disk by itself six minutes after its Pod is gone.
 LONG_OUTAGE = 480
+FENCES = "hippocampus.kaidotio.github.io/fenced-disks"
 
 
 def writer(name, disks, key=None):
@@ -86,12 +87,18 @@ def require_one_run_at_a_time(case, *names):
         require(all(old.end < new.start for old, new in itertools.pairwise(runs)), f"{name} has run twice at once: {runs}")
 
 
+def fences(case):
+    metadata = case.cluster.get("node", case.holder_node)["metadata"]
+    return [fields[FENCES] for fields in (metadata["labels"], metadata.get("annotations", {})) if FENCES in fields]
+
+
 def check_disks(case, storage, spared=()):
     """Ends the workloads, and returns the figures."""
     case.sleep(10)
     storage.remove_workloads()
     reused = storage.reused_mounts() - set(spared)
     require(not reused, f"Pods have started on the revoked mounts of {sorted(reused)}")
+    case.wait("the fences to be lifted", lambda: not fences(case), START_SECONDS)
     names = {image.stem for image in case.folder.glob("*.img")} - set(spared)
     flushed = sum(check_disk(case, name) for name in sorted(names))
     return f"none of {flushed} flushed files was lost, and {len(names)} file systems are clean"
@@ -209,17 +216,20 @@ def long_outage(case):
     storage, fit = Storage(case), Fit(case)
     kinds = {"deployment": deployment, "stateful": stateful_set, "leaderless": stateful_set, "refused": stateful_set,
              "back-again": deployment}
+    late = storage.disk("late")
     refuse_release(case, "refused")
     start_on_holder_node(
         case, *(workload(case, name, build, storage.disk(name), **fit.selector(name)) for name, build in kinds.items()),
         # Its second Pod waits for a node from before the outage.
         workload(case, "spare", deployment, storage.disk("spare", mode="ReadWriteOncePod"), replicas=2,
                  annotations=lock("spare", "wait", EXPIRATION), **fit.selector("spare")),
+        # Kubernetes detaches its disk, and an unguarded Pod wants that on the old node.
+        workload(case, "late", stateful_set, late, **fit.selector("late")),
         # Shows what happens without the hook's placement.
         workload(case, "control", stateful_set, storage.disk("control"), annotations={}, **fit.selector("control")))
     before = uids(case)
     with fault(case, "cut the node off", case.cluster.cut_off, case.cluster.reconnect) as cut:
-        wait_for_deletion(case, {name: before[name] for name in (*kinds, "spare")})
+        wait_for_deletion(case, {name: before[name] for name in (*kinds, "spare", "late")})
         case.delete("control-0", "--force", "--grace-period=0")
         case.wait("the successors", lambda: set(kinds) <= uids(case).keys())
         case.note("kill the leader and the other replica")
@@ -239,26 +249,28 @@ def long_outage(case):
         refused = wait_for_new_run(case, "refused", cut, LONG_OUTAGE) - cut
         case.wait("the detach of all disks", lambda: all(
             each["spec"]["nodeName"] != case.holder_node for each in case.cluster.list("volumeattachments")), timeout=LIMIT)
+        case.kubectl("delete", "statefulset", "late")
+        case.apply(workload(case, "backup", deployment, late, annotations={}, nodeName=case.holder_node))
         case.sleep(max(cut + LONG_OUTAGE - time.time(), 0))
         returned = time.time()
     back = {name: wait_for_new_run(case, name, returned, START_SECONDS) - returned
             for name in ("deployment", "stateful", "back-again", "spare")}
+    require(not case.history("backup").runs, "an unguarded Pod has started on the disk of a guarded one")
     figures = check_disks(case, storage, spared=["control"])
     require(refused > 360, f"the disk whose release was refused moved after {refused:.0f} s")
     require_one_run_at_a_time(case, *kinds, "spare")
     control = "a revoked" if "control" in storage.reused_mounts() else "a fresh"
     return (f"a new leader moved a disk in {leaderless:.0f} s, and Kubernetes the refused one after {refused:.0f} s; all ran "
-            f"{max(back.values()):.0f} s after the node's return; {figures}; an unguarded Pod got {control} mount")
+            f"{max(back.values()):.0f} s after the node's return; {figures}; a Pod that was force-deleted by hand got {control} mount")
 
 
 @scenario(alone=True, limit=1500)
 def backup_on_the_old_node(case):
-    """An unguarded Pod takes the revoked mount over, and the off switch would do the same."""
+    """An unguarded Pod reaches the old node before that has unmounted, and the webhook restarts after the return."""
     storage, fit = Storage(case), Fit(case)
     disk, selector = storage.disk("data"), fit.selector("workload")
     start_on_holder_node(case, workload(case, "workload", stateful_set, disk, **selector))
     backup = workload(case, "backup", deployment, disk, annotations={}, **selector)
-    backup["spec"]["template"]["spec"]["containers"][0]["command"] = shell("trap 'exit 0' TERM; sleep 3600 & wait")
     with fault(case, "cut the node off", case.cluster.cut_off, case.cluster.reconnect) as cut:
         fit.allow_other_node("workload")
         wait_for_new_run(case, "workload", cut, 2 * LIMIT)
@@ -271,15 +283,20 @@ def backup_on_the_old_node(case):
         backup["spec"]["template"]["spec"]["nodeName"] = case.holder_node
         case.apply(backup)
         returned = time.time()
-    case.wait("the backup's revoked mount", storage.reused_mounts, START_SECONDS)
-    (case.folder / "data.reused").unlink()
-    case.sleep(max(returned + 200 - time.time(), 0))
+    case.wait("an Event that says why the backup waits", lambda: any(
+        "may still have its stale mount" in event["message"] for event in case.list("events")), START_SECONDS)
+    case.cluster.hooks.restart(LOCK)
+    case.sleep(170)
+    require(not storage.reused_mounts() and not case.history("backup").runs, "the backup has started on the revoked mount")
     require(case.history("workload").runs[-1].start < returned, "the application has started beside the backup")
     case.kubectl("delete", "deployment", "backup")
     ended = time.time()
     seconds = wait_for_new_run(case, "workload", returned, START_SECONDS) - ended
+    require(not fences(case), f"the node still has the fences {fences(case)}")
+    case.apply(backup)
+    case.wait_for_heartbeat(key="backup", timeout=START_SECONDS)
     require_one_run_at_a_time(case, "workload")
-    return f"the application ran {seconds:.0f} s after the backup's end; {check_disks(case, storage)}"
+    return f"the backup waited, and the application ran {seconds:.0f} s after its deletion; {check_disks(case, storage)}"
 
 
 @scenario(alone=True, limit=900)

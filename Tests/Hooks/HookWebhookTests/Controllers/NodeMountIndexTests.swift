@@ -13,12 +13,13 @@ import Testing
   @discardableResult
   private mutating func report(
     isSilent: Bool = false, inUse: Set<String> = [disk], attached: Set<String> = [],
-    boot: String = "1", at second: Int = 0
+    boot: String = "1", isFenced: Bool = false, at second: Int = 0
   ) -> NodeMounts? {
     var node = KubernetesNode(name: "n", isUnreachable: isSilent)
     node.boot = .init(id: boot, machine: nil)
     node.volumesInUse = inUse
     node.volumesAttached = attached
+    if isFenced { node.fences.add([Self.disk], node: "n", boot: "1") }
     _ = index.update(node, old: last, now: .seconds(second))
     last = node
     return index.nodes["n"]
@@ -93,6 +94,67 @@ import Testing
     report(at: 500)
     report(attached: [Self.disk], at: 510)
     #expect(isDangerousBesideANeighbour)
+  }
+
+  /// Loses a node, fences its disk and releases it.
+  private mutating func fence() {
+    report(attached: [Self.disk])
+    report(isSilent: true, attached: [Self.disk], isFenced: true)
+    report(isSilent: true, inUse: [], isFenced: true)
+  }
+
+  private var isFenceObsolete: Bool { index.obsoleteFences == ["n": [Self.disk]] }
+
+  @Test(arguments: [false, true])
+  mutating func aFenceStaysUntilTheUnmountEvenForAReplicaThatStartsAfterTheReturn(isNew: Bool) {
+    if !isNew { fence() }
+    #expect(!isFenceObsolete)
+    report(inUse: [], isFenced: true, at: 500)
+    #expect(!isFenceObsolete)
+    report(isFenced: true, at: 510)
+    _ = index.settle(now: .seconds(9000))
+    report(isFenced: true, at: 9000)
+    #expect(!isFenceObsolete && isDangerousBesideANeighbour)
+    report(inUse: [], isFenced: true, at: 9010)
+    #expect(isFenceObsolete && index.nodes.isEmpty)
+    // A Pod has come before the fence was lifted, and waits for a fresh mount.
+    report(isFenced: true, at: 9011)
+    #expect(isFenceObsolete)
+    report(at: 9012)
+    #expect(index.obsoleteFences.isEmpty)
+  }
+
+  @Test mutating func aFenceEndsOnceANodeThatNeverListsTheDiskHasSettled() {
+    fence()
+    report(inUse: [], isFenced: true, at: 500)
+    _ = index.settle(now: .seconds(649))
+    #expect(!isFenceObsolete)
+    _ = index.settle(now: .seconds(650))
+    #expect(isFenceObsolete && index.needsPlacement)
+    report(inUse: [], at: 651)
+    #expect(!index.needsPlacement)
+  }
+
+  @Test mutating func aFenceEndsWithARebootOfANodeThatIsBack() {
+    fence()
+    report(isSilent: true, inUse: [], boot: "2", isFenced: true, at: 490)
+    #expect(!isFenceObsolete)
+    report(boot: "2", isFenced: true, at: 500)
+    #expect(isFenceObsolete)
+  }
+
+  @Test mutating func theFenceOfADiskThatWasNeverDetachedStaysWhileItIsMounted() {
+    #expect(report(attached: [Self.disk], isFenced: true) == nil)
+    #expect(!isFenceObsolete)
+    report(inUse: [], attached: [Self.disk], isFenced: true)
+    #expect(isFenceObsolete)
+  }
+
+  @Test mutating func aReplicaThatHasMissedTheUnmountTrustsTheOneThatLiftsTheFence() {
+    fence()
+    report(isFenced: true, at: 500)
+    report(attached: [Self.disk], at: 520)
+    #expect(!isDangerousBesideANeighbour)
   }
 
   @Test mutating func aNodeThatFailsAgainDoesNotSettle() {

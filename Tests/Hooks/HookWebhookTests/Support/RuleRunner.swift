@@ -231,6 +231,7 @@ extension KeyAction {
     case .remind(let pod): "remind \(pod.name)"
     case .markAvailable(let replicaSet, let revision): "mark \(replicaSet.name) as \(revision)"
     case .removeDiskGate(let pod, let nodes): "ungate \(pod.name), not on \(nodes.sorted())"
+    case .fenceDisks(let pod, let node): "fence the disks of \(pod.name) on \(node)"
     case .releaseDisks(let disks, let node): "release \(disks.sorted()) from \(node)"
     case .wake(let controller): "wake \(controller.name)"
     case .lookUp: "look up"

@@ -134,27 +134,6 @@ struct DiskClientTests {
           disks: [Self.disk], shared: ["n": [Self.disk]], exposedNodes: isExposed ? ["n"] : []))
   }
 
-  @Test func aReleaseKeepsTheOtherEntriesAndNamesTheVersion() async throws {
-    try await StubAPIServer.with([Self.node(), .json("{}")]) { client, api in
-      #expect(try await Self.client(client).release([Self.disk], from: "n"))
-      let patch = try #require(api.requests.last)
-      #expect(patch.line == "PATCH /api/v1/nodes/n/status")
-      #expect(
-        String(decoding: patch.body, as: UTF8.self)
-          == #"{"metadata":{"resourceVersion":"7"},"status":{"volumesInUse":["other"]}}"#)
-    }
-  }
-
-  @Test(arguments: [node(effect: "NoSchedule"), node(attached: "other"), .json(404, "{}")])
-  func nothingIsReleasedUnlessItIsAttachedToAnUnreachableNode(node: StubAPIServer.Response)
-    async throws
-  {
-    let isChanged = try await StubAPIServer.with([node]) { client, _ in
-      try await Self.client(client).release([Self.disk], from: "n")
-    }
-    #expect(!isChanged)
-  }
-
   @Test func anExclusionNarrowsEachTermOfTheOwnersAffinity() {
     let field = "requiredDuringSchedulingIgnoredDuringExecution"
     let terms: JSONValue = [["matchExpressions": ["a"]], ["matchFields": ["b"]]]

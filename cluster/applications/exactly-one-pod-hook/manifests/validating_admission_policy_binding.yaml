@@ -38,6 +38,23 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
+  name: exactly-one-pod-hook-fences
+  labels:
+    app.kubernetes.io/name: exactly-one-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  policyName: exactly-one-pod-hook-fences
+  paramRef:
+    selector:
+      matchLabels:
+        hippocampus.kaidotio.github.io/fenced-disks: "true"
+    parameterNotFoundAction: Allow
+  validationActions: [Deny]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
   name: exactly-one-pod-hook-eviction
   labels:
     app.kubernetes.io/name: exactly-one-pod-hook

@@ -39,7 +39,8 @@ rules:
     resources: [nodes]
     verbs: [get, list, watch]
   {{- if and (eq .key "exactlyOne") .Values.revokingDrivers }}
-  # A policy limits this to removing the volumes of some drivers from the volumesInUse of unreachable nodes.
+  # A policy limits this to removing the volumes of some drivers from the volumesInUse of unreachable nodes, and to
+  # fencing them.
   - apiGroups: [""]
     resources: [nodes/status]
     verbs: [patch]

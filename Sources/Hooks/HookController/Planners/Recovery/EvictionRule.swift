@@ -61,8 +61,12 @@ struct EvictionRule: KeyRule {
     lastOwner = pod.controller
     let eviction: PodDirective.DeletionReason =
       view.eviction(of: pod) == .forced ? .deadNodeForced : .deadNode
-    decision.actions.append(
-      .direct(pod.reference, .delete(isEvictable(pod, view) ? eviction : .stuckTerminating)))
+    let reason = isEvictable(pod, view) ? eviction : .stuckTerminating
+    // Kubernetes detaches the disks of a Pod that is gone, whether or not the hook releases them.
+    if reason == .deadNodeForced, case .forcedIfMovable = pod.eviction, let node = pod.node {
+      decision.actions.append(.fenceDisks(of: pod.reference, on: node))
+    }
+    decision.actions.append(.direct(pod.reference, .delete(reason)))
     return decision
   }
 

@@ -150,6 +150,7 @@ import Testing
     }
   }
 
+  private static let fence = "fence the disks of a on node-1"
   private static let claim: JSONValue = ["persistentVolumeClaim": ["claimName": "data"]]
 
   /// The volumes, what their lookup says, and what happens to a ReplicaSet's, a StatefulSet's and a Job's Pod.
@@ -174,7 +175,9 @@ import Testing
       var runner = runner(
         try pod(controller: controller) { $0["spec"]?["volumes"] = .array(volumes) })
       runner.view.volumeChecks["uid-a"] = answer
-      #expect(runner.run(until: 17).first == action.map { "16: \($0)" }, "\(controller)")
+      let isFenced = action == "force out a" && answer == .movable
+      let steps = (isFenced ? [Self.fence] : []) + [action].compactMap { $0 }
+      #expect(runner.run(until: 17) == steps.map { "16: \($0)" }, "\(controller)")
     }
   }
 
@@ -184,7 +187,7 @@ import Testing
     runner.view.deadNodes = []
     #expect(runner.run(until: 59) == [])
     runner.view.deadNodes = ["node-1"]
-    #expect(runner.decide(at: 60) == ["force out a"])
+    #expect(runner.decide(at: 60) == [Self.fence, "force out a"])
   }
 
   @Test func leavesPodsThatNothingWouldReplace() throws {

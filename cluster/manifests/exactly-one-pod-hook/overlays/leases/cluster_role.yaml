@@ -44,7 +44,8 @@ rules:
   - apiGroups: [""]
     resources: [nodes]
     verbs: [get, list, watch]
-  # A policy limits this to removing the volumes of some drivers from the volumesInUse of unreachable nodes.
+  # A policy limits this to removing the volumes of some drivers from the volumesInUse of unreachable nodes, and to
+  # fencing them.
   - apiGroups: [""]
     resources: [nodes/status]
     verbs: [patch]

@@ -149,8 +149,16 @@ spec:
       expression: object.status.?volumesInUse.orValue([])
     - name: attached
       expression: oldObject.status.?volumesAttached.orValue([]).map(each, each.name)
+    - name: oldFences
+      expression: oldObject.metadata.?annotations[?'hippocampus.kaidotio.github.io/fenced-disks'].orValue('').split('\n')
+    - name: addedFences
+      expression: >-
+        object.metadata.?annotations[?'hippocampus.kaidotio.github.io/fenced-disks'].orValue('').split('\n').filter(line,
+        line != '' && !(line in variables.oldFences))
   validations:
+    # On any other node it can only lift fences.
     - expression: >-
+        (variables.before == variables.after && variables.addedFences.size() == 0) ||
         oldObject.spec.?taints.orValue([]).exists(taint,
         taint.key == 'node.kubernetes.io/unreachable' && taint.effect == 'NoExecute')
       message: exactly-one-pod-hook may change only the status of unreachable nodes
@@ -158,15 +166,59 @@ spec:
     # A request for the status can also change the metadata.
     - expression: >-
         [[dyn(object).metadata, dyn(oldObject).metadata], [dyn(object).status, dyn(oldObject).status]].all(pair,
-        pair.all(fields, fields.all(name, name in ['managedFields', 'volumesInUse'] ||
+        pair.all(fields, fields.all(name, name in ['managedFields', 'volumesInUse', 'labels', 'annotations'] ||
+        (name in pair[0] && name in pair[1] && pair[0][name] == pair[1][name])))) &&
+        [[object.metadata.?labels.orValue({}), oldObject.metadata.?labels.orValue({})],
+        [object.metadata.?annotations.orValue({}), oldObject.metadata.?annotations.orValue({})]].all(pair,
+        pair.all(fields, fields.all(name, name == 'hippocampus.kaidotio.github.io/fenced-disks' ||
         (name in pair[0] && name in pair[1] && pair[0][name] == pair[1][name]))))
-      message: exactly-one-pod-hook may change only a node's volumesInUse
+      message: exactly-one-pod-hook may change only a node's volumesInUse and fenced-disks
+      reason: Forbidden
+    - expression: >-
+        variables.addedFences.all(line, variables.attached.exists(volume, line.endsWith(' ' + volume) &&
+        ["cinder.csi.openstack.org","csi.hetzner.cloud","csi.vsphere.vmware.com","disk.csi.azure.com","dobs.csi.digitalocean.com","ebs.csi.aws.com","pd.csi.storage.gke.io"].exists(driver, volume.startsWith('kubernetes.io/csi/' + driver + '^'))))
+      message: exactly-one-pod-hook may only fence attached volumes of the chart's revokingDrivers
       reason: Forbidden
     - expression: >-
         variables.after.all(volume, volume in variables.before) &&
         variables.before.all(volume, volume in variables.after || (volume in variables.attached &&
         ["cinder.csi.openstack.org","csi.hetzner.cloud","csi.vsphere.vmware.com","disk.csi.azure.com","dobs.csi.digitalocean.com","ebs.csi.aws.com","pd.csi.storage.gke.io"].exists(driver, volume.startsWith('kubernetes.io/csi/' + driver + '^'))))
       message: exactly-one-pod-hook may only remove attached volumes of the chart's revokingDrivers from volumesInUse
+      reason: Forbidden
+---
+# A kubelet gives a Pod the mount that it still has of a disk, even if the disk has been on another node since. But it
+# first waits for the disk's VolumeAttachment. So this keeps every Pod, guarded or not, from such a mount.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: exactly-one-pod-hook-fences
+  labels:
+    app.kubernetes.io/name: exactly-one-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
+    hippocampus.kaidotio.github.io/installation: exactly-one-pod-hook
+spec:
+  failurePolicy: Fail
+  paramKind:
+    apiVersion: v1
+    kind: Node
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [storage.k8s.io]
+        apiVersions: [v1]
+        operations: [CREATE]
+        resources: [volumeattachments]
+        scope: "*"
+  validations:
+    # No mount outlasts a reboot, so that ends a fence without the webhook.
+    - expression: >-
+        params.metadata.name != object.spec.nodeName ||
+        !params.metadata.?annotations[?'hippocampus.kaidotio.github.io/fenced-disks'].orValue('').split('\n').exists(line,
+        line.startsWith(params.?status.?nodeInfo.?bootID.orValue('') + ' ' + object.metadata.name + ' '))
+      message: >-
+        This disk was taken from the node while it was unreachable, and the node may still have its stale mount.
+        The disk can be attached there again once the node has unmounted it, or has rebooted.
+        A Pod that waits for it there prevents the unmount: cordon the node, delete that Pod, and uncordon the node.
       reason: Forbidden
 ---
 # RBAC cannot limit a right to some Pods. Without this policy, the webhook's service account
