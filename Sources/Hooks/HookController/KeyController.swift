@@ -68,8 +68,7 @@ package struct KeyController: Service {
     self.time = time
     lookups = LookupResolver(
       client: backgroundClient, identity: identity, drivers: cache.drivers, isTrusted: isTrusted,
-      time: time, logger: logger
-    )
+      isServing: LookupResolver.isServing(backgroundClient), time: time, logger: logger)
     actions = ActionPerformer(
       writer: PlanWriter(client: client, notices: hook.notices, identity: identity),
       disks: DiskWriter(client: client, identity: identity, drivers: cache.drivers),

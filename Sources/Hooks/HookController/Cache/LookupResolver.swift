@@ -19,8 +19,14 @@ struct LookupResolver: Sendable {
   let drivers: Set<String>
   /// Whether a sidecar with these CAs accepts the webhook's certificate.
   let isTrusted: @Sendable (_ trustBundle: String) -> Bool
+  let isServing: PodQuestion
   let time: any TimeSource
   let logger: Logger
+
+  /// Asks whether a Pod without the sidecar runs its application.
+  static func isServing(_ client: KubernetesClient) -> PodQuestion {
+    PodQuestion(client) { try !$0.isBeingDeleted && MainContainer.runs(in: $0) }
+  }
 
   /// Logs a failure, and returns ``Lookup/Answer/unknown`` for it.
   func answer(_ lookup: Lookup, for key: NamespacedKey) async -> Lookup.Answer {
@@ -58,13 +64,13 @@ struct LookupResolver: Sendable {
   private func send(_ lookup: Lookup) async throws -> Lookup.Answer {
     switch lookup {
     case .isGone(let pod):
-      return try await client.pod(pod) == nil ? .yes : .no
+      return try await client.pod(pod, isMetadataOnly: true) == nil ? .yes : .no
     case .hasObsoleteCA(let pod):
       let bundle = try await client.pod(pod)?
         .variable(StoreRoute.trustBundleVariable, ofContainer: identity.containerName)
       return bundle.map(isTrusted) == false ? .yes : .no
     case .isServing(let pod):
-      return try await isServing(pod) ? .yes : .no
+      return try await isServing.answer(for: pod) ? .yes : .no
     case .unguardedPods(let workload):
       return .pods(try await unguardedPods(of: workload))
     case .volumeNode(let pod):
@@ -89,7 +95,7 @@ struct LookupResolver: Sendable {
     let found = try await search.unguardedPods(of: workload)
     var pods = found.pods
     for reference in found.first where !pods.isServing {
-      pods.isServing = (try? await isServing(reference)) == true
+      pods.isServing = (try? await isServing.answer(for: reference)) == true
     }
     return pods
   }
@@ -97,10 +103,5 @@ struct LookupResolver: Sendable {
   private func settings(of workload: WorkloadReference) async throws -> Set<String> {
     let object = try await WorkloadClient(client).object(workload)
     return try SettingsObjects.names(in: object?.field("spec", "template", "spec"))
-  }
-
-  private func isServing(_ reference: ObjectReference) async throws -> Bool {
-    guard let pod = try await client.pod(reference), !pod.isBeingDeleted else { return false }
-    return try MainContainer.runs(in: pod)
   }
 }

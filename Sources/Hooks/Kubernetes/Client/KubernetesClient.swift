@@ -73,9 +73,13 @@ package final class KubernetesClient: Sendable {
 
   /// Returns the Pod with this UID, or nil if it does not exist.
   ///
+  /// - Parameter isMetadataOnly: Leaves out the spec and the status.
   /// - Throws: `KubernetesError` if the request is refused or takes more than 5 seconds.
-  package func pod(_ pod: ObjectReference) async throws(KubernetesError) -> KubernetesPod? {
-    let found = try await object(at: Self.path("pods", pod.name, in: pod.namespace))
+  package func pod(_ pod: ObjectReference, isMetadataOnly: Bool = false)
+    async throws(KubernetesError) -> KubernetesPod?
+  {
+    let path = Self.path("pods", pod.name, in: pod.namespace)
+    let found = try await object(at: path, isMetadataOnly: isMetadataOnly)
       .map(KubernetesPod.init(decoding:))
     return found?.reference == pod ? found : nil
   }
@@ -279,9 +283,12 @@ package final class KubernetesClient: Sendable {
   }
 
   /// Reads an object of any size within 5 seconds. Returns nil if it does not exist.
-  func object(at path: String) async throws(KubernetesError) -> JSONNode? {
-    let request = Request(
+  func object(at path: String, isMetadataOnly: Bool = false) async throws(KubernetesError)
+    -> JSONNode?
+  {
+    var request = Request(
       target: path, maximumResponseBytes: JSONDocument.Limits.object.bytes, timeout: .seconds(5))
+    if isMetadataOnly { request.accept = ObjectSelector.metadataType(isList: false) }
     return try await performIfFound(request).map(JSONNode.init(response:))
   }
 
