@@ -383,6 +383,10 @@ class Evictions(RightsCase):
             self.assertIn("may only fence attached volumes", patch(fences(f"b csi-1 {disk}", f"b csi-2 {name}")).text, name)
         self.assertEqual(patch(fences(f"b csi-1 {disk}")).status, 200)
         self.api.request("PATCH", "/api/v1/nodes/healthy", fences(f"b csi-1 {disk}", f"b csi-2 {detached}"))
+        for content in (fences(*[f"b csi-1 {disk}"] * 3), fences(f"b csi-1 {disk}", "", "")):
+            self.assertIn("only the status of unreachable nodes", patch(content, "healthy").text, content)
+        for field in ("labels", "annotations"):
+            self.assertIn("exactly on the nodes", patch({"metadata": {field: fences()["metadata"][field]}}, "healthy").text)
         self.assertEqual([patch(content, "healthy").status for content in (fences(f"b csi-2 {detached}"), fences())], [200, 200])
 
     def test_a_fenced_disk_is_not_attached_to_its_node_until_that_reboots(self):

@@ -172,7 +172,7 @@ package final class ClusterCache: Service {
   /// Whether a node may have a mount of a disk that has been, or will be, detached from it.
   package var mayHaveRevokedMounts: Bool {
     if drivers.isEmpty || nodes.isForbidden { return false }
-    return !nodes.isCurrent || state.withLock { $0.mounts.needsPlacement }
+    return !nodes.isCurrent || state.withLock { !$0.mounts.nodes.isEmpty }
   }
 
   /// See ``NodeMountIndex/obsoleteFences``.

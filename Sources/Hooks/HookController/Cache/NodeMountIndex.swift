@@ -9,7 +9,7 @@ struct NodeMountIndex: Sendable {
     var mounted: Set<String>
     /// Whether the node was already lost when this replica first saw it.
     var isStartUnknown: Bool
-    /// Set while the node is back.
+    /// Set while the node is back, and ready.
     var steadyAt: Duration?
     /// Set while the Node is deleted.
     var forgetAt: Duration?
@@ -27,12 +27,6 @@ struct NodeMountIndex: Sendable {
   private var outages: [String: Outage] = [:]
   /// The nodes that are back, and have fences.
   private var fenced: [String: KubernetesNode] = [:]
-
-  /// Whether the leader must place new Pods with disks. While a detached disk has a fence, it may know less than
-  /// this replica.
-  var needsPlacement: Bool {
-    !nodes.isEmpty || fenced.values.contains { !$0.fencedDisks.isSubset(of: $0.volumesAttached) }
-  }
 
   /// By node, the disks that have a fence and no mount that is revoked, or could still be.
   var obsoleteFences: [String: Set<String>] {
@@ -58,7 +52,8 @@ struct NodeMountIndex: Sendable {
     let inUse = disks(node.volumesInUse)
     var mounts = NodeMounts(
       contact: node.isSilent ? .lost : .regained, inUse: inUse,
-      attached: inUse.intersection(node.volumesAttached), revoked: nodes[node.name]?.revoked ?? [])
+      attached: inUse.intersection(node.volumesAttached), revoked: nodes[node.name]?.revoked ?? [],
+      fenced: node.fencedDisks.subtracting(node.volumesAttached))
     var outage = outages[node.name]
     if node.isSilent {
       // A kubelet reports a new boot before its node loses the taint.
@@ -75,9 +70,7 @@ struct NodeMountIndex: Sendable {
       // This replica has missed the return, or the outage.
       let known = old.flatMap { $0.isSilent ? nil : $0.fencedDisks } ?? []
       if outage == nil, !node.fencedDisks.isSubset(of: known.union(node.volumesAttached)) {
-        outage = Outage(
-          boot: node.boot?.id, mounted: node.fencedDisks, isStartUnknown: false,
-          steadyAt: now + Self.settlingTime)
+        outage = Outage(boot: node.boot?.id, mounted: node.fencedDisks, isStartUnknown: false)
       }
       // A kubelet removes the entry of a disk that it has unmounted. A Node that registers again has none yet.
       // After a further list, the hook's release and the node's return can be one change.
@@ -87,7 +80,9 @@ struct NodeMountIndex: Sendable {
       mounts.revoked.subtract(unmounted)
       outage?.mounted.subtract(unmounted)
       outage?.forgetAt = nil
-      if before?.contact == .lost { outage?.steadyAt = now + Self.settlingTime }
+      // A kubelet cannot unmount without its container runtime.
+      let steadyAt = outage?.steadyAt ?? now + Self.settlingTime
+      outage?.steadyAt = node.isReady ? steadyAt : nil
     }
     // The kubelet's first report restores the entries that were released. No new Pod has come by then.
     if outage?.isStartUnknown == true, node.isSilent || before?.contact == .lost {
@@ -135,6 +130,7 @@ struct NodeMountIndex: Sendable {
   private static func settled(_ mounts: NodeMounts) -> NodeMounts? {
     let revoked = mounts.revoked.intersection(mounts.inUse)
     let doubtful = mounts.inUse.subtracting(mounts.attached).union(revoked)
-    return doubtful.isEmpty ? nil : NodeMounts(contact: .steady, inUse: doubtful, revoked: revoked)
+    if doubtful.isEmpty, mounts.fenced.isEmpty { return nil }
+    return NodeMounts(contact: .steady, inUse: doubtful, revoked: revoked, fenced: mounts.fenced)
   }
 }

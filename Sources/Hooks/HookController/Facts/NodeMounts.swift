@@ -21,15 +21,17 @@ struct NodeMounts: Sendable, Hashable {
   /// The disks that were detached while the node was lost, and that it is not known to have unmounted. Without a
   /// fence, an unguarded Pod can take such a mount over, and have the disk attached again.
   var revoked: Set<String> = []
+  /// The detached disks that cannot be attached to it until their fences are lifted.
+  var fenced: Set<String> = []
 
   /// All disks that it may have mounted, as far as is known.
-  var disks: Set<String> { inUse.union(revoked) }
+  var disks: Set<String> { inUse.union(revoked).union(fenced) }
 
-  /// Whether a new Pod with these disks could get a revoked mount here, now or later.
+  /// Whether a new Pod with these disks could get a revoked mount here, now or later, or would wait at a fence.
   ///
   /// - Parameter shared: The disks that a Pod on this node uses. Kubernetes does not detach those.
   func endangers(_ disks: Set<String>, shared: Set<String>) -> Bool {
-    guard disks.isDisjoint(with: revoked) else { return true }
+    guard disks.isDisjoint(with: revoked), disks.isDisjoint(with: fenced) else { return true }
     return switch contact {
     case .lost: !disks.isEmpty
     case .regained: !disks.isSubset(of: shared)

@@ -37,7 +37,7 @@ struct DiskWriter: Sendable {
     try await change(node) { try await $0.lift(disks) }
   }
 
-  /// After a conflict it reads the Node again.
+  /// Repeats a change of a Node after a conflict.
   private func change(_ node: String, _ body: (NodeDisks) async throws -> Bool) async throws -> Bool
   {
     let disks = NodeDisks(client, node: node)

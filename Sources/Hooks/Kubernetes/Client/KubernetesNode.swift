@@ -34,7 +34,7 @@ package struct KubernetesNode: Sendable {
   /// (https://kubernetes.io/docs/concepts/architecture/nodes/#rate-limits-on-eviction).
   package let isUnreachable: Bool
   /// Whether its kubelet reports, and can run containers. The taints that say otherwise come at once.
-  package let isReady: Bool
+  package internal(set) var isReady: Bool
   /// Whether it has ``unreachableTaint`` with any effect, so that its status may be out of date.
   package internal(set) var isSilent: Bool
   /// The CSI volumes that its kubelet has mounted or waits for, by their ``CSIVolume/name``.

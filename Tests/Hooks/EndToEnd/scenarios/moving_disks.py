@@ -92,6 +92,11 @@ def fences(case):
     return [fields[FENCES] for fields in (metadata["labels"], metadata.get("annotations", {})) if FENCES in fields]
 
 
+def wait_for_refused_attachment(case):
+    case.wait("an Event that says why the backup waits", lambda: any(
+        "may still have its stale mount" in event.get("message", "") for event in case.list("events")), START_SECONDS)
+
+
 def check_disks(case, storage, spared=()):
     """Ends the workloads, and returns the figures."""
     case.sleep(10)
@@ -200,11 +205,12 @@ def refuse_release(case, claim):
     rule = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["UPDATE"], "resources": ["nodes/status"]}
     lists = [f"{each}.status.?volumesInUse.orValue([]).exists(name, name.endsWith('/{claim}.img'))"
              for each in ("object", "oldObject")]
+    is_fenced = f"object.metadata.?annotations[?'{FENCES}'].orValue('').contains('/{claim}.img')"
     case.cleanup.callback(case.cluster.kubectl, "delete", "validatingadmissionpolicies,validatingadmissionpolicybindings",
                           case.namespace)
     case.cluster.apply(
         common | {"kind": "ValidatingAdmissionPolicy", "spec": {"matchConstraints": {"resourceRules": [rule]}, "validations": [{
-            "expression": f"!request.userInfo.username.endsWith(':{LOCK}') || {lists[0]} == {lists[1]}",
+            "expression": f"!request.userInfo.username.endsWith(':{LOCK}') || ({lists[0]} == {lists[1]} && !{is_fenced})",
             "message": "the provider manages this node"}]}},
         common | {"kind": "ValidatingAdmissionPolicyBinding",
                   "spec": {"policyName": case.namespace, "validationActions": ["Deny"]}})
@@ -255,6 +261,7 @@ def long_outage(case):
         returned = time.time()
     back = {name: wait_for_new_run(case, name, returned, START_SECONDS) - returned
             for name in ("deployment", "stateful", "back-again", "spare")}
+    wait_for_refused_attachment(case)
     require(not case.history("backup").runs, "an unguarded Pod has started on the disk of a guarded one")
     figures = check_disks(case, storage, spared=["control"])
     require(refused > 360, f"the disk whose release was refused moved after {refused:.0f} s")
@@ -283,8 +290,7 @@ def backup_on_the_old_node(case):
         backup["spec"]["template"]["spec"]["nodeName"] = case.holder_node
         case.apply(backup)
         returned = time.time()
-    case.wait("an Event that says why the backup waits", lambda: any(
-        "may still have its stale mount" in event["message"] for event in case.list("events")), START_SECONDS)
+    wait_for_refused_attachment(case)
     case.cluster.hooks.restart(LOCK)
     case.sleep(170)
     require(not storage.reused_mounts() and not case.history("backup").runs, "the backup has started on the revoked mount")

@@ -12,10 +12,12 @@ import Testing
 
   @discardableResult
   private mutating func report(
-    isSilent: Bool = false, inUse: Set<String> = [disk], attached: Set<String> = [],
+    isSilent: Bool = false, isReady: Bool = true, inUse: Set<String> = [disk],
+    attached: Set<String> = [],
     boot: String = "1", isFenced: Bool = false, at second: Int = 0
   ) -> NodeMounts? {
     var node = KubernetesNode(name: "n", isUnreachable: isSilent)
+    node.isReady = isReady && !isSilent
     node.boot = .init(id: boot, machine: nil)
     node.volumesInUse = inUse
     node.volumesAttached = attached
@@ -114,9 +116,10 @@ import Testing
     report(isFenced: true, at: 510)
     _ = index.settle(now: .seconds(9000))
     report(isFenced: true, at: 9000)
-    #expect(!isFenceObsolete && isDangerousBesideANeighbour)
+    #expect(!isFenceObsolete)
+    #expect(isDangerousBesideANeighbour)
     report(inUse: [], isFenced: true, at: 9010)
-    #expect(isFenceObsolete && index.nodes.isEmpty)
+    #expect(isFenceObsolete)
     // A Pod has come before the fence was lifted, and waits for a fresh mount.
     report(isFenced: true, at: 9011)
     #expect(isFenceObsolete)
@@ -130,9 +133,19 @@ import Testing
     _ = index.settle(now: .seconds(649))
     #expect(!isFenceObsolete)
     _ = index.settle(now: .seconds(650))
-    #expect(isFenceObsolete && index.needsPlacement)
-    report(inUse: [], at: 651)
-    #expect(!index.needsPlacement)
+    #expect(isFenceObsolete)
+    #expect(isDangerousBesideANeighbour, "the fence has not been lifted yet")
+    #expect(report(inUse: [], at: 651) == nil)
+  }
+
+  @Test mutating func theTimeToUnmountCountsOnlyWhileTheNodeIsReady() {
+    fence()
+    report(inUse: [], isFenced: true, at: 500)
+    report(isReady: false, inUse: [], isFenced: true, at: 600)
+    #expect(index.settle(now: .seconds(9000)) == false)
+    report(inUse: [], isFenced: true, at: 9000)
+    #expect(index.settle(now: .seconds(9149)) == false)
+    #expect(index.settle(now: .seconds(9150)) == true)
   }
 
   @Test mutating func aFenceEndsWithARebootOfANodeThatIsBack() {

@@ -30,15 +30,19 @@ spec:
     - name: attached
       expression: oldObject.status.?volumesAttached.orValue([]).map(each, each.name)
     - name: oldFences
-      expression: oldObject.metadata.?annotations[?'{{ $fences }}'].orValue('').split('\n')
-    - name: addedFences
+      expression: oldObject.metadata.?annotations[?'{{ $fences }}'].orValue('')
+    - name: newFences
+      expression: object.metadata.?annotations[?'{{ $fences }}'].orValue('')
+    - name: oldLines
+      expression: variables.oldFences.split('\n')
+    - name: addedLines
       expression: >-
-        object.metadata.?annotations[?'{{ $fences }}'].orValue('').split('\n').filter(line,
-        line != '' && !(line in variables.oldFences))
+        variables.newFences == '' ? [] : variables.newFences.split('\n').filter(line, !(line in variables.oldLines))
   validations:
-    # On any other node it can only lift fences.
+    # On any other node, the webhook can only lift fences.
     - expression: >-
-        (variables.before == variables.after && variables.addedFences.size() == 0) ||
+        (variables.before == variables.after && variables.addedLines.size() == 0 &&
+        variables.newFences.size() <= variables.oldFences.size()) ||
         oldObject.spec.?taints.orValue([]).exists(taint,
         taint.key == 'node.kubernetes.io/unreachable' && taint.effect == 'NoExecute')
       message: {{ .name }} may change only the status of unreachable nodes
@@ -55,7 +59,11 @@ spec:
       message: {{ .name }} may change only a node's volumesInUse and fenced-disks
       reason: Forbidden
     - expression: >-
-        variables.addedFences.all(line, variables.attached.exists(volume, line.endsWith(' ' + volume) &&
+        object.metadata.?labels[?'{{ $fences }}'].orValue('') == (variables.newFences == '' ? '' : 'true')
+      message: {{ .name }} must set the label fenced-disks exactly on the nodes that have fences
+      reason: Forbidden
+    - expression: >-
+        variables.addedLines.all(line, variables.attached.exists(volume, line.endsWith(' ' + volume) &&
         {{ toJson .Values.revokingDrivers }}.exists(driver, volume.startsWith('kubernetes.io/csi/' + driver + '^'))))
       message: {{ .name }} may only fence attached volumes of the chart's revokingDrivers
       reason: Forbidden
@@ -98,12 +106,13 @@ spec:
     # No mount outlasts a reboot, so that ends a fence without the webhook.
     - expression: >-
         params.metadata.name != object.spec.nodeName ||
-        !params.metadata.?annotations[?'{{ $fences }}'].orValue('').split('\n').exists(line,
-        line.startsWith(params.?status.?nodeInfo.?bootID.orValue('') + ' ' + object.metadata.name + ' '))
+        !('\n' + params.metadata.?annotations[?'{{ $fences }}'].orValue('')).contains(
+        '\n' + params.?status.?nodeInfo.?bootID.orValue('') + ' ' + object.metadata.name + ' ')
       message: >-
         This disk was taken from the node while it was unreachable, and the node may still have its stale mount.
         The disk can be attached there again once the node has unmounted it, or has rebooted.
-        A Pod that waits for it there prevents the unmount: cordon the node, delete that Pod, and uncordon the node.
+        A Pod that waits for it there prevents the unmount. Keep such Pods off the node until its annotation
+        {{ $fences }} is gone.
       reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1
