@@ -47,8 +47,24 @@ package struct ExpositionEncoder: Sendable {
   package static func text(of value: Double) -> String {
     if value.isNaN { return "NaN" }
     if value.isInfinite { return value < 0 ? "-Inf" : "+Inf" }
-    if let whole = Int64(exactly: value), abs(value) < 1e15 { return whole.description }
+    if let whole = Int64(exactly: value), abs(value) < 1e15 {
+      return whole < 0 ? whole.description : digits(of: whole)
+    }
     return value.description
+  }
+
+  /// Formats a number of up to 15 digits. `description` looks up protocol conformances for each.
+  private static func digits(of number: Int64) -> String {
+    String(unsafeUninitializedCapacity: 15) { buffer in
+      var (rest, count) = (number, 0)
+      repeat {
+        buffer[count] = UInt8(ascii: "0") + UInt8(rest % 10)
+        rest /= 10
+        count += 1
+      } while rest > 0
+      for index in 0..<count / 2 { buffer.swapAt(index, count - 1 - index) }
+      return count
+    }
   }
 
   /// Escapes backslashes, line feeds and quotes as `\\`, `\n` and `\"`.

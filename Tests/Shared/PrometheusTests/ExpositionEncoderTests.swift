@@ -45,6 +45,7 @@ import Testing
 
   @Test(arguments: [
     (Double.infinity, "+Inf"), (-.infinity, "-Inf"), (.nan, "NaN"), (0, "0"), (-2, "-2"),
+    (120, "120"), (999_999_999_999_999, "999999999999999"), (1e15, "1000000000000000.0"),
     (0.005, "0.005"), (1e21, "1e+21"), (1.5e-9, "1.5e-09"), (1_763_716_800.25, "1763716800.25"),
   ])
   func writesNumbersThatPrometheusReads(value: Double, wanted: String) {

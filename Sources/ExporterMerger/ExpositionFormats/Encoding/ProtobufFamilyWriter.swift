@@ -156,9 +156,10 @@ struct ProtobufFamilyWriter {
       guard !record.flags.contains(.duplicate),
         let point = selection.exposition.point(record)
       else { continue }
-      for line in point.lines(of: selection.part)
-      where selection.suffixes.contains(line.suffix) {
-        var labels = point.labels
+      let originalLabels = selection.exposition.labels(record)
+      point.forEachLine(of: selection.part) { line in
+        guard selection.suffixes.contains(line.suffix) else { return }
+        var labels = originalLabels
         if let (name, bound) = line.bound {
           labels.append(SeriesLabel(name, BoundLabel.text(of: bound)))
         }

@@ -27,8 +27,11 @@ package struct SampleSelection: Sendable {
       guard exposition.format == .protobuf else {
         return sum + (suffixes.contains(record.suffix) ? 1 : 0)
       }
-      let lines = exposition.point(record)?.lines(of: part) ?? []
-      return sum + lines.count { suffixes.contains($0.suffix) }
+      var sum = sum
+      exposition.point(record)?.forEachLine(of: part) {
+        if suffixes.contains($0.suffix) { sum += 1 }
+      }
+      return sum
     }
   }
 }

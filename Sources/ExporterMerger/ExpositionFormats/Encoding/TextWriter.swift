@@ -221,23 +221,33 @@ struct TextWriter {
   {
     var index = start
     var names = [Name?](repeating: nil, count: SampleSuffix.allCases.count)
-    while index < selection.part.records.upperBound, sink.count < limit {
-      let record = selection.exposition.records[index]
-      index += 1
-      guard !record.flags.contains(.duplicate),
-        let point = selection.exposition.point(record), canEncode(point.timestamp)
-      else { continue }
-      setLabels(point.labels, of: selection)
-      let timestamp = point.timestamp.map(text(ofTime:))
-      for line in point.lines(of: selection.part)
-      where selection.suffixes.contains(line.suffix) {
-        let slot = Int(line.suffix.rawValue)
-        let name = names[slot] ?? Name(rules.name(of: selection.part, line.suffix))
-        names[slot] = name
-        writeLine(
-          name: name, bound: line.bound,
-          value: ExpositionEncoder.text(of: line.value), timestamp: timestamp,
-          exemplar: line.exemplar.map(Self.text(of:)))
+    let sourceLabel = ByteSink(capacity: 256)
+    sourceLabel.writeTextLabels(selection.sourceLabel.map { [$0] } ?? [])
+    let (part, records, labels) = (selection.part, selection.exposition.records, labels)
+    selection.exposition.bytes.withUnsafeBufferPointer { bytes in
+      while index < part.records.upperBound, sink.count < limit {
+        let record = records[index]
+        index += 1
+        if record.flags.contains(.duplicate) { continue }
+        labels.removeAll()
+        labels.append(sourceLabel)
+        let point = try? MetricDecoder.point(bytes, record.range, of: nil) {
+          labels.writeTextLabel($0, in: bytes)
+        }
+        guard let point, canEncode(point.timestamp) else { continue }
+        if !record.flags.isDisjoint(with: [.reservedLabel, .quotedNames]) {
+          setLabels(selection.exposition.labels(record), of: selection)
+        }
+        let timestamp = point.timestamp.map(text(ofTime:))
+        point.forEachLine(of: part) { line in
+          guard selection.suffixes.contains(line.suffix) else { return }
+          let slot = Int(line.suffix.rawValue)
+          if names[slot] == nil { names[slot] = Name(rules.name(of: part, line.suffix)) }
+          guard let name = names[slot] else { return }
+          writeLine(
+            name: name, bound: line.bound, value: ExpositionEncoder.text(of: line.value),
+            timestamp: timestamp, exemplar: line.exemplar.map(Self.text(of:)))
+        }
       }
     }
     return index
@@ -262,6 +272,30 @@ extension ByteSink {
       append(UInt8(ascii: "="))
       writeQuoted(label.value)
     }
+  }
+
+  /// Copies a protobuf label whose name needs no quotes.
+  @inline(__always)
+  fileprivate func writeTextLabel(
+    _ label: MetricDecoder.Label, in bytes: UnsafeBufferPointer<UInt8>
+  ) {
+    if count > 0 { append(UInt8(ascii: ",")) }
+    copyWords(UnsafeBufferPointer(rebasing: bytes[label.name]))
+    append(UInt8(ascii: "="))
+    let value = UnsafeBufferPointer(rebasing: bytes[label.value])
+    let isPlain = value.allSatisfy {
+      $0 != UInt8(ascii: "\"") && $0 != UInt8(ascii: "\\") && $0 != UInt8(ascii: "\n")
+    }
+    guard isPlain else { return writeQuoted(String(decoding: value, as: UTF8.self)) }
+    append(UInt8(ascii: "\""))
+    copyWords(value)
+    append(UInt8(ascii: "\""))
+  }
+
+  /// Appends bytes that are followed by ``ByteWords/padding``.
+  @inline(__always)
+  private func copyWords(_ bytes: UnsafeBufferPointer<UInt8>) {
+    append(count: bytes.count) { ByteWords.copy(bytes, to: $0) }
   }
 
   fileprivate func writeQuoted(_ text: String) {

@@ -64,17 +64,21 @@ package struct Exposition: Sendable {
     sampleCount = expanded - duplicates
   }
 
-  /// Decodes the protobuf `Metric` message of a sample.
+  /// Decodes the values in the protobuf `Metric` message of a sample.
   func point(_ record: SampleRecord) -> MetricPoint? {
-    bytes.withUnsafeBufferPointer { buffer in
-      var limits = ExpositionLimits()
-      limits.labelsPerSample = .max
-      return try? MetricDecoder.point(buffer, record.range, of: nil, limits: limits)
-    }
+    bytes.withUnsafeBufferPointer { try? MetricDecoder.point($0, record.range, of: nil) { _ in } }
   }
 
   /// The labels of a protobuf sample.
-  func labels(_ record: SampleRecord) -> [SeriesLabel] { point(record)?.labels ?? [] }
+  func labels(_ record: SampleRecord) -> [SeriesLabel] {
+    var labels: [SeriesLabel] = []
+    bytes.withUnsafeBufferPointer { bytes in
+      _ = try? MetricDecoder.point(bytes, record.range, of: nil) {
+        labels.append(SeriesLabel($0, in: bytes))
+      }
+    }
+    return labels
+  }
 
   /// Marks samples as duplicates if their series would collide with one of `other` in a response.
   ///

@@ -40,7 +40,6 @@ struct MetricPoint: Sendable {
     case histogram(Histogram)
   }
 
-  var labels: [SeriesLabel] = []
   /// Milliseconds since 1970.
   var timestamp: Int64?
   var content: Content
@@ -83,32 +82,29 @@ struct MetricPoint: Sendable {
     }
   }
 
-  /// The samples that Prometheus stores for this point; a native histogram has only its count and
-  /// sum. Creation times are not samples in protobuf. `part` supplies the family's name.
-  func lines(of part: ExpositionPart) -> [Line] {
+  /// Visits the samples that Prometheus stores for this point; a native histogram has only its count
+  /// and sum. Creation times are not samples in protobuf. `part` supplies the family's name.
+  @inline(__always)
+  func forEachLine(of part: ExpositionPart, _ body: (Line) -> Void) {
     switch content {
     case .value(let value, let exemplar):
       let isTotal = part.base.utf8.count < part.name.utf8.count
       // OpenMetrics allows an exemplar only on a `_total` or a bucket.
-      return [isTotal ? Line(.total, value, exemplar: exemplar) : Line(.none, value)]
+      body(isTotal ? Line(.total, value, exemplar: exemplar) : Line(.none, value))
     case .summary(let summary):
-      var lines = summary.quantiles.map {
-        Line(.none, $0.value, bound: ("quantile", $0.quantile))
+      for each in summary.quantiles {
+        body(Line(.none, each.value, bound: ("quantile", each.quantile)))
       }
-      lines.append(Line(.sum, summary.sum ?? 0))
-      lines.append(Line(.count, Double(summary.count ?? 0)))
-      return lines
+      body(Line(.sum, summary.sum ?? 0))
+      body(Line(.count, Double(summary.count ?? 0)))
     case .histogram(let histogram):
       let count = histogram.count ?? 0
-      var lines = histogram.buckets.map {
-        Line(.bucket, $0.count, bound: ("le", $0.upperBound), exemplar: $0.exemplar)
+      for each in histogram.buckets {
+        body(Line(.bucket, each.count, bound: ("le", each.upperBound), exemplar: each.exemplar))
       }
-      if !histogram.hasInfinity {
-        lines.append(Line(.bucket, count, bound: ("le", .infinity)))
-      }
-      lines.append(Line(.sum, histogram.sum ?? 0))
-      lines.append(Line(.count, count))
-      return lines
+      if !histogram.hasInfinity { body(Line(.bucket, count, bound: ("le", .infinity))) }
+      body(Line(.sum, histogram.sum ?? 0))
+      body(Line(.count, count))
     }
   }
 }

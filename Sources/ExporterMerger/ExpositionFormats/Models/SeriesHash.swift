@@ -41,12 +41,6 @@ enum SeriesHash {
     }
   }
 
-  /// A label's contribution to the series hash. A label with an empty value counts as absent.
-  static func label(_ label: SeriesLabel) -> UInt64 {
-    if label.value.isEmpty { return 0 }
-    return fold(name(label.name, seed: seeds.name), name(label.value, seed: seeds.value))
-  }
-
   static func series(name: UInt64, labels: UInt64) -> UInt32 {
     let hash = fold(name, labels)
     return UInt32(truncatingIfNeeded: hash ^ (hash >> 32))

@@ -149,7 +149,7 @@ extension Exposition {
       let metric = point(record)
       let family = part(of: index)
       var series = Series(
-        family?.name ?? "", metric?.labels ?? [],
+        family?.name ?? "", labels(record),
         timestamp: metric?.timestamp.map { String($0) })
       if let kind = family?.kind, !kind.isSimple { series.compositeKind = kind }
       return series

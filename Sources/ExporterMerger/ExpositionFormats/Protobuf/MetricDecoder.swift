@@ -1,18 +1,22 @@
 /// Decodes and validates the `Metric` messages of a protobuf scrape response. Each becomes a
-/// ``MetricPoint``: the labels and values of one series. Creation times are only validated.
+/// ``MetricPoint``: the values of one series. Creation times are only validated.
 ///
 /// The field numbers are from
 /// https://github.com/prometheus/client_model/blob/master/io/prometheus/client/metrics.proto.
 enum MetricDecoder {
-  /// Most series have no more labels than this, and no more than twice as many buckets.
-  private static let usualCount = 8
+  /// Where the name and the value of a label are.
+  typealias Label = (name: Range<Int>, value: Range<Int>)
 
-  /// Decodes a `Metric` message.
+  /// Most histograms have no more buckets than this.
+  private static let usualBucketCount = 16
+
+  /// Decodes a `Metric` message, and passes each of its labels to `receive`.
   ///
   /// `kind` is the type of its family. Pass nil if the message has already been validated.
+  @inline(__always)
   static func point(
     _ bytes: UnsafeBufferPointer<UInt8>, _ range: Range<Int>, of kind: FamilyKind?,
-    limits: ExpositionLimits
+    receive: (Label) throws(ProtobufError) -> Void
   ) throws(ProtobufError) -> MetricPoint {
     var reader = ProtobufReader(bytes, range)
     var point = MetricPoint(content: .value(0, exemplar: nil))
@@ -24,12 +28,7 @@ enum MetricDecoder {
         throw ProtobufError(reason: "the value of a metric is not of the family's type")
       }
       switch fieldNumber {
-      case 1:
-        guard point.labels.count < limits.labelsPerSample else {
-          throw ProtobufError(reason: "more than \(limits.labelsPerSample) labels")
-        }
-        if point.labels.isEmpty { point.labels.reserveCapacity(usualCount) }
-        point.labels.append(try label(bytes, value.range()))
+      case 1: try receive(locateLabel(bytes, value.range(), validates: kind != nil))
       case 2, 3, 5:
         point.content = try simple(bytes, value.range())
         hasContent = true
@@ -50,14 +49,20 @@ enum MetricDecoder {
   static func label(
     _ bytes: UnsafeBufferPointer<UInt8>, _ range: Range<Int>
   ) throws(ProtobufError) -> SeriesLabel {
+    SeriesLabel(try locateLabel(bytes, range, validates: true), in: bytes)
+  }
+
+  @inline(__always)
+  private static func locateLabel(
+    _ bytes: UnsafeBufferPointer<UInt8>, _ range: Range<Int>, validates: Bool
+  ) throws(ProtobufError) -> Label {
     var reader = ProtobufReader(bytes, range)
-    var label = SeriesLabel("", "")
+    var label: Label = (0..<0, 0..<0)
     while let (fieldNumber, value) = try reader.next() {
-      switch fieldNumber {
-      case 1: label.name = try reader.text(value.range())
-      case 2: label.value = try reader.text(value.range())
-      default: break
-      }
+      guard fieldNumber <= 2 else { continue }
+      let text = try value.range()
+      if validates { try reader.validateText(text) }
+      if fieldNumber == 1 { label.name = text } else { label.value = text }
     }
     return label
   }
@@ -155,7 +160,7 @@ enum MetricDecoder {
         histogram.count = histogram.count ?? Double(native.count)
       case 2: histogram.sum = try value.double()
       case 3:
-        if histogram.buckets.isEmpty { histogram.buckets.reserveCapacity(2 * usualCount) }
+        if histogram.buckets.isEmpty { histogram.buckets.reserveCapacity(usualBucketCount) }
         histogram.buckets.append(try bucket(bytes, value.range()))
       case 4:
         native.floatCount = try value.double()
@@ -187,5 +192,14 @@ enum MetricDecoder {
       }
     }
     return bucket
+  }
+}
+
+extension SeriesLabel {
+  /// Copies a label that has been validated.
+  init(_ label: MetricDecoder.Label, in bytes: UnsafeBufferPointer<UInt8>) {
+    self.init(
+      String(decoding: bytes[label.name], as: UTF8.self),
+      String(decoding: bytes[label.value], as: UTF8.self))
   }
 }

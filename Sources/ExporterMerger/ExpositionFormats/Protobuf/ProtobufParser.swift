@@ -22,6 +22,13 @@ struct ProtobufParser {
     var metrics: [Range<Int>] = []
   }
 
+  /// The checked names of a metric's labels, and what follows from them.
+  private struct LabelNames {
+    var places: [(range: Range<Int>, hash: UInt64)] = []
+    var texts: [String] = []
+    var flags: SampleRecord.Flags = []
+  }
+
   private let bytes: UnsafeBufferPointer<UInt8>
   private let count: Int
   /// The name of the label that will be added to identify the scrape target, or empty.
@@ -29,8 +36,10 @@ struct ProtobufParser {
   private let limits: ExpositionLimits
   private var result = Result()
   private var familyNumber = 0
-  /// The labels of the last metric, and the flags that their names gave. The next one usually has the same names.
-  private var checked: (labels: [SeriesLabel], flags: SampleRecord.Flags) = ([], [])
+  /// The labels of the present metric.
+  private var labels: [MetricDecoder.Label] = []
+  /// Those of an earlier one. The next metric usually has the same.
+  private var names = LabelNames()
 
   init(
     _ bytes: UnsafeBufferPointer<UInt8>, count: Int, reservedLabel: String,
@@ -95,22 +104,33 @@ struct ProtobufParser {
     let firstPart = result.parts.count
     let nameHash = SeriesHash.name(family.name, seed: SeriesHash.seeds.name)
     let isQuoted = !LegacyName.accepts(family.name, allowsColon: true)
+    var wasNative: Bool?
     for (index, range) in family.metrics.enumerated() {
       if index & 0x3FF == 0 { try limits.checkDeadline() }
       do throws(ProtobufError) {
-        let point = try MetricDecoder.point(bytes, range, of: family.kind, limits: limits)
+        labels.removeAll(keepingCapacity: true)
+        let point = try MetricDecoder.point(bytes, range, of: family.kind) {
+          label throws(ProtobufError) in
+          guard labels.count < limits.labelsPerSample else {
+            throw ProtobufError(reason: "more than \(limits.labelsPerSample) labels")
+          }
+          labels.append(label)
+        }
         var isNative = false
         if case .histogram(let histogram) = point.content { isNative = histogram.isNative }
-        if index == 0 || result.parts.last?.isNative != isNative {
-          try beginPart(of: family, isNative: isNative)
-        }
+        if wasNative != isNative { try beginPart(of: family, isNative: isNative) }
+        wasNative = isNative
         try add(point, range, of: family, nameHash: nameHash, isQuoted: isQuoted)
       } catch {
         throw ExpositionError(location: .family(familyNumber), reason: error.reason)
       }
-      let last = result.parts.count - 1
-      let records = result.parts[last].records.lowerBound..<result.records.count
-      result.parts[last].records = records
+    }
+    // Each part ends where the next one begins.
+    var end = result.records.count
+    for index in (firstPart..<result.parts.count).reversed() {
+      let start = result.parts[index].records.lowerBound
+      result.parts[index].records = start..<end
+      end = start
     }
     guard result.parts.count > firstPart + 1 else { return }
     for index in firstPart..<result.parts.count { result.parts[index].isFromMixedFamily = true }
@@ -135,26 +155,42 @@ struct ProtobufParser {
   private mutating func add(
     _ point: MetricPoint, _ range: Range<Int>, of family: Family, nameHash: UInt64, isQuoted: Bool
   ) throws(ProtobufError) {
-    let hasSameNames = point.labels.elementsEqual(checked.labels) {
-      ByteExactString($0.name) == ByteExactString($1.name)
+    guard let base = bytes.baseAddress else { return }
+    let hasSameNames = labels.elementsEqual(names.places) { [base] label, known in
+      label.name.count == known.range.count
+        && ByteWords.equal(
+          base + label.name.lowerBound, base + known.range.lowerBound, count: known.range.count)
     }
-    if !hasSameNames { checked = (point.labels, try check(point.labels)) }
-    var flags = checked.flags.union(isQuoted ? .quotedNames : [])
+    if !hasSameNames {
+      let copies = labels.map { SeriesLabel($0, in: bytes) }
+      names = LabelNames(
+        places: labels.map { ($0.name, hash($0.name, in: base, seed: SeriesHash.seeds.name)) },
+        texts: copies.map(\.name), flags: try check(copies))
+    }
+    var flags = names.flags.union(isQuoted ? .quotedNames : [])
     for exemplar in point.exemplars {
       flags.formUnion(try check(exemplar.labels).intersection(.quotedNames))
     }
-    if let bound = family.kind.boundLabel, point.labels.contains(where: { $0.name == bound }) {
+    if let bound = family.kind.boundLabel, names.texts.contains(bound) {
       throw ProtobufError(
         reason: "a histogram has the label 'le', or a summary the label 'quantile'")
     }
-    var hash = UInt64(bitPattern: point.timestamp ?? 0)
-    for label in point.labels { hash = hash &+ SeriesHash.label(label) }
+    var sum = UInt64(bitPattern: point.timestamp ?? 0)
+    // A label with an empty value counts as absent.
+    for index in labels.indices where !labels[index].value.isEmpty {
+      let value = hash(labels[index].value, in: base, seed: SeriesHash.seeds.value)
+      sum &+= SeriesHash.fold(names.places[index].hash, value)
+    }
     result.sampleCount += point.lineCount
     result.records.append(
       SampleRecord(
         start: UInt32(truncatingIfNeeded: range.lowerBound),
         end: UInt32(truncatingIfNeeded: range.upperBound), labels: 0, suffix: .none,
-        flags: flags, hash: SeriesHash.series(name: nameHash, labels: hash)))
+        flags: flags, hash: SeriesHash.series(name: nameHash, labels: sum)))
+  }
+
+  private func hash(_ text: Range<Int>, in base: UnsafePointer<UInt8>, seed: UInt64) -> UInt64 {
+    SeriesHash.name(base + text.lowerBound, count: text.count, seed: seed)
   }
 
   /// Rejects invalid or repeated label names, and returns the flags that the names give a sample.

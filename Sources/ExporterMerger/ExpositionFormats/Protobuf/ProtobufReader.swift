@@ -28,6 +28,7 @@ struct ProtobufReader {
   var isAtEnd: Bool { position >= end }
 
   /// The next field; nil at the end of the message.
+  @inline(__always)
   mutating func next() throws(ProtobufError) -> (number: UInt64, value: Value)? {
     if isAtEnd { return nil }
     let key = try varint()
@@ -42,7 +43,15 @@ struct ProtobufReader {
     }
   }
 
+  @inline(__always)
   mutating func varint() throws(ProtobufError) -> UInt64 {
+    // Keys and most lengths have one byte.
+    guard position < end, bytes[position] < 0x80 else { return try longVarint() }
+    position &+= 1
+    return UInt64(bytes[position &- 1])
+  }
+
+  private mutating func longVarint() throws(ProtobufError) -> UInt64 {
     var value: UInt64 = 0
     var shift: UInt64 = 0
     while position < end {
@@ -57,6 +66,7 @@ struct ProtobufReader {
     throw ProtobufError(reason: position < end ? "a number is too long" : "a message is truncated")
   }
 
+  @inline(__always)
   mutating func lengthDelimited() throws(ProtobufError) -> Range<Int> {
     let count = try varint()
     guard count <= UInt64(end - position) else {
@@ -67,6 +77,7 @@ struct ProtobufReader {
     return start..<position
   }
 
+  @inline(__always)
   private mutating func fixed(_ count: Int) throws(ProtobufError) -> UInt64 {
     guard end - position >= count else { throw ProtobufError(reason: "a message is truncated") }
     var value: UInt64 = 0
@@ -76,9 +87,18 @@ struct ProtobufReader {
   }
 
   func text(_ range: Range<Int>) throws(ProtobufError) -> String {
-    guard let text = String(validating: UnsafeBufferPointer(rebasing: bytes[range]), as: UTF8.self)
-    else { throw ProtobufError(reason: "a string is not UTF-8") }
-    return text
+    try validateText(range)
+    return String(decoding: bytes[range], as: UTF8.self)
+  }
+
+  @inline(__always)
+  func validateText(_ range: Range<Int>) throws(ProtobufError) {
+    let text = UnsafeBufferPointer(rebasing: bytes[range])
+    var bits: UInt8 = 0
+    for byte in text { bits |= byte }
+    guard bits < 0x80 || text.isUTF8 else {
+      throw ProtobufError(reason: "a string is not UTF-8")
+    }
   }
 }
 
