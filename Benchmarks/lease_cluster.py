@@ -63,6 +63,8 @@ class Cluster:
         self.admission_port = free_port()
         self._stack, self._hook, self._program = stack, hook, pathlib.Path(binaries) / hook
         self._folder, self._environment = folder, environment
+        #: The present name of each webhook.
+        self.replicas = {}
         self._start_webhook(1)
         self._start_webhook(2)
         configuration = objects["MutatingWebhookConfiguration"]
@@ -75,7 +77,8 @@ class Cluster:
 
     def _start_webhook(self, number):
         state, probes = pathlib.Path(tempfile.mkdtemp(dir=self._folder)), free_port()
-        witness = {"POD_IP": "127.0.0.1", "NODE_NAME": "webhooks", "STATE_DIRECTORY": str(state)}
+        witness = {"POD_IP": "127.0.0.1", "NODE_NAME": "webhooks", "STATE_DIRECTORY": str(state), "HOSTNAME": state.name}
+        self.replicas[number] = state.name
         self.processes[f"webhook {number}"] = self._stack.enter_context(MeasuredProcess(
             self._program, "webhook", "--kubeconfig", self._folder / "kubeconfig", "--certificate-mode", "files",
             "--certDir", self._folder, "--host", "127.0.0.1", "--port", self.admission_port if number == 2 else free_port(),
