@@ -278,6 +278,10 @@ class Installation(unittest.TestCase):
 
     def test_make_uninstall_removes_what_server_side_apply_has_installed(self):
         self.apply_without_helm("--server-side")
+        self.api.create("/api/v1/nodes", {"metadata": {
+            "name": "lost", "labels": {"hippocampus.kaidotio.github.io/fenced-disks": "true"}}})
+        self.refuse("Node lost, which may have the stale mount", "make", "uninstall")
+        self.api.request("DELETE", "/api/v1/nodes/lost")
         self.succeed("make", "uninstall")
         self.assert_removed()
 

@@ -66,10 +66,13 @@ package struct UninstallOptions: ParsableArguments, Sendable {
       for name in queued { print("\(name) stays queued, and will not start without the hook.") }
       return
     }
-    let names = try await cluster.workloads {
+    var names = try await cluster.workloads {
       !$0.hasEnded && (!$0.isDependent || isQueued($0))
         && ($0.podAnnotation(identity.guardAnnotation) == "true"
           || $0.podLabel(identity.managedLabel) != nil)
+    }
+    for node in identity.isLock ? try await cluster.fencedNodes() : [] {
+      names.append("Node \(node), which may have the stale mount of a moved disk")
     }
     if names.isEmpty { return }
     var lines = Array(names.prefix(Self.maximumNames))
@@ -78,7 +81,8 @@ package struct UninstallOptions: ParsableArguments, Sendable {
       error: nothing was removed, because these rely on \(identity.hookName):
         \(lines.joined(separator: "\n  "))
       Without the hook, lock holders can be stopped, and new Pods start unguarded.
-      Delete them or remove their annotations, and uninstall again. To continue anyway, first run:
+      Delete the workloads or remove their annotations, reboot such a Node, and uninstall again.
+      To continue anyway, first run:
         kubectl label deployment \(identity.hookName) --namespace \(namespace) \(force)
       To keep the release, run `helm rollback` to its current revision, or it cannot be upgraded.
 

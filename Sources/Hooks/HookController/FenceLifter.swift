@@ -13,7 +13,7 @@ struct FenceLifter: Sendable {
   func run() async throws {
     while true {
       var pause = Self.interval
-      for (node, names) in cache.obsoleteFences {
+      for (node, names) in try await cache.obsoleteFences.first(where: { $0.isEmpty ? nil : $0 }) {
         var metadata: Logger.Metadata = ["node": "\(node)", "disks": "\(names.sorted())"]
         do {
           guard try await disks.liftFences(of: names, on: node) else { continue }

@@ -74,6 +74,14 @@ class Check(UninstallCase, ChartCase):
         self.assertEqual((forced.returncode, [line for line in forced.stdout.splitlines() if f" {self.namespace_a}/" in line]),
                          (0, [f"Job {self.namespace_a}/queued stays queued, and will not start without the hook."]))
 
+    def test_the_check_refuses_while_a_disk_is_fenced(self):
+        self.create_global("/api/v1/nodes", "lost")
+        self.api.request("PATCH", "/api/v1/nodes/lost", {"metadata": {"labels": {f"{PREFIX}/fenced-disks": "true"}}})
+        refused = self.run_job(LOCK, "pre-delete")
+        self.assertEqual(refused.returncode, 1, refused.stderr)
+        self.assertIn("Node lost, which may have the stale mount", refused.stderr)
+        self.wait_for_success(SEMAPHORE, "pre-delete")
+
     def test_the_check_fails_if_it_cannot_list_workloads(self):
         command = [word for word in self.command(LOCK, "post-delete") if word != "--remove-finalizers"]
         done = subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT, check=False)

@@ -61,7 +61,7 @@ def is_queued(item: dict, hooks: list) -> bool:
 
 
 def guarded(hooks: list) -> list:
-    """Returns the names of the Pods and workloads that rely on any of the hooks.
+    """Returns the names of the Pods, workloads and Nodes that rely on any of the hooks.
 
     The hooks' `uninstall` command and templates/checks.yaml have the same rules for Helm.
     """
@@ -76,4 +76,7 @@ def guarded(hooks: list) -> list:
         if any(metadata.get("annotations", {}).get(f"{hook}.kaidotio.github.io/{hook.removesuffix('-hook')}") == "true"
                or f"{hook}.kaidotio.github.io/managed" in metadata.get("labels", {}) for hook in hooks):
             found.append(describe(item))
+    if "exactly-one-pod-hook" in hooks:
+        found += [f"{describe(node)}, which may have the stale mount of a moved disk"
+                  for node in get("nodes", "--selector=hippocampus.kaidotio.github.io/fenced-disks")]
     return found

@@ -51,7 +51,7 @@ def check(hooks: list):
     if found:
         raise Failure(f"nothing was removed, because these rely on {' or '.join(hooks)}:{bullets(found, 100)}\n"
                       "Without the hooks, lock holders can be stopped, and new Pods start unguarded.\n"
-                      "Delete them or remove their annotations, or continue anyway with FORCE=1.")
+                      "Delete the workloads or remove their annotations, and reboot such a Node. Or continue with FORCE=1.")
 
 
 def clean_up(hooks: list):

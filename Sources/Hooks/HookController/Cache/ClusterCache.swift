@@ -38,6 +38,8 @@ package final class ClusterCache: Service {
   /// Counts the gaps in which this replica may have missed deletions: before it became the
   /// leader, and before each further list of the Pods while it is.
   let gaps = Observed(0)
+  /// See ``NodeMountIndex/obsoleteFences``. It is renewed each second.
+  let obsoleteFences = Observed<[String: Set<String>]>([:])
   /// The lookups that only explain something have their own workers, so that they delay no handover.
   private let lookups: (deciding: WorkQueue<LookupRequest>, explaining: WorkQueue<LookupRequest>)
   private let warnings: WarningReader
@@ -173,11 +175,6 @@ package final class ClusterCache: Service {
   package var mayHaveRevokedMounts: Bool {
     if drivers.isEmpty || nodes.isForbidden { return false }
     return !nodes.isCurrent || state.withLock { !$0.mounts.nodes.isEmpty }
-  }
-
-  /// See ``NodeMountIndex/obsoleteFences``.
-  var obsoleteFences: [String: Set<String>] {
-    nodes.isCurrent ? state.withLock { $0.mounts.obsoleteFences } : [:]
   }
 
   /// Gives a new replica a few seconds to list the queue, or to learn that it may not. Without the
@@ -364,6 +361,8 @@ package final class ClusterCache: Service {
         if concernsAll { $0.markAllKeys() }
         $0.removeExpired(now: time.now)
       }
+      let fences = nodes.isCurrent ? state.withLock { $0.mounts.obsoleteFences } : [:]
+      obsoleteFences.update { $0 = fences }
       last = next
     }
   }

@@ -126,8 +126,15 @@ Refuses what store_policy.yaml refuses, but before anything is applied. `helm te
       {{- end }}
     {{- end }}
   {{- end }}
+  {{- if eq .key "exactlyOne" }}
+    {{- range (lookup "v1" "Node" "" "").items }}
+      {{- if hasKey (dig "metadata" "labels" dict .) "hippocampus.kaidotio.github.io/fenced-disks" }}
+        {{- $found = append $found (printf "Node %s, which may have the stale mount of a moved disk" .metadata.name) }}
+      {{- end }}
+    {{- end }}
+  {{- end }}
   {{- if $found }}
-    {{- fail (printf "nothing was removed, because these rely on %s: %s. Keep %s.enabled, or delete them or remove their annotations. To continue anyway, first run: kubectl label deployment %s --namespace %s %s=true" .name (join ", " $found | abbrev 2000) .key .name .name $force) }}
+    {{- fail (printf "nothing was removed, because these rely on %s: %s. Keep %s.enabled, or delete the workloads or remove their annotations, and reboot such a Node. To continue anyway, first run: kubectl label deployment %s --namespace %s %s=true" .name (join ", " $found | abbrev 2000) .key .name .name $force) }}
   {{- end }}
 {{- end }}
 {{- end }}

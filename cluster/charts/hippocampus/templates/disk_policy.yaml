@@ -111,8 +111,8 @@ spec:
       message: >-
         This disk was taken from the node while it was unreachable, and the node may still have its stale mount.
         The disk can be attached there again once the node has unmounted it, or has rebooted.
-        A Pod that waits for it there prevents the unmount. Keep such Pods off the node until its annotation
-        {{ $fences }} is gone.
+        A Pod that waits for it there prevents the unmount. Delete it, and keep its replacement off the node until
+        this disk has left the Node's annotation {{ $fences }}.
       reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1

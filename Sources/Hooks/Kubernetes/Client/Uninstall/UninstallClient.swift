@@ -30,6 +30,18 @@ package struct UninstallClient: Sendable {
     return names
   }
 
+  /// Returns the names of the Nodes that have ``DiskFences``.
+  ///
+  /// - Throws: `KubernetesError` if the Nodes cannot be listed.
+  package func fencedNodes() async throws(KubernetesError) -> [String] {
+    var names: [String] = []
+    _ = try await client.list(ObjectSelector(path: "/api/v1/nodes", label: DiskFences.key)) {
+      node throws(KubernetesError) in
+      names.append(try KubernetesNode(decoding: node).name)
+    }
+    return names
+  }
+
   /// Whether a Deployment in the hook's namespace matches the label selector.
   ///
   /// - Throws: `KubernetesError` if the Deployments cannot be listed.
