@@ -10,6 +10,9 @@ import NIOHTTP1
 /// Every call has its own timeout, and throws ``KubernetesError`` if it fails or is cancelled.
 /// Objects are read in place from the response's JSON, so unused fields are never decoded.
 package final class KubernetesClient: Sendable {
+  /// The API server applies this kind of patch without turning the object into JSON and back, which takes it a
+  /// second for a large one. Only built-in kinds support it.
+  static let strategicPatch = "application/strategic-merge-patch+json"
   /// How long a response may be idle before its connection counts as dead. Watches request a
   /// shorter server-side timeout.
   static let idleTimeout = Duration.seconds(30)
@@ -130,13 +133,14 @@ package final class KubernetesClient: Sendable {
       Request(
         method: .PATCH, target: Self.path("pods", pod.name, in: pod.namespace),
         accept: ObjectSelector.metadataType(isList: false), body: patch.encoded,
-        contentType: "application/merge-patch+json",
+        contentType: Self.strategicPatch,
         timeout: .seconds(5)))
   }
 
-  /// Applies a JSON merge patch (RFC 7396) to an object. Does nothing if that is gone.
+  /// Merges changes into an object. Does nothing if that is gone.
   ///
-  /// A patch with a `status` goes to that subresource.
+  /// A patch with a `status` goes to that subresource. Scheduling gates replace the Pod's, and other lists follow
+  /// the rules of ``strategicPatch``.
   ///
   /// - Throws: `.conflict` if the patch names a `resourceVersion` that is no longer current, or
   ///   another `KubernetesError` if it is refused or takes more than 12 seconds. By default, an
@@ -145,12 +149,15 @@ package final class KubernetesClient: Sendable {
     _ patch: JSONValue, into kind: BuiltInKind, _ object: ObjectReference
   ) async throws(KubernetesError) {
     let path = kind.path(of: object.name, in: object.namespace)
+    var patch = patch
+    if let gates = patch["spec"]?["schedulingGates"]?.array {
+      patch["spec"]?["schedulingGates"] = .array(gates + [["$patch": "replace"]])
+    }
     try await change(
       Request(
         method: .PATCH, target: patch["status"] == nil ? path : path + "/status",
         accept: ObjectSelector.metadataType(isList: false),
-        body: patch.encoded, contentType: "application/merge-patch+json", timeout: Self.mergeTimeout
-      ))
+        body: patch.encoded, contentType: Self.strategicPatch, timeout: Self.mergeTimeout))
   }
 
   /// Sets the condition `DisruptionTarget` of the Pod with this UID, which tells its controller that
@@ -173,7 +180,7 @@ package final class KubernetesClient: Sendable {
     try await change(
       Request(
         method: .PATCH, target: Self.path("pods", pod.name, in: pod.namespace) + "/status",
-        body: patch.encoded, contentType: "application/strategic-merge-patch+json",
+        body: patch.encoded, contentType: Self.strategicPatch,
         timeout: .seconds(5)))
   }
 

@@ -75,6 +75,6 @@ package struct UninstallClient: Sendable {
     _ = try await client.performIfFound(
       .init(
         method: .PATCH, target: path + PercentEncoding.encode(name), body: patch.encoded,
-        contentType: "application/strategic-merge-patch+json"))
+        contentType: KubernetesClient.strategicPatch))
   }
 }

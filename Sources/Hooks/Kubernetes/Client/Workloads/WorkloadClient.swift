@@ -152,6 +152,6 @@ package struct WorkloadClient: Sendable {
     return try await client.change(
       .init(
         method: .PATCH, target: path, body: patch.encoded,
-        contentType: "application/merge-patch+json", timeout: .seconds(5)))
+        contentType: KubernetesClient.strategicPatch, timeout: .seconds(5)))
   }
 }

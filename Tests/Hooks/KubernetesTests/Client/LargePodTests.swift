@@ -6,7 +6,7 @@ import Testing
 @testable import Kubernetes
 
 @Suite("Kubernetes: large Pods are not sent more often than needed")
-struct PodQuestionTests {
+struct LargePodTests {
   private static let reference = ObjectReference(namespace: "shop", name: "a", uid: "a")
 
   private static func pod(version: Int, phase: String = "") -> StubAPIServer.Response {
@@ -38,6 +38,17 @@ struct PodQuestionTests {
       try await client.setLabel("a", to: "b", of: Self.reference)
       try await client.merge(["spec": ["suspend": false]], into: .job, Self.reference)
       #expect(Self.asksOnlyForMetadata(api) == [true, true])
+      let types = api.requests.flatMap { $0.headers["content-type"] }
+      #expect(types == Array(repeating: "application/strategic-merge-patch+json", count: 2))
+    }
+  }
+
+  @Test func theGatesOfAPatchReplaceThoseOfThePod() async throws {
+    try await StubAPIServer.with([.json("{}")]) { client, api in
+      try await client.merge(["spec": ["schedulingGates": []]], into: .pod, Self.reference)
+      #expect(
+        api.requests.map { String(decoding: $0.body, as: UTF8.self) }
+          == [#"{"spec":{"schedulingGates":[{"$patch":"replace"}]}}"#])
     }
   }
 }
