@@ -268,7 +268,8 @@ def long_outage(case):
     require_one_run_at_a_time(case, *kinds, "spare")
     control = "a revoked" if "control" in storage.reused_mounts() else "a fresh"
     return (f"a new leader moved a disk in {leaderless:.0f} s, and Kubernetes the refused one after {refused:.0f} s; all ran "
-            f"{max(back.values()):.0f} s after the node's return; {figures}; a Pod that was force-deleted by hand got {control} mount")
+            f"{max(back.values()):.0f} s after the node's return; {figures}; "
+            f"a Pod that was force-deleted by hand got {control} mount")
 
 
 @scenario(alone=True, limit=1500)
