@@ -70,6 +70,8 @@ class Check(UninstallCase, ChartCase):
         self.assertEqual(self.run_job(SEMAPHORE, "pre-delete").returncode, 0)
 
         self.cluster.patch("deployments", LOCK, LOCK, {"metadata": {"labels": {f"{PREFIX}/force-uninstall": "true"}}})
+        self.addCleanup(self.cluster.patch, "deployments", LOCK, LOCK,
+                        {"metadata": {"labels": {f"{PREFIX}/force-uninstall": None}}})
         forced = self.run_job(LOCK, "pre-delete")
         self.assertEqual((forced.returncode, [line for line in forced.stdout.splitlines() if f" {self.namespace_a}/" in line]),
                          (0, [f"Job {self.namespace_a}/queued stays queued, and will not start without the hook."]))
