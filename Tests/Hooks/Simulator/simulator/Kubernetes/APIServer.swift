@@ -304,6 +304,11 @@ final class APIServer: HTTPService, @unchecked Sendable {
   private func patchPod(_ name: String, _ patch: JSONValue) -> Response {
     guard let pod = pods[name]?.object else { return Self.notFound }
     guard isCurrent(patch, for: pod) else { return Self.conflict }
+    var patch = patch
+    // This merge replaces each list, which is what the directive of a strategic patch asks for.
+    if let gates = patch["spec"]?["schedulingGates"]?.array {
+      patch["spec"]?["schedulingGates"] = .array(gates.filter { $0["$patch"] != "replace" })
+    }
     pods.update(name) { object in
       for field in ["metadata", "spec"] { object.merge(patch[field].map { [field: $0] } ?? [:]) }
     }
