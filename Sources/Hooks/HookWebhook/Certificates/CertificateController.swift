@@ -24,7 +24,9 @@ struct CertificateController: Service, CustomStringConvertible {
   private let start = ContinuousClock.now
   /// The last contents of the Secret that were accepted.
   private var remembered: (set: CertificateSet, data: [String: String])?
-  private var served: CertificateSet?
+  private var served: (set: CertificateSet, trustBundle: String)?
+  /// Whether the last pass has read the Secret, and found nothing wrong.
+  private var isSecretFresh = false
 
   /// - Parameter annotation: The annotation of the Secret that requests a rotation.
   init(
@@ -65,6 +67,12 @@ struct CertificateController: Service, CustomStringConvertible {
     // newer than that Secret, the patch therefore conflicts.
     var configuration: CertificateResources.Configuration?
     do { configuration = try await resources.configuration() } catch { errors.append(error) }
+    // A wrong bundle stops admissions, and shows another replica's rotation. Other changes can wait for one pass.
+    if exchange(&isSecretFresh, with: false), let served,
+      configuration?.bundles.allSatisfy({ $0 == served.trustBundle }) == true
+    {
+      return errors
+    }
     // Operators delete the configuration in emergencies. Sidecars must still be able to renew.
     let isDeleted = (errors.first as? KubernetesError)?.kind == .notFound
     do {
@@ -72,12 +80,13 @@ struct CertificateController: Service, CustomStringConvertible {
       let set = try await reconcileSecret(wasInstalled: wasInstalled, errors: &errors)
       if served != nil || isDeleted { try serve(set) }
       guard let configuration else { return errors }
-      let bundle = try set.trustBundle()
+      let bundle = try served.flatMap { $0.set == set ? $0.trustBundle : nil } ?? set.trustBundle()
       if configuration.bundles.contains(where: { $0 != bundle }) {
         try await resources.setBundle(bundle, in: configuration)
         logger.notice("caBundle updated")
       }
       try serve(set)
+      isSecretFresh = errors.isEmpty
     } catch {
       errors.append(error)
     }
@@ -149,12 +158,12 @@ struct CertificateController: Service, CustomStringConvertible {
   }
 
   private mutating func serve(_ set: CertificateSet) throws {
-    guard set != served else { return }
+    guard set != served?.set else { return }
     let next = try CertificateCache.Contents(
       chain: set.chain(), key: set.leafKey(), trustBundle: set.trustBundle())
     try certificates.use(chain: next.chain, key: next.key, trustBundle: next.trustBundle)
     cache.write(next)
-    served = set
+    served = (set, next.trustBundle)
   }
 }
 
