@@ -13,7 +13,8 @@ enum RolloutProblem: Sendable, Hashable {
 
   /// What has made a revision fail.
   enum Failure: Sendable, Hashable {
-    case crash(pod: String, container: String)
+    /// The Pod is nil once it is gone.
+    case crash(pod: String?, container: String)
     case lacksOtherKey
     /// - Parameter warning: The message of Kubernetes' Event, if that is known.
     case cannotStart(warning: String?)

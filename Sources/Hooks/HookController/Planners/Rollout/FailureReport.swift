@@ -33,7 +33,7 @@ struct FailureReport: Sendable {
     // With hot standbys, an earlier revision's Pod can be first in the wait queue.
     let holding = Set(roles.oldPods.filter { $0.stage == .started }.map(\.controller))
     let fallback = roles.fallbacks.last { holding.contains($0.workload) } ?? last
-    cause = Self.cause(among: roles.newPods) ?? cause
+    cause = Self.cause(among: roles.newPods) ?? Self.remembered(cause, view)
     let newest = FailedRevision(number: roles.newest.revision ?? 0, cause: cause)
     if roles.isFallbackAvailable || roles.isNewestSuperseded {
       if double.take() != nil { reportAt = .zero }
@@ -42,8 +42,11 @@ struct FailureReport: Sendable {
       reportAt = .zero
     }
     receive(view.answers)
-    let failedPods = double.map { rollout.pods(of: $0.replicaSet) } ?? []
-    if let cause = Self.cause(among: failedPods) { double?.fallback.cause = cause }
+    if let known = double {
+      double?.fallback.cause =
+        Self.cause(among: rollout.pods(of: known.replicaSet))
+        ?? Self.remembered(known.fallback.cause, view)
+    }
     let next: RolloutProblem =
       if let double {
         .bothFail(newest, fallback: double.fallback, shared: double.shared)
@@ -84,6 +87,16 @@ struct FailureReport: Sendable {
       if case .names(let names) = answer { double?.shared = names }
       if let warning = answer.message { double?.fallback.cause = .cannotStart(warning: warning) }
     }
+  }
+
+  /// Returns an earlier cause, without the name of a Pod that has since taken its logs along.
+  private static func remembered(_ cause: RolloutProblem.Failure, _ view: KeyView)
+    -> RolloutProblem.Failure
+  {
+    guard case .crash(let name?, let container) = cause,
+      !view.pods.contains(where: { $0.reference.name == name })
+    else { return cause }
+    return .crash(pod: nil, container: container)
   }
 
   private static func cause(among pods: [ManagedPod]) -> RolloutProblem.Failure? {

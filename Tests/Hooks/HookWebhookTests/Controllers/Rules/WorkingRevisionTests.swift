@@ -121,6 +121,17 @@ struct WorkingRevisionTests {
     #expect(runner.steps(until: 1000) == ["0: web RevisionFailed"])
   }
 
+  @Test func theLogsOfAFailedPodAreNamedOnlyWhileItExists() throws {
+    var runner = try fallenBack(to: .withExporter(1, "old", crashed: "app", isReady: true))
+    try runner.deploy(Revision(number: 1, replicas: 1, available: 1), Self.second)
+    _ = runner.run(until: 1)
+    #expect(runner.problem.contains("kubectl logs --previous new -c app"))
+    runner.view.pods[1] = try .ofRevision(2, "next", isGated: true)
+    _ = runner.run(until: 2 + Double(PodReport.repeatInterval.components.seconds))
+    #expect(runner.problem.contains("crashed before it was available"))
+    #expect(!runner.problem.contains("kubectl logs"))
+  }
+
   @Test func aFallbackThatIsStillStartingKeepsTheKey() throws {
     var runner = try fallenBack(to: .withExporter(1, "old", crashed: "app"))
     #expect(runner.steps(until: 1000) == ["0: web RevisionFailed"])
