@@ -285,6 +285,18 @@ class Installation(unittest.TestCase):
         self.succeed("make", "uninstall")
         self.assert_removed()
 
+    def test_an_upgrade_does_not_drop_a_fence(self):
+        self.cluster.install_chart("--set=replicas=1")
+        self.api.create("/api/v1/nodes", {"metadata": {
+            "name": "lost", "labels": {"hippocampus.kaidotio.github.io/fenced-disks": "true"}}})
+        upgrade = ("helm", "upgrade", "hooks", CHART, "--set=replicas=1", "--dry-run=server")
+        changes = ("--set-json=revokingDrivers=[]", "--set=exactlyOne.enabled=false")
+        for change in changes:
+            self.refuse("Node lost,? (which )?may have the stale mount", *upgrade, change)
+        self.api.request("DELETE", "/api/v1/nodes/lost")
+        for change in changes:
+            self.succeed(*upgrade, change)
+
     def test_a_failed_install_changes_no_deployment_and_force_does_not_last(self):
         def deployments():
             return [(item["spec"], {name for name in item["metadata"]["labels"] if "force" in name})

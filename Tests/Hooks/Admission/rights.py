@@ -389,6 +389,19 @@ class Evictions(RightsCase):
             self.assertIn("exactly on the nodes", patch({"metadata": {field: fences()["metadata"][field]}}, "healthy").text)
         self.assertEqual([patch(content, "healthy").status for content in (fences(f"b csi-2 {detached}"), fences())], [200, 200])
 
+        def marked(value, *lines):
+            content = fences(*lines)
+            content["metadata"]["annotations"]["volumes.kubernetes.io/controller-managed-attach-detach"] = value
+            return content
+
+        self.api.request("PATCH", "/api/v1/nodes/dead", fences())
+        self.assertIn("may mark a kubelet only", patch(marked("True", f"b csi-1 {disk}")).text)
+        self.api.request("PATCH", "/api/v1/nodes/dead", marked("true"))
+        for content in (marked("True"), marked(None, f"b csi-1 {disk}"), marked("false", f"b csi-1 {disk}")):
+            self.assertIn("may mark a kubelet only", patch(content).text, content)
+        self.assertEqual([patch(content).status for content in (marked("True", f"b csi-1 {disk}"), marked("true"))], [200, 200])
+        self.api.request("PATCH", "/api/v1/nodes/dead", marked(None))
+
     def test_a_fenced_disk_is_not_attached_to_its_node_until_that_reboots(self):
         def attach(name, node="healthy"):
             spec = {"attacher": "ebs.csi.aws.com", "nodeName": node, "source": {"persistentVolumeName": "data"}}

@@ -15,8 +15,8 @@ struct NodeMountIndex: Sendable {
     var forgetAt: Duration?
   }
 
-  /// How long a kubelet that has returned gets to unmount, and to report its volumes. After a restart it is
-  /// ready before it has found its mounts, and it waits up to 122 seconds before it repeats an unmount.
+  /// How long a kubelet that has returned gets to report its volumes. Where a cluster refuses fences, this is also
+  /// all the time that a restarted one has to unmount, and it waits up to 122 seconds before it tries again.
   static let settlingTime = Duration.seconds(150)
   /// How long a Node that was deleted with disks in use is expected to register again.
   private static let deletedLifetime = Duration.seconds(86_400)
@@ -49,11 +49,12 @@ struct NodeMountIndex: Sendable {
     let lastBoot = outages[node.name]?.boot ?? old?.boot?.id
     // No mount outlasts a reboot.
     if !node.isSilent, let lastBoot, let boot = node.boot, boot.id != lastBoot { forget(node.name) }
-    let inUse = disks(node.volumesInUse)
+    // A fence outlasts its driver's place in the list.
+    let inUse = disks(node.volumesInUse).union(node.fencedDisks.intersection(node.volumesInUse))
     var mounts = NodeMounts(
       contact: node.isSilent ? .lost : .regained, inUse: inUse,
       attached: inUse.intersection(node.volumesAttached), revoked: nodes[node.name]?.revoked ?? [],
-      fenced: node.fencedDisks.subtracting(node.volumesAttached))
+      fenced: node.fencedDisks.subtracting(node.volumesAttached), unreported: node.unreportedDisks)
     var outage = outages[node.name]
     if node.isSilent {
       // A kubelet reports a new boot before its node loses the taint.
@@ -75,6 +76,7 @@ struct NodeMountIndex: Sendable {
       // A kubelet removes the entry of a disk that it has unmounted. A Node that registers again has none yet.
       // After a further list, the hook's release and the node's return can be one change.
       var unmounted = old.flatMap { $0.isSilent ? nil : $0.volumesInUse.subtracting(inUse) } ?? []
+      unmounted.subtract(mounts.unreported.subtracting(old?.volumesAttached ?? []))
       // The leader, or an administrator, knows of the unmount.
       unmounted.formUnion(old?.fencedDisks.subtracting(node.fencedDisks) ?? [])
       mounts.revoked.subtract(unmounted)
@@ -128,9 +130,11 @@ struct NodeMountIndex: Sendable {
   }
 
   private static func settled(_ mounts: NodeMounts) -> NodeMounts? {
-    let revoked = mounts.revoked.intersection(mounts.inUse)
-    let doubtful = mounts.inUse.subtracting(mounts.attached).union(revoked)
+    let revoked = mounts.revoked.intersection(mounts.inUse.union(mounts.unreported))
+    let doubtful = mounts.inUse.subtracting(mounts.attached.subtracting(revoked))
     if doubtful.isEmpty, mounts.fenced.isEmpty { return nil }
-    return NodeMounts(contact: .steady, inUse: doubtful, revoked: revoked, fenced: mounts.fenced)
+    return NodeMounts(
+      contact: .steady, inUse: doubtful, revoked: revoked, fenced: mounts.fenced,
+      unreported: mounts.unreported)
   }
 }

@@ -24,7 +24,7 @@ enum Problem: Sendable, Hashable {
   /// - Parameter reason: The API server's.
   case diskNotReleased(node: String, reason: String)
   /// The Pod fits nowhere but on a node that may have a revoked mount of its disk.
-  case keptOffNode(String)
+  case keptOffNode(String, untilReboot: Bool)
   case nodeNotReady(String)
   case hiddenFromSidecar
   /// The application runs.

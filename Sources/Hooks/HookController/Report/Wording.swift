@@ -53,7 +53,10 @@ struct Wording {
     case .diskNotReleased(let node, let reason):
       "Its disk is attached to the unreachable node \(node), and moves only when Kubernetes detaches "
         + "it, after about six minutes. The hook may not release it: \(reason.truncated(toBytes: 400))"
-    case .keptOffNode(let node):
+    case .keptOffNode(let node, untilReboot: true):
+      "It fits nowhere, and is kept off node \(node), which may still have its disk mounted. That node's "
+        + "kubelet has restarted, and cannot report an unmount. Reboot the node, or let the Pod use another."
+    case .keptOffNode(let node, untilReboot: false):
       "It fits nowhere, and is kept off node \(node), which may still have its disk mounted. It is replaced "
         + "once that node has returned and unmounted the disk, which it does only if no Pod there uses it."
     case .nodeNotReady(let node): "Its node \(node) is not ready."
@@ -215,7 +218,8 @@ struct Wording {
 
   private func describe(failure: RolloutProblem.Failure) -> (cause: String, logs: String) {
     switch failure {
-    case .crash(let pod, let container):
+    case .crash(nil, _): ("crashed before it was available", "")
+    case .crash(let pod?, let container):
       (
         "crashed before it was available",
         "See why with: kubectl logs --previous \(pod) -c \(container) -n \(namespace). "
@@ -228,7 +232,8 @@ struct Wording {
   private func describe(cause revision: RolloutProblem.FailedRevision) -> String {
     let subject = "Revision \(revision.number)"
     return switch revision.cause {
-    case .crash(let pod, let container):
+    case .crash(nil, let container): "\(subject) has crashed in its container \(container)."
+    case .crash(let pod?, let container):
       "\(subject) has crashed: kubectl logs --previous \(pod) -c \(container) -n \(namespace)."
     case .lacksOtherKey: "\(subject) cannot get the other hook's key."
     case .cannotStart(nil): "\(subject) cannot start."

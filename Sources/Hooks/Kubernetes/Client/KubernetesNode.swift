@@ -56,6 +56,12 @@ package struct KubernetesNode: Sendable {
   /// The disks whose attachment to it is refused.
   package var fencedDisks: Set<String> { fences.disks(duringBoot: boot?.id ?? "") }
 
+  /// The fenced disks whose mounts its kubelet may have without listing them. One that restarts leaves out the
+  /// disks that are not attached, even while it fails to unmount them.
+  package var unreportedDisks: Set<String> {
+    fences.haveSameKubelet ? [] : fencedDisks.subtracting(volumesAttached)
+  }
+
   /// The disks that have a fence, also from before a reboot.
   package var disksWithFences: Set<String> { fences.disks }
 
@@ -102,7 +108,8 @@ package struct KubernetesNode: Sendable {
     volumesAttached = Set(
       attached.compactMap { (try? $0.field("name"))?.string }.filter(CSIVolume.isName))
     fences = DiskFences(
-      annotation: try? node.field("metadata", "annotations", DiskFences.key)?.string)
+      annotation: try? node.field("metadata", "annotations", DiskFences.key)?.string,
+      kubelet: try? node.field("metadata", "annotations", DiskFences.kubeletKey)?.string)
     self.taints = taints
     labels = (try? node.field("metadata", "labels").map(JSONValue.init)) ?? [:]
     zone = labels["topology.kubernetes.io/zone"]?.string

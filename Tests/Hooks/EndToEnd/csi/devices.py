@@ -24,6 +24,11 @@ def link_of(image: pathlib.Path, node: str) -> pathlib.Path:
     return image.with_name(f"{image.name}@{node}")
 
 
+def busy_mark(image: pathlib.Path, node: str) -> pathlib.Path:
+    """Returns the file that keeps a node from unmounting an image."""
+    return image.with_name(f"{image.stem}@{node}.busy")
+
+
 def revoke(image: pathlib.Path, node: str) -> None:
     """Shrinks a node's devices of an image to one sector, which ext4 does not use. Their caches are never written."""
     link = link_of(image, node)

@@ -52,6 +52,8 @@ class Plugin:
             case "NodePublishVolume":
                 self._publish(pathlib.Path(request[1]), request[3], request[4])
             case "NodeUnstageVolume" | "NodeUnpublishVolume":
+                if method == "NodeUnstageVolume" and devices.busy_mark(pathlib.Path(request[1]), self._node).exists():
+                    raise OSError("umount: target is busy")
                 if _is_mounted(request[2]):
                     run("umount", request[2])
             case "NotifyRegistrationStatus":

@@ -4,6 +4,7 @@ import contextlib
 import pathlib
 import subprocess
 import sys
+from collections.abc import Iterator
 from typing import Any
 
 from case import Case
@@ -46,6 +47,16 @@ class Storage:
         self._case.wait("the node's file systems", lambda: not self._cluster.on_node(
             node, "test", "-S", "/run/containerd/containerd.sock", check=False).returncode, interval=0.5)
         self._start_plugin(node)
+
+    @contextlib.contextmanager
+    def busy(self, claim: str, node: str) -> Iterator[None]:
+        """Lets a node's unmount of a disk fail."""
+        mark = devices.busy_mark(self._case.folder / f"{claim}.img", node)
+        mark.touch()
+        try:
+            yield
+        finally:
+            mark.unlink()
 
     def reused_mounts(self) -> set[str]:
         """Returns the claims whose revoked mounts a kubelet has given to a Pod."""

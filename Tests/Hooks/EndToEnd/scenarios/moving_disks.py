@@ -306,6 +306,40 @@ def backup_on_the_old_node(case):
     return f"the backup waited, and the application ran {seconds:.0f} s after its deletion; {check_disks(case, storage)}"
 
 
+@scenario(alone=True, limit=1500)
+def kubelet_restart(case):
+    """The old node fails to unmount, and its kubelet restarts, after which it no longer lists the disk."""
+    storage, fit = Storage(case), Fit(case)
+    start_on_holder_node(case, workload(case, "workload", stateful_set, storage.disk("data"), **fit.selector("workload")))
+
+    def is_listed():
+        return "/data.img" in json.dumps(case.cluster.get("node", case.holder_node)["status"].get("volumesInUse"))
+
+    with storage.busy("data", case.holder_node):
+        with fault(case, "cut the node off", case.cluster.cut_off, case.cluster.reconnect) as cut:
+            fit.allow_other_node("workload")
+            wait_for_new_run(case, "workload", cut, 2 * LIMIT)
+        case.wait("the old node to list the disk again", is_listed, START_SECONDS)
+        restarted = case.note("restart the kubelet")
+        case.cluster.stop_kubelet(case.holder_node)
+        case.cluster.start_kubelet(case.holder_node)
+        case.wait("the kubelet to forget the disk", lambda: not is_listed(), START_SECONDS)
+        fit.forbid_other_node("workload")
+        case.delete("workload-0")
+        case.sleep(30)
+        case.cluster.hooks.restart(LOCK)
+        case.sleep(170)
+        require(not storage.reused_mounts(), "the application has started on the revoked mount")
+        require(fences(case) and case.history("workload").runs[-1].start < restarted, "the fence has ended without a reboot")
+        require("Reboot the node" in problems(case), f"the Lock does not ask for a reboot: {problems(case)}")
+        storage.power_off(case.holder_node)
+    rebooted = time.time()
+    storage.power_on(case.holder_node)
+    seconds = wait_for_new_run(case, "workload", rebooted, START_SECONDS) - rebooted
+    require_one_run_at_a_time(case, "workload")
+    return f"the application waited for the reboot, and ran {seconds:.0f} s after it; {check_disks(case, storage)}"
+
+
 @scenario(alone=True, limit=900)
 def early_return(case):
     """The node returns after the deletion, and before the release."""

@@ -14,14 +14,16 @@ import Testing
   private mutating func report(
     isSilent: Bool = false, isReady: Bool = true, inUse: Set<String> = [disk],
     attached: Set<String> = [],
-    boot: String = "1", isFenced: Bool = false, at second: Int = 0
+    boot: String = "1", isFenced: Bool = false, hasRestarted: Bool = false, at second: Int = 0
   ) -> NodeMounts? {
     var node = KubernetesNode(name: "n", isUnreachable: isSilent)
     node.isReady = isReady && !isSilent
     node.boot = .init(id: boot, machine: nil)
     node.volumesInUse = inUse
     node.volumesAttached = attached
-    if isFenced { node.fences.add([Self.disk], node: "n", boot: "1") }
+    let fence = isFenced ? "1 csi-1 \(Self.disk)" : nil
+    node.fences = DiskFences(
+      annotation: fence, kubelet: isFenced && !hasRestarted ? "True" : "true")
     _ = index.update(node, old: last, now: .seconds(second))
     last = node
     return index.nodes["n"]
@@ -136,6 +138,56 @@ import Testing
     #expect(isFenceObsolete)
     #expect(isDangerousBesideANeighbour, "the fence has not been lifted yet")
     #expect(report(inUse: [], at: 651) == nil)
+  }
+
+  enum Restart: CaseIterable {
+    case duringTheOutage, duringTheUnmount, afterSettling, beforeThisReplica
+  }
+
+  @Test(arguments: Restart.allCases, [false, true])
+  mutating func onlyARebootEndsAFenceAfterAKubeletsRestart(restart: Restart, podWaits: Bool) {
+    if restart != .beforeThisReplica { fence() }
+    if restart == .duringTheUnmount || restart == .afterSettling { report(isFenced: true, at: 500) }
+    if restart == .afterSettling { _ = index.settle(now: .seconds(700)) }
+    for (second, isListed) in [(700, false), (710, podWaits), (720, false), (9000, false)] {
+      _ = index.settle(now: .seconds(second))
+      #expect(!isFenceObsolete)
+      report(inUse: isListed ? [Self.disk] : [], isFenced: true, hasRestarted: true, at: second)
+      #expect(!isFenceObsolete)
+      #expect(index.nodes["n"]?.revoked == [Self.disk])
+      #expect(index.nodes["n"]?.unreported == [Self.disk])
+    }
+    #expect(index.nodes["n"]?.endangers(["other"], shared: []) == false)
+    report(inUse: [], boot: "2", isFenced: true, hasRestarted: true, at: 9010)
+    #expect(isFenceObsolete)
+    #expect(index.nodes.isEmpty)
+  }
+
+  @Test(arguments: [[], [disk]])
+  mutating func aRestartedKubeletStillReportsTheUnmountOfAnAttachedDisk(attached: Set<String>) {
+    report(attached: [Self.disk])
+    report(isSilent: true, attached: [Self.disk], isFenced: true)
+    report(attached: [Self.disk], isFenced: true, hasRestarted: true, at: 100)
+    #expect(!isFenceObsolete)
+    report(inUse: [], attached: attached, isFenced: true, hasRestarted: true, at: 110)
+    #expect(isFenceObsolete)
+  }
+
+  @Test mutating func anAdministratorCanLiftAFenceAfterAKubeletsRestart() {
+    fence()
+    report(inUse: [], isFenced: true, hasRestarted: true, at: 500)
+    _ = index.settle(now: .seconds(700))
+    #expect(report(inUse: [], at: 710) == nil)
+  }
+
+  @Test mutating func aFenceOfADriverThatHasLeftTheListStaysUntilTheUnmount() {
+    index.drivers = ["other.example"]
+    report(isFenced: true, at: 500)
+    report(isFenced: true, at: 510)
+    _ = index.settle(now: .seconds(700))
+    #expect(!isFenceObsolete)
+    report(inUse: [], isFenced: true, at: 710)
+    #expect(isFenceObsolete)
   }
 
   @Test mutating func theTimeToUnmountCountsOnlyWhileTheNodeIsReady() {

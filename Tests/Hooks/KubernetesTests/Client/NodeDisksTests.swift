@@ -8,28 +8,33 @@ import Testing
 struct NodeDisksTests {
   private static let disk = "kubernetes.io/csi/disk.example^h 1"
   private static let key = "hippocampus.kaidotio.github.io/fenced-disks"
+  private static let kubeletKey = "volumes.kubernetes.io/controller-managed-attach-detach"
   /// The digest is that of `printf 'h 1disk.examplen' | sha256sum`.
   private static let fence =
     "boot csi-8cb90608da9e7282640925c51db1acf9a902bd967c8482c30d8e05592621e773 \(disk)"
   private static let earlier = "earlier csi-0 kubernetes.io/csi/disk.example^g"
 
   private static func node(
-    attached: String = disk, effect: String? = "NoExecute", fences: [String] = []
+    attached: String = disk, effect: String? = "NoExecute", fences: [String] = [],
+    kubelet: String? = nil
   ) -> StubAPIServer.Response {
     let taint = effect.map { #"{"key":"node.kubernetes.io/unreachable","effect":"\#($0)"}"# }
+    let mark = kubelet.map { #""\#(kubeletKey)":"\#($0)","# } ?? ""
     return .json(
       #"{"metadata":{"name":"n","resourceVersion":"7","#
-        + #""annotations":{"\#(key)":"\#(fences.joined(separator: #"\n"#))"}},"#
+        + #""annotations":{\#(mark)"\#(key)":"\#(fences.joined(separator: #"\n"#))"}},"#
         + #""spec":{"taints":[\#(taint ?? "")]},"status":{"nodeInfo":{"bootID":"boot"},"#
         + #""volumesInUse":["other","\#(disk)"],"volumesAttached":[{"name":"\#(attached)"}]}}"#)
   }
 
-  private static func metadata(_ fences: String...) -> JSONValue {
-    [
+  private static func metadata(_ fences: String..., kubelet: String? = nil) -> JSONValue {
+    var metadata: JSONValue = [
       "labels": [key: fences.isEmpty ? .null : "true"],
       "annotations": [key: fences.isEmpty ? .null : .string(fences.joined(separator: "\n"))],
       "resourceVersion": "7",
     ]
+    if let kubelet { metadata["annotations"]?[kubeletKey] = .string(kubelet) }
+    return metadata
   }
 
   private func expect(
@@ -52,6 +57,27 @@ struct NodeDisksTests {
     }
     try await expect(Self.node(fences: [Self.fence]), returns: true, sends: nil) {
       try await $0.fence([Self.disk])
+    }
+  }
+
+  @Test(arguments: [(earlier, "True"), ("boot csi-0 kubernetes.io/csi/disk.example^g", "true")])
+  func onlyTheFirstFenceOfABootMarksTheKubelet(other: String, mark: String) async throws {
+    let patch: JSONValue = ["metadata": Self.metadata(other, Self.fence, kubelet: mark)]
+    try await expect(Self.node(fences: [other], kubelet: "true"), returns: true, sends: patch) {
+      try await $0.fence([Self.disk])
+    }
+  }
+
+  @Test func theKubeletsMarkEndsWithTheLastFence() async throws {
+    let cases: [([String], JSONValue?)] = [
+      ([Self.fence, Self.earlier], Self.metadata(Self.earlier, kubelet: "True")),
+      ([Self.fence], Self.metadata(kubelet: "true")), ([], nil),
+    ]
+    for (fences, metadata) in cases {
+      let node = Self.node(effect: nil, fences: fences, kubelet: "True")
+      try await expect(node, returns: metadata != nil, sends: metadata.map { ["metadata": $0] }) {
+        try await $0.lift([Self.disk])
+      }
     }
   }
 

@@ -129,6 +129,11 @@ spec:
     - name: addedLines
       expression: >-
         variables.newFences == '' ? [] : variables.newFences.split('\n').filter(line, !(line in variables.oldLines))
+    # Each has one value, or none.
+    - name: oldKubelet
+      expression: oldObject.metadata.?annotations[?'volumes.kubernetes.io/controller-managed-attach-detach'].optMap(value, [value]).orValue([])
+    - name: newKubelet
+      expression: object.metadata.?annotations[?'volumes.kubernetes.io/controller-managed-attach-detach'].optMap(value, [value]).orValue([])
   validations:
     # On any other node, the webhook can only lift fences.
     - expression: >-
@@ -143,11 +148,19 @@ spec:
         [[dyn(object).metadata, dyn(oldObject).metadata], [dyn(object).status, dyn(oldObject).status]].all(pair,
         pair.all(fields, fields.all(name, name in ['managedFields', 'volumesInUse', 'labels', 'annotations'] ||
         (name in pair[0] && name in pair[1] && pair[0][name] == pair[1][name])))) &&
-        [[object.metadata.?labels.orValue({}), oldObject.metadata.?labels.orValue({})],
-        [object.metadata.?annotations.orValue({}), oldObject.metadata.?annotations.orValue({})]].all(pair,
+        [[object.metadata.?labels.orValue({}), oldObject.metadata.?labels.orValue({})]].all(pair,
         pair.all(fields, fields.all(name, name == 'hippocampus.kaidotio.github.io/fenced-disks' ||
+        (name in pair[0] && name in pair[1] && pair[0][name] == pair[1][name])))) &&
+        [[object.metadata.?annotations.orValue({}), oldObject.metadata.?annotations.orValue({})]].all(pair,
+        pair.all(fields, fields.all(name, name in ['hippocampus.kaidotio.github.io/fenced-disks', 'volumes.kubernetes.io/controller-managed-attach-detach'] ||
         (name in pair[0] && name in pair[1] && pair[0][name] == pair[1][name]))))
       message: exactly-one-pod-hook may change only a node's volumesInUse and fenced-disks
+      reason: Forbidden
+    # A kubelet restores the spelling `true` when it starts. Kubernetes only asks whether the annotation exists.
+    - expression: >-
+        variables.oldKubelet == variables.newKubelet || (variables.oldKubelet.size() > 0 &&
+        (variables.newKubelet == ['true'] || (variables.newKubelet == ['True'] && variables.addedLines.size() > 0)))
+      message: exactly-one-pod-hook may mark a kubelet only together with a fence
       reason: Forbidden
     - expression: >-
         object.metadata.?labels[?'hippocampus.kaidotio.github.io/fenced-disks'].orValue('') == (variables.newFences == '' ? '' : 'true')

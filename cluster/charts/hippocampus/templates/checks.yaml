@@ -103,6 +103,16 @@ Refuses what store_policy.yaml refuses, but before anything is applied. `helm te
 {{- end }}
 {{- $_ := include "hippocampus.forEachHook" (list . "hippocampus.checkStore") }}
 
+{{- /* Without drivers, neither the policy that enforces a fence nor the right to lift it is installed. */}}
+{{- if and .Values.exactlyOne.enabled (not .Values.revokingDrivers) }}
+  {{- $fences := "hippocampus.kaidotio.github.io/fenced-disks" }}
+  {{- range (lookup "v1" "Node" "" "").items }}
+    {{- if hasKey (dig "metadata" "labels" dict .) $fences }}
+      {{- fail (printf "revokingDrivers cannot be empty yet, because Node %s may have the stale mount of a moved disk. Wait until it has lost the label %s: reboot it, or delete it if the machine is gone" .metadata.name $fences) }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+
 {{- /* Disabling a hook uninstalls it, so the rules of the `uninstall` command apply. */}}
 {{- define "hippocampus.checkRemoval" }}
 {{- $force := "hippocampus.kaidotio.github.io/force-uninstall" }}

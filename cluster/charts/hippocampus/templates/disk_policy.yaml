@@ -2,6 +2,7 @@
 {{- define "hippocampus.disk_policy" -}}
 {{- if and (eq .key "exactlyOne") .Values.revokingDrivers }}
 {{- $fences := "hippocampus.kaidotio.github.io/fenced-disks" }}
+{{- $kubelet := "volumes.kubernetes.io/controller-managed-attach-detach" }}
 # RBAC cannot limit a right to one field. Without this policy, the webhook's service account could change the status
 # and the labels of any Node.
 apiVersion: admissionregistration.k8s.io/v1
@@ -38,6 +39,11 @@ spec:
     - name: addedLines
       expression: >-
         variables.newFences == '' ? [] : variables.newFences.split('\n').filter(line, !(line in variables.oldLines))
+    # Each has one value, or none.
+    - name: oldKubelet
+      expression: oldObject.metadata.?annotations[?'{{ $kubelet }}'].optMap(value, [value]).orValue([])
+    - name: newKubelet
+      expression: object.metadata.?annotations[?'{{ $kubelet }}'].optMap(value, [value]).orValue([])
   validations:
     # On any other node, the webhook can only lift fences.
     - expression: >-
@@ -52,11 +58,19 @@ spec:
         [[dyn(object).metadata, dyn(oldObject).metadata], [dyn(object).status, dyn(oldObject).status]].all(pair,
         pair.all(fields, fields.all(name, name in ['managedFields', 'volumesInUse', 'labels', 'annotations'] ||
         (name in pair[0] && name in pair[1] && pair[0][name] == pair[1][name])))) &&
-        [[object.metadata.?labels.orValue({}), oldObject.metadata.?labels.orValue({})],
-        [object.metadata.?annotations.orValue({}), oldObject.metadata.?annotations.orValue({})]].all(pair,
+        [[object.metadata.?labels.orValue({}), oldObject.metadata.?labels.orValue({})]].all(pair,
         pair.all(fields, fields.all(name, name == '{{ $fences }}' ||
+        (name in pair[0] && name in pair[1] && pair[0][name] == pair[1][name])))) &&
+        [[object.metadata.?annotations.orValue({}), oldObject.metadata.?annotations.orValue({})]].all(pair,
+        pair.all(fields, fields.all(name, name in ['{{ $fences }}', '{{ $kubelet }}'] ||
         (name in pair[0] && name in pair[1] && pair[0][name] == pair[1][name]))))
       message: {{ .name }} may change only a node's volumesInUse and fenced-disks
+      reason: Forbidden
+    # A kubelet restores the spelling `true` when it starts. Kubernetes only asks whether the annotation exists.
+    - expression: >-
+        variables.oldKubelet == variables.newKubelet || (variables.oldKubelet.size() > 0 &&
+        (variables.newKubelet == ['true'] || (variables.newKubelet == ['True'] && variables.addedLines.size() > 0)))
+      message: {{ .name }} may mark a kubelet only together with a fence
       reason: Forbidden
     - expression: >-
         object.metadata.?labels[?'{{ $fences }}'].orValue('') == (variables.newFences == '' ? '' : 'true')

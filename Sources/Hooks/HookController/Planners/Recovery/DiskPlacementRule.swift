@@ -12,8 +12,8 @@ struct DiskPlacementRule: KeyRule {
   /// A template that makes each Pod look misplaced must not cause a stream of deletions.
   private static let deletionInterval = Duration.seconds(2)
 
-  /// The Pods that fit nowhere, and a node that they are kept off although it has had their disk.
-  private(set) var waiting: [ObjectReference: String] = [:]
+  /// The Pods that fit nowhere, because they are kept off a node that has had their disk.
+  private(set) var waiting: [ObjectReference: Problem] = [:]
   private var lookups = DiskLookups()
   private var nextDeletionAt = Duration.zero
 
@@ -55,9 +55,14 @@ struct DiskPlacementRule: KeyRule {
     let dangerous = nodes.filter { $1.endangers(usage.disks, shared: usage.shared[$0] ?? []) }
     if placement.isGated { return .removeDiskGate(pod.reference, excluding: Set(dangerous.keys)) }
     // A node that fails later matters only if it has one of the disks.
-    let holders = dangerous.filter { !$1.disks.isDisjoint(with: usage.disks) }.keys
-    waiting[pod.reference] = pod.isUnschedulable ? holders.min() : nil
-    let isExposed = !holders.allSatisfy(placement.excludes)
+    let holders = dangerous.filter { !$1.disks.isDisjoint(with: usage.disks) }
+    let named = pod.isUnschedulable ? holders.min { $0.key < $1.key } : nil
+    waiting[pod.reference] = named.map { node, mounts in
+      let isUnreported = !usage.disks.isDisjoint(
+        with: mounts.unreported.intersection(mounts.revoked))
+      return .keptOffNode(node, untilReboot: isUnreported)
+    }
+    let isExposed = !holders.keys.allSatisfy(placement.excludes)
     let isStuck = pod.isUnschedulable && placement.excludesMore(than: Set(dangerous.keys))
     guard isExposed || isStuck, view.now >= nextDeletionAt else { return nil }
     nextDeletionAt = view.now + Self.deletionInterval

@@ -35,8 +35,8 @@ struct RecoveryPlanner: Sendable {
   {
     await applier.apply(&diskPlacement)
     await applier.apply(&diskRelease)
-    for (pod, node) in diskPlacement.waiting {
-      findings.problems[WorkloadReference(.pod, pod)] = .keptOffNode(node)
+    for (pod, problem) in diskPlacement.waiting {
+      findings.problems[WorkloadReference(.pod, pod)] = problem
     }
     for (pod, node) in diskRelease.waiting {
       guard let reason = diskRelease.refusals[node] else { continue }

@@ -73,7 +73,14 @@ import Testing
   @Test func aPodThatFitsNowhereNamesTheNodeFromWhichItsDiskWasReleased() throws {
     var runner = try runner(excluded: "old", ["old": NodeMounts(contact: .lost, revoked: ["d"])])
     #expect(runner.run(until: 60) == [])
-    #expect(Array(runner.rule.waiting.values) == ["old"])
+    #expect(Array(runner.rule.waiting.values) == [.keptOffNode("old", untilReboot: false)])
+  }
+
+  @Test func aPodThatFitsNowhereAsksForTheRebootOfANodeWhoseKubeletHasRestarted() throws {
+    let node = NodeMounts(contact: .steady, revoked: ["d"], fenced: ["d"], unreported: ["d"])
+    var runner = try runner(excluded: "old", ["old": node])
+    #expect(runner.run(until: 600) == [])
+    #expect(Array(runner.rule.waiting.values) == [.keptOffNode("old", untilReboot: true)])
   }
 
   @Test func aPodWithoutDisksIsKeptOffNoNode() throws {
@@ -104,7 +111,7 @@ import Testing
       second += 600
       #expect(runner.run(until: second) == [])
     }
-    #expect(Array(runner.rule.waiting.values) == ["old"])
+    #expect(Array(runner.rule.waiting.values) == [.keptOffNode("old", untilReboot: false)])
     runner.view.nodeMounts = [:]
     #expect(runner.run(until: second + 1).count { $0.hasSuffix("delete a") } == 1)
   }
