@@ -395,10 +395,10 @@ class Evictions(RightsCase):
             return content
 
         self.api.request("PATCH", "/api/v1/nodes/dead", fences())
-        self.assertIn("may mark a kubelet only", patch(marked("True", f"b csi-1 {disk}")).text)
+        self.assertIn("may only respell", patch(marked("True", f"b csi-1 {disk}")).text)
         self.api.request("PATCH", "/api/v1/nodes/dead", marked("true"))
         for content in (marked("True"), marked(None, f"b csi-1 {disk}"), marked("false", f"b csi-1 {disk}")):
-            self.assertIn("may mark a kubelet only", patch(content).text, content)
+            self.assertIn("may only respell", patch(content).text, content)
         self.assertEqual([patch(content).status for content in (marked("True", f"b csi-1 {disk}"), marked("true"))], [200, 200])
         self.api.request("PATCH", "/api/v1/nodes/dead", marked(None))
 

@@ -329,7 +329,7 @@ struct ClusterState: Sendable {
       if node.isUnreachable { unreachableNodes.insert(node.name) }
     case .deleted(let node):
       forgetNode(node.name)
-      if mounts.remove(node.name, now: now) { markKeysWaitingForVolumes() }
+      if mounts.remove(node, now: now) { markKeysWaitingForVolumes() }
     case .listed: return markAllKeys()
     }
     // Whether a node counts as dead also depends on the others.

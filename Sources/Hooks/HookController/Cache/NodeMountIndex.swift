@@ -55,6 +55,10 @@ struct NodeMountIndex: Sendable {
       contact: node.isSilent ? .lost : .regained, inUse: inUse,
       attached: inUse.intersection(node.volumesAttached), revoked: nodes[node.name]?.revoked ?? [],
       fenced: node.fencedDisks.subtracting(node.volumesAttached), unreported: node.unreportedDisks)
+    // These have lost their fences with an earlier Node of this name.
+    if let known = nodes[node.name] {
+      mounts.unreported.formUnion(known.unreported.subtracting(known.fenced))
+    }
     var outage = outages[node.name]
     if node.isSilent {
       // A kubelet reports a new boot before its node loses the taint.
@@ -97,16 +101,22 @@ struct NodeMountIndex: Sendable {
   }
 
   /// Returns whether ``nodes`` has changed.
-  mutating func remove(_ name: String, now: Duration) -> Bool {
+  mutating func remove(_ node: KubernetesNode, now: Duration) -> Bool {
+    let name = node.name
     fenced[name] = nil
     // Deleting the Node of a machine that is only cut off leaves its mounts, and its kubelet can register again.
-    if let mounts = nodes[name], mounts.contact == .lost,
-      !mounts.inUse.isEmpty || !mounts.revoked.isEmpty
-    {
-      outages[name]?.forgetAt = now + Self.deletedLifetime
-      return false
-    }
-    return forget(name)
+    guard let mounts = nodes[name],
+      !mounts.revoked.isEmpty || mounts.contact == .lost && !mounts.inUse.isEmpty
+    else { return forget(name) }
+    outages[name, default: Outage(boot: node.boot?.id, mounted: [], isStartUnknown: false)]
+      .forgetAt =
+      now + Self.deletedLifetime
+    outages[name]?.steadyAt = nil
+    // A kubelet registers only when it starts.
+    nodes[name]?.unreported.formUnion(mounts.revoked)
+    nodes[name]?.fenced = []
+    nodes[name]?.contact = .lost
+    return nodes[name] != mounts
   }
 
   /// Trusts the nodes that have had their time, and returns whether there was one.
@@ -132,7 +142,7 @@ struct NodeMountIndex: Sendable {
   private static func settled(_ mounts: NodeMounts) -> NodeMounts? {
     let revoked = mounts.revoked.intersection(mounts.inUse.union(mounts.unreported))
     let doubtful = mounts.inUse.subtracting(mounts.attached.subtracting(revoked))
-    if doubtful.isEmpty, mounts.fenced.isEmpty { return nil }
+    if doubtful.isEmpty, revoked.isEmpty, mounts.fenced.isEmpty { return nil }
     return NodeMounts(
       contact: .steady, inUse: doubtful, revoked: revoked, fenced: mounts.fenced,
       unreported: mounts.unreported)

@@ -23,7 +23,7 @@ struct NodeMounts: Sendable, Hashable {
   var revoked: Set<String> = []
   /// The detached disks that cannot be attached to it until their fences are lifted.
   var fenced: Set<String> = []
-  /// Those of them that a restarted kubelet says nothing about. Only a reboot shows that their mounts are gone.
+  /// The disks that a restarted kubelet says nothing about. Only a reboot shows that their mounts are gone.
   var unreported: Set<String> = []
 
   /// All disks that it may have mounted, as far as is known.

@@ -56,8 +56,8 @@ package struct KubernetesNode: Sendable {
   /// The disks whose attachment to it is refused.
   package var fencedDisks: Set<String> { fences.disks(duringBoot: boot?.id ?? "") }
 
-  /// The fenced disks whose mounts its kubelet may have without listing them. One that restarts leaves out the
-  /// disks that are not attached, even while it fails to unmount them.
+  /// The fenced disks whose mounts its kubelet may have without listing them. A restarted kubelet leaves out
+  /// the disks that are not attached, even while it fails to unmount them.
   package var unreportedDisks: Set<String> {
     fences.haveSameKubelet ? [] : fencedDisks.subtracting(volumesAttached)
   }

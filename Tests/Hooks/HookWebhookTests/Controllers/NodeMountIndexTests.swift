@@ -236,18 +236,40 @@ import Testing
     #expect(report(inUse: [], boot: "2", at: 100) == nil)
   }
 
-  @Test mutating func aNodeThatWasDeletedWithItsMountsIsNotTrustedWhenItRegistersAgain() {
-    report(isSilent: true)
-    #expect(index.remove("n", now: .seconds(100)) == false)
-    #expect(index.nodes["n"]?.contact == .lost)
+  private mutating func delete(at second: Int) throws {
+    let node = try #require(last)
+    _ = index.remove(node, now: .seconds(second))
     last = nil
-    #expect(
-      report(inUse: [], at: 200) == NodeMounts(contact: .regained, revoked: [Self.disk]))
   }
 
-  @Test mutating func aDeletedNodeIsForgottenAfterADay() {
+  @Test(arguments: [false, true])
+  mutating func aRevokedMountOutlastsItsNodeUntilTheMachineReboots(hadReturned: Bool) throws {
+    fence()
+    if hadReturned {
+      report(inUse: [], isFenced: true, hasRestarted: true, at: 100)
+      _ = index.settle(now: .seconds(300))
+    }
+    try delete(at: 400)
+    for second in [500, 700, 100_000] {
+      _ = index.settle(now: .seconds(second))
+      report(inUse: [], at: second)
+      #expect(isDangerousBesideANeighbour)
+    }
+    #expect(report(inUse: [], boot: "2", at: 100_010) == nil)
+  }
+
+  @Test mutating func aNodeThatWasDeletedWithItsMountsIsNotTrustedWhenItRegistersAgain() throws {
     report(isSilent: true)
-    _ = index.remove("n", now: .zero)
+    try delete(at: 100)
+    #expect(index.nodes["n"]?.contact == .lost)
+    #expect(
+      report(inUse: [], at: 200)
+        == NodeMounts(contact: .regained, revoked: [Self.disk], unreported: [Self.disk]))
+  }
+
+  @Test mutating func aDeletedNodeIsForgottenAfterADay() throws {
+    report(isSilent: true)
+    try delete(at: 0)
     #expect(index.settle(now: .seconds(86_400)) == true)
     #expect(index.nodes.isEmpty)
   }

@@ -64,13 +64,14 @@ spec:
         [[object.metadata.?annotations.orValue({}), oldObject.metadata.?annotations.orValue({})]].all(pair,
         pair.all(fields, fields.all(name, name in ['{{ $fences }}', '{{ $kubelet }}'] ||
         (name in pair[0] && name in pair[1] && pair[0][name] == pair[1][name]))))
-      message: {{ .name }} may change only a node's volumesInUse and fenced-disks
+      message: {{ .name }} may change only a node's volumesInUse, fenced-disks and controller-managed-attach-detach
       reason: Forbidden
     # A kubelet restores the spelling `true` when it starts. Kubernetes only asks whether the annotation exists.
     - expression: >-
-        variables.oldKubelet == variables.newKubelet || (variables.oldKubelet.size() > 0 &&
-        (variables.newKubelet == ['true'] || (variables.newKubelet == ['True'] && variables.addedLines.size() > 0)))
-      message: {{ .name }} may mark a kubelet only together with a fence
+        variables.oldKubelet == variables.newKubelet ||
+        (variables.oldKubelet == ['True'] && variables.newKubelet == ['true']) ||
+        (variables.oldKubelet == ['true'] && variables.newKubelet == ['True'] && variables.addedLines.size() > 0)
+      message: {{ .name }} may only respell controller-managed-attach-detach, and as True only with a new fence
       reason: Forbidden
     - expression: >-
         object.metadata.?labels[?'{{ $fences }}'].orValue('') == (variables.newFences == '' ? '' : 'true')
@@ -125,6 +126,7 @@ spec:
       message: >-
         This disk was taken from the node while it was unreachable, and the node may still have its stale mount.
         The disk can be attached there again once the node has unmounted it, or has rebooted.
+        If its kubelet has restarted, only a reboot counts.
         A Pod that waits for it there prevents the unmount. Delete it, and keep its replacement off the node until
         this disk has left the Node's annotation {{ $fences }}.
       reason: Forbidden

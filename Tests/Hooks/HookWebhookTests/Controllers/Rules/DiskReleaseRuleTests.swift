@@ -86,7 +86,7 @@ import Testing
     let view = runner.view
     _ = runner.rule.wasRefused(.releaseDisks(["d"], from: "old"), because: "no", view)
     #expect(runner.rule.refusals == ["old": "no"])
-    #expect(Array(runner.rule.waiting.values) == [.keptOffNode("old", untilReboot: false)])
+    #expect(Array(runner.rule.waiting.values) == ["old"])
     runner.failing = []
     _ = runner.run(until: 2)
     #expect(runner.rule.refusals == [:])
