@@ -395,7 +395,8 @@ class Evictions(RightsCase):
             return content
 
         self.api.request("PATCH", "/api/v1/nodes/dead", fences())
-        self.assertIn("may only respell", patch(marked("True", f"b csi-1 {disk}")).text)
+        for value in ("True", ""):
+            self.assertIn("may only respell", patch(marked(value, f"b csi-1 {disk}")).text, value)
         self.api.request("PATCH", "/api/v1/nodes/dead", marked("true"))
         for content in (marked("True"), marked(None, f"b csi-1 {disk}"), marked("false", f"b csi-1 {disk}")):
             self.assertIn("may only respell", patch(content).text, content)

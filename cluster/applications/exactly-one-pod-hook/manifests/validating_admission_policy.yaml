@@ -129,11 +129,10 @@ spec:
     - name: addedLines
       expression: >-
         variables.newFences == '' ? [] : variables.newFences.split('\n').filter(line, !(line in variables.oldLines))
-    # Each has one value, or none.
     - name: oldKubelet
-      expression: oldObject.metadata.?annotations[?'volumes.kubernetes.io/controller-managed-attach-detach'].optMap(value, [value]).orValue([])
+      expression: oldObject.metadata.?annotations[?'volumes.kubernetes.io/controller-managed-attach-detach'].orValue('')
     - name: newKubelet
-      expression: object.metadata.?annotations[?'volumes.kubernetes.io/controller-managed-attach-detach'].optMap(value, [value]).orValue([])
+      expression: object.metadata.?annotations[?'volumes.kubernetes.io/controller-managed-attach-detach'].orValue('')
   validations:
     # On any other node, the webhook can only lift fences.
     - expression: >-
@@ -158,9 +157,11 @@ spec:
       reason: Forbidden
     # A kubelet restores the spelling `true` when it starts. Kubernetes only asks whether the annotation exists.
     - expression: >-
-        variables.oldKubelet == variables.newKubelet ||
-        (variables.oldKubelet == ['True'] && variables.newKubelet == ['true']) ||
-        (variables.oldKubelet == ['true'] && variables.newKubelet == ['True'] && variables.addedLines.size() > 0)
+        (variables.oldKubelet == variables.newKubelet &&
+        ('volumes.kubernetes.io/controller-managed-attach-detach' in oldObject.metadata.?annotations.orValue({})) ==
+        ('volumes.kubernetes.io/controller-managed-attach-detach' in object.metadata.?annotations.orValue({}))) ||
+        (variables.oldKubelet == 'True' && variables.newKubelet == 'true') ||
+        (variables.oldKubelet == 'true' && variables.newKubelet == 'True' && variables.addedLines.size() > 0)
       message: exactly-one-pod-hook may only respell controller-managed-attach-detach, and as True only with a new fence
       reason: Forbidden
     - expression: >-
