@@ -25,6 +25,8 @@ enum Problem: Sendable, Hashable {
   case diskNotReleased(node: String, reason: String)
   /// The Pod fits nowhere but on a node that may have a revoked mount of its disk.
   case keptOffNode(String, untilReboot: Bool)
+  /// The Pod fits nowhere, and is kept off a node whose list of mounts is not trusted yet.
+  case nodeHasJustReturned(String)
   case nodeNotReady(String)
   case hiddenFromSidecar
   /// The application runs.

@@ -58,7 +58,11 @@ struct Wording {
         + "kubelet has restarted, and cannot report an unmount. Reboot the node, or let the Pod use another."
     case .keptOffNode(let node, untilReboot: false):
       "It fits nowhere, and is kept off node \(node), which may still have its disk mounted. It is replaced "
-        + "once that node has returned and unmounted the disk, which it does only if no Pod there uses it."
+        + "once that node has returned and unmounted the disk, which it does only if no Pod there uses it. "
+        + "If that lasts, see the node's kubelet log, or reboot the node."
+    case .nodeHasJustReturned(let node):
+      "It fits nowhere, and is kept off node \(node), which was unreachable and may not have reported its "
+        + "mounts yet. It is replaced once that node has been ready for 150 seconds."
     case .nodeNotReady(let node): "Its node \(node) is not ready."
     case .hiddenFromSidecar: "Its application cannot start: see the Event SupervisorNotVisible."
     case .notReady(let container):

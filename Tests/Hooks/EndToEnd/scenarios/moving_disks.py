@@ -7,6 +7,7 @@ import json
 import time
 
 from case import is_ready, require, scenario
+from commands import ROOT
 from csi.devices import UNATTACHED, UNLISTED
 from csi.storage import Storage
 from installation import LOCK
@@ -306,6 +307,14 @@ def backup_on_the_old_node(case):
     return f"the backup waited, and the application ran {seconds:.0f} s after its deletion; {check_disks(case, storage)}"
 
 
+def finds_mount(case, claim):
+    """Runs the check of the page on the holder's node."""
+    check, = (line for line in (ROOT / "docs/concepts/failover.md").read_text().splitlines() if line.startswith("findmnt"))
+    volume = case.get("pvc", claim)["spec"]["volumeName"]
+    check = check.replace("HANDLE", str(case.folder / f"{claim}.img")).replace("VOLUME", volume)
+    return bool(case.cluster.on_node(case.holder_node, "sh", "-c", check, check=False).stdout)
+
+
 @scenario(alone=True, limit=1500)
 def kubelet_restart(case):
     """The old node fails to unmount, and its kubelet restarts, after which it no longer lists the disk."""
@@ -332,6 +341,7 @@ def kubelet_restart(case):
         require(not storage.reused_mounts(), "the application has started on the revoked mount")
         require(fences(case) and case.history("workload").runs[-1].start < restarted, "the fence has ended without a reboot")
         require("Reboot the node" in problems(case), f"the Lock does not ask for a reboot: {problems(case)}")
+        require(finds_mount(case, "data"), "the page's check misses the stale mount")
         storage.power_off(case.holder_node)
     rebooted = time.time()
     storage.power_on(case.holder_node)

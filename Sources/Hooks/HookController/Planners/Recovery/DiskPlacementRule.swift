@@ -12,7 +12,7 @@ struct DiskPlacementRule: KeyRule {
   /// A template that makes each Pod look misplaced must not cause a stream of deletions.
   private static let deletionInterval = Duration.seconds(2)
 
-  /// The Pods that fit nowhere, because they are kept off a node that has had their disk.
+  /// The Pods that fit nowhere, because they are kept off a node that may have their disk mounted.
   private(set) var waiting: [ObjectReference: Problem] = [:]
   private var lookups = DiskLookups()
   private var nextDeletionAt = Duration.zero
@@ -61,6 +61,10 @@ struct DiskPlacementRule: KeyRule {
       let isUnreported = !usage.disks.isDisjoint(
         with: mounts.unreported.intersection(mounts.revoked))
       return .keptOffNode(node, untilReboot: isUnreported)
+    }
+    if named == nil, pod.isUnschedulable {
+      let returned = dangerous.filter { $1.contact == .regained && placement.excludes($0) }
+      waiting[pod.reference] = returned.keys.min().map(Problem.nodeHasJustReturned)
     }
     let isExposed = !holders.keys.allSatisfy(placement.excludes)
     let isStuck = pod.isUnschedulable && placement.excludesMore(than: Set(dangerous.keys))

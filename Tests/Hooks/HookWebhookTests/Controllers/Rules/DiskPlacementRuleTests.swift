@@ -83,6 +83,14 @@ import Testing
     #expect(Array(runner.rule.waiting.values) == [.keptOffNode("old", untilReboot: true)])
   }
 
+  @Test(arguments: [NodeMounts.Contact.regained, .lost])
+  func aPodThatFitsNowhereNamesANodeThatHasJustReturned(contact: NodeMounts.Contact) throws {
+    var runner = try runner(excluded: "old", ["old": NodeMounts(contact: contact)])
+    #expect(runner.run(until: 60) == [])
+    let expected: [Problem] = contact == .regained ? [.nodeHasJustReturned("old")] : []
+    #expect(Array(runner.rule.waiting.values) == expected)
+  }
+
   @Test func aPodWithoutDisksIsKeptOffNoNode() throws {
     var runner = try runner(isGated: true, ["old": Self.dead])
     runner.disks = .disks(.init())
