@@ -73,13 +73,7 @@ struct ActionPerformer: Sendable {
     case .markAvailable(let replicaSet, let revision):
       try await writer.markAvailable(replicaSet, revision: revision)
     case .removeDiskGate(let pod, let nodes): try await disks.removeGate(of: pod, excluding: nodes)
-    case .fenceDisks(let pod, let node):
-      do {
-        try await disks.fenceDisks(of: pod, on: node)
-      } catch let error as KubernetesError where error.isDenial {
-        // Such a cluster refuses the release too. Its guarded Pods are still kept off the node.
-        report(error, of: action, key)
-      }
+    case .fenceDisks(let pod, let node): try await disks.fenceDisks(of: pod, on: node)
     case .releaseDisks(let names, let node):
       guard try await disks.release(names, from: node) else { return }
       logger.notice(

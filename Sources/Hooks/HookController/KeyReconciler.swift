@@ -81,7 +81,7 @@ final class KeyReconciler: Sendable {
     await leader.recovery.freeKey(with: &pass)
     await pass.apply(&leader.standby)
     await leader.queue.plan(with: &pass, adding: &findings)
-    await leader.recovery.replacePods(with: &pass)
+    await leader.recovery.replacePods(with: &pass, adding: &findings)
     await leader.recovery.moveDisks(with: &pass, adding: &findings)
     await leader.rollout.plan(with: &pass, adding: &findings)
     await leader.recovery.labelPods(with: &pass)

@@ -15,8 +15,8 @@ struct NodeMountIndex: Sendable {
     var forgetAt: Duration?
   }
 
-  /// How long a kubelet that has returned gets to report its volumes. Where a cluster refuses fences, this is also
-  /// all the time that a restarted one has to unmount, and it waits up to 122 seconds before it tries again.
+  /// How long a kubelet that has returned gets to report its volumes. A disk that left without the hook has no fence,
+  /// so this is also all the time that a restarted one has to unmount it. It tries again within 122 seconds.
   static let settlingTime = Duration.seconds(150)
   /// How long a Node that was deleted with disks in use is expected to register again.
   private static let deletedLifetime = Duration.seconds(86_400)

@@ -22,6 +22,8 @@ enum Problem: Sendable, Hashable {
   /// - Parameter reason: See ``Lookup/Answer/immovable(_:)``.
   case immovableVolume(node: String, reason: String)
   /// - Parameter reason: The API server's.
+  case diskNotFenced(node: String, reason: String)
+  /// - Parameter reason: The API server's.
   case diskNotReleased(node: String, reason: String)
   /// The Pod fits nowhere but on a node that may have a revoked mount of its disk.
   case keptOffNode(String, untilReboot: Bool)

@@ -50,6 +50,10 @@ struct Wording {
     case .immovableVolume(let node, let reason):
       "Its node \(node) is not ready, and the hook does not move its volumes, because \(reason). "
         + "If the node is lost, power it off and mark it as out of service."
+    case .diskNotFenced(let node, let reason):
+      "Its node \(node) is unreachable, and its disk stays there, because the hook may not fence it. "
+        + "Let the hook patch nodes/status, or power the node off and mark it as out of service. "
+        + "The API server says: \(reason.truncated(toBytes: 400))"
     case .diskNotReleased(let node, let reason):
       "Its disk is attached to the unreachable node \(node), and moves only when Kubernetes detaches "
         + "it, after about six minutes. The hook may not release it: \(reason.truncated(toBytes: 400))"

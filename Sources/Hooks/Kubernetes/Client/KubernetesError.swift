@@ -35,11 +35,6 @@ package struct KubernetesError: Error, Sendable, CustomStringConvertible {
     self.message = message
   }
 
-  /// Whether a missing right, a policy or a webhook has said no, so that a repetition would fail too.
-  package var isDenial: Bool {
-    [.forbidden, .unexpectedStatus(400), .unexpectedStatus(422)].contains(kind)
-  }
-
   /// Whether the API server has rejected this request, whereas it may accept others.
   package var isRefusal: Bool {
     switch kind {

@@ -2,6 +2,7 @@
 
 import contextlib
 import datetime
+import functools
 import itertools
 import json
 import time
@@ -200,33 +201,50 @@ def wait_for_deletion(case, before):
     case.wait("the forced deletions", lambda: gone.isdisjoint(set().union(*uids(case).values())), timeout=2 * LIMIT)
 
 
-def refuse_release(case, claim):
-    """Adds a policy like that of a managed cluster, for one disk."""
+def refuse_patches(case, *conditions):
+    """Adds a policy like that of a managed cluster, and returns a function that removes it."""
     common = {"apiVersion": "admissionregistration.k8s.io/v1", "metadata": {"name": case.namespace}}
     rule = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["UPDATE"], "resources": ["nodes/status"]}
-    lists = [f"{each}.status.?volumesInUse.orValue([]).exists(name, name.endsWith('/{claim}.img'))"
-             for each in ("object", "oldObject")]
-    is_fenced = f"object.metadata.?annotations[?'{FENCES}'].orValue('').contains('/{claim}.img')"
-    case.cleanup.callback(case.cluster.kubectl, "delete", "validatingadmissionpolicies,validatingadmissionpolicybindings",
-                          case.namespace)
+    remove = functools.partial(case.cluster.kubectl, "delete", "validatingadmissionpolicies,validatingadmissionpolicybindings",
+                               case.namespace, "--ignore-not-found")
+    case.cleanup.callback(remove)
     case.cluster.apply(
         common | {"kind": "ValidatingAdmissionPolicy", "spec": {"matchConstraints": {"resourceRules": [rule]}, "validations": [{
-            "expression": f"!request.userInfo.username.endsWith(':{LOCK}') || ({lists[0]} == {lists[1]} && !{is_fenced})",
+            "expression": f"!request.userInfo.username.endsWith(':{LOCK}') || !({' || '.join(conditions)})",
             "message": "the provider manages this node"}]}},
         common | {"kind": "ValidatingAdmissionPolicyBinding",
                   "spec": {"policyName": case.namespace, "validationActions": ["Deny"]}})
+    return remove
+
+
+def releases(claim):
+    return " != ".join(f"{each}.status.?volumesInUse.orValue([]).exists(name, name.endsWith('/{claim}.img'))"
+                       for each in ("object", "oldObject"))
+
+
+def has_fence(claim):
+    return f"object.metadata.?annotations[?'{FENCES}'].orValue('').contains('/{claim}.img')"
+
+
+def attached_claims(case):
+    """Returns the claims whose disks are attached to the holder's node."""
+    volumes = {each["spec"]["source"]["persistentVolumeName"] for each in case.cluster.list("volumeattachments")
+               if each["spec"]["nodeName"] == case.holder_node}
+    return {claim["metadata"]["name"] for claim in case.list("pvc") if claim["spec"]["volumeName"] in volumes}
 
 
 @scenario(alone=True, limit=1500)
 def long_outage(case):
-    """The node is cut off until Kubernetes has detached all its disks, and then is the only one where most Pods fit."""
+    """The node is cut off until Kubernetes has detached what it can, and then is the only one where most Pods fit."""
     storage, fit = Storage(case), Fit(case)
     kinds = {"deployment": deployment, "stateful": stateful_set, "leaderless": stateful_set, "refused": stateful_set,
              "back-again": deployment}
+    unfenced = {"unfenced": deployment, "unfenced-set": stateful_set}
     late = storage.disk("late")
-    refuse_release(case, "refused")
+    refuse_patches(case, releases("refused"), *map(has_fence, unfenced))
     start_on_holder_node(
-        case, *(workload(case, name, build, storage.disk(name), **fit.selector(name)) for name, build in kinds.items()),
+        case, *(workload(case, name, build, storage.disk(name), **fit.selector(name))
+                for name, build in (kinds | unfenced).items()),
         # Its second Pod waits for a node from before the outage.
         workload(case, "spare", deployment, storage.disk("spare", mode="ReadWriteOncePod"), replicas=2,
                  annotations=lock("spare", "wait", EXPIRATION), **fit.selector("spare")),
@@ -242,7 +260,7 @@ def long_outage(case):
         case.note("kill the leader and the other replica")
         for replica in case.cluster.hooks.webhooks():
             require(case.cluster.processes(replica, "webhook")[0].signal(), "a webhook was not running")
-        fit.allow_other_node("leaderless", "refused", "back-again")
+        fit.allow_other_node("leaderless", "refused", "back-again", *unfenced)
         allowed = time.time()
         leaderless = wait_for_new_run(case, "leaderless", cut, 2 * LIMIT) - allowed
         # The old node no longer lists this disk, and still has its mount.
@@ -250,27 +268,50 @@ def long_outage(case):
         case.sleep(10)
         fit.forbid_other_node("back-again")
         case.kubectl("delete", "pods", "--selector=workload=back-again")
-        for words in ("the provider manages this node", f"is kept off node {case.holder_node}"):
+        for words in ("may not release it", "may not fence it", "the provider manages this node",
+                      f"is kept off node {case.holder_node}"):
             case.wait(f"a Lock that says {words!r}", lambda words=words: words in problems(case))
         case.expect_alert("ExactlyOneNothingRuns", key="stateful", timeout=LONG_OUTAGE)
         refused = wait_for_new_run(case, "refused", cut, LONG_OUTAGE) - cut
-        case.wait("the detach of all disks", lambda: all(
-            each["spec"]["nodeName"] != case.holder_node for each in case.cluster.list("volumeattachments")), timeout=LIMIT)
+        case.wait("the detach of the other disks", lambda: attached_claims(case) <= unfenced.keys(), timeout=LIMIT)
         case.kubectl("delete", "statefulset", "late")
         case.apply(workload(case, "backup", deployment, late, annotations={}, nodeName=case.holder_node))
         case.sleep(max(cut + LONG_OUTAGE - time.time(), 0))
+        require(all(before[name] <= uids(case)[name] for name in unfenced), "a Pod was deleted without a fence")
+        require(attached_claims(case) == unfenced.keys(), f"the old node has the disks {attached_claims(case)}")
         returned = time.time()
     back = {name: wait_for_new_run(case, name, returned, START_SECONDS) - returned
-            for name in ("deployment", "stateful", "back-again", "spare")}
+            for name in ("deployment", "stateful", "back-again", "spare", *unfenced)}
     wait_for_refused_attachment(case)
     require(not case.history("backup").runs, "an unguarded Pod has started on the disk of a guarded one")
     figures = check_disks(case, storage, spared=["control"])
     require(refused > 360, f"the disk whose release was refused moved after {refused:.0f} s")
-    require_one_run_at_a_time(case, *kinds, "spare")
+    require_one_run_at_a_time(case, *kinds, *unfenced, "spare")
     control = "a revoked" if "control" in storage.reused_mounts() else "a fresh"
     return (f"a new leader moved a disk in {leaderless:.0f} s, and Kubernetes the refused one after {refused:.0f} s; all ran "
             f"{max(back.values()):.0f} s after the node's return; {figures}; "
             f"a Pod that was force-deleted by hand got {control} mount")
+
+
+@scenario(alone=True, limit=900)
+def refusal_ends(case):
+    """The cluster refuses every patch of the Node, until an administrator does what the Lock says."""
+    storage = Storage(case)
+    kinds = {"deployment": deployment, "stateful": stateful_set}
+    allow_patches = refuse_patches(case, "true")
+    start_on_holder_node(case, *(workload(case, name, build, storage.disk(name)) for name, build in kinds.items()))
+    before = uids(case)
+    with fault(case, "cut the node off", case.cluster.cut_off, case.cluster.reconnect) as cut:
+        case.wait("both Locks to quote the refusal", lambda: problems(case).count("the provider manages this node") == 2,
+                  timeout=2 * LIMIT)
+        case.sleep(15)
+        require(uids(case) == before, f"Pods were replaced without a fence: {before} {uids(case)}")
+        allowed = case.note("allow the patches")
+        allow_patches()
+        seconds = max(wait_for_new_run(case, name, cut, LIMIT) for name in kinds) - allowed
+        case.wait("the Locks to forget the refusal", lambda: "may not" not in problems(case))
+    require_one_run_at_a_time(case, *kinds)
+    return f"both stayed, and ran {seconds:.0f} s after the refusal had ended; {check_disks(case, storage)}"
 
 
 @scenario(alone=True, limit=1500)

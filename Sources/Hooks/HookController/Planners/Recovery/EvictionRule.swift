@@ -21,6 +21,8 @@ struct EvictionRule: KeyRule {
   /// A Deployment does not watch for an orphan, so it is woken once its cache has the change.
   private static let wakeDelay = Duration.seconds(1)
 
+  /// The Pods that stay, because the API server has refused the last attempt to fence their disks.
+  private(set) var unfenced: [ObjectReference: Problem] = [:]
   private var dueAt = Duration.zero
   /// Since when the store has not known each candidate, by UID.
   private var absentSince: [String: Duration] = [:]
@@ -40,6 +42,7 @@ struct EvictionRule: KeyRule {
       view.mayEnd($0) && (isEvictable($0, view) || isOrphanable($0, view))
     }
     if candidates.isEmpty { absentSince = [:] }
+    unfenced = unfenced.filter { pod, _ in candidates.contains { $0.reference == pod } }
     guard !candidates.isEmpty, decision.hasReached(dueAt, now: view.now) else { return decision }
     dueAt = view.now + Self.interval
     decision.decideAgain(at: dueAt)
@@ -49,6 +52,7 @@ struct EvictionRule: KeyRule {
     let absent = candidates.filter { record.role(of: $0) == .absent }
     let known = exchange(&absentSince, with: [:])
     for uid in absent.map(\.reference.uid) { absentSince[uid] = known[uid] ?? view.now }
+    unfenced = unfenced.filter { absentSince[$0.key.uid] != nil }
     triedAt = triedAt.filter { view.now - $1 < Self.retryInterval }
     let due = absent.first {
       triedAt[$0.reference.uid] == nil && (isSettled($0, view) || !isEvictable($0, view))
@@ -56,13 +60,15 @@ struct EvictionRule: KeyRule {
     guard let pod = due else { return decision }
     // Each Pod gets a read of its own.
     triedAt[pod.reference.uid] = view.now
+    unfenced[pod.reference] = nil
     dueAt = view.now
     decision.decideAgain(at: dueAt)
     lastOwner = pod.controller
     let eviction: PodDirective.DeletionReason =
       view.eviction(of: pod) == .forced ? .deadNodeForced : .deadNode
     let reason = isEvictable(pod, view) ? eviction : .stuckTerminating
-    // Kubernetes detaches the disks of a Pod that is gone, whether or not the hook releases them.
+    // Kubernetes detaches the disks of a Pod that is gone, whether or not the hook releases them. So the deletion
+    // waits until the fence is set.
     if reason == .deadNodeForced, case .forcedIfMovable = pod.eviction, let node = pod.node {
       decision.actions.append(.fenceDisks(of: pod.reference, on: node))
     }
@@ -73,6 +79,15 @@ struct EvictionRule: KeyRule {
   mutating func didPerform(_ action: KeyAction, now: Duration) {
     guard case .direct(_, .delete(.stuckTerminating)) = action, let lastOwner else { return }
     wakes[lastOwner] = now + Self.wakeDelay
+  }
+
+  mutating func wasRefused(_ action: KeyAction, because reason: String, _ view: KeyView)
+    -> Duration?
+  {
+    if case .fenceDisks(let pod, let node) = action {
+      unfenced[pod] = .diskNotFenced(node: node, reason: reason)
+    }
+    return nil
   }
 
   private func isSettled(_ pod: ManagedPod, _ view: KeyView) -> Bool {

@@ -23,10 +23,15 @@ struct RecoveryPlanner: Sendable {
   }
 
   /// Warns the sidecars on unready nodes, and deletes the Pods that can never run again.
-  mutating func replacePods(with applier: inout some RuleApplier) async {
+  mutating func replacePods(
+    with applier: inout some RuleApplier, adding findings: inout KeyFindings
+  ) async {
     await applier.apply(&notices)
     await applier.apply(&eviction)
     await applier.apply(&outdatedPods)
+    for (pod, problem) in eviction.unfenced {
+      findings.problems[WorkloadReference(.pod, pod)] = problem
+    }
   }
 
   /// Keeps new Pods away from revoked mounts, and has the disks of dead nodes follow them.

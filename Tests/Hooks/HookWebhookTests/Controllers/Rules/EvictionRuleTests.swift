@@ -190,6 +190,38 @@ import Testing
     #expect(runner.decide(at: 60) == [Self.fence, "force out a"])
   }
 
+  /// Returns a rule whose first attempt to fence a StatefulSet's disk was refused after 20 seconds.
+  private func runnerWithRefusedFence() throws -> RuleRunner<EvictionRule> {
+    let pod = try pod(controller: "StatefulSet") { $0["spec"]?["volumes"] = [Self.claim] }
+    var runner = runner(pod)
+    runner.view.volumeChecks = ["uid-a": .movable]
+    #expect(runner.decide(at: 20) == [Self.fence, "force out a"])
+    let (fence, view) = (KeyAction.fenceDisks(of: pod.reference, on: "node-1"), runner.view)
+    #expect(fence.isPrerequisite)
+    _ = runner.rule.wasRefused(fence, because: "no", view)
+    return runner
+  }
+
+  @Test func aRefusedFenceIsReportedUntilTheNextAttempt() throws {
+    var runner = try runnerWithRefusedFence()
+    #expect(runner.run(until: 25) == [])
+    #expect(Array(runner.rule.unfenced.values) == [.diskNotFenced(node: "node-1", reason: "no")])
+    #expect(runner.run(until: 27) == ["26: \(Self.fence)", "26: force out a"])
+    #expect(runner.rule.unfenced.isEmpty)
+  }
+
+  @Test(arguments: [true, false])
+  func aRefusedFenceIsForgottenOnceThePodMayStay(hasNodeReturned: Bool) throws {
+    var runner = try runnerWithRefusedFence()
+    if hasNodeReturned {
+      runner.view.deadNodes = []
+    } else {
+      runner.record = KeyRecord(held: ["a"])
+    }
+    #expect(runner.run(until: 30) == [])
+    #expect(runner.rule.unfenced.isEmpty)
+  }
+
   @Test func leavesPodsThatNothingWouldReplace() throws {
     #expect(try pod(controller: nil).eviction == .never)
     #expect(try pod(controller: "Job", isBeingDeleted: true).eviction == .never)
