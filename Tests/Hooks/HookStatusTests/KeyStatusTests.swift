@@ -64,8 +64,17 @@ import Testing
     var report = KeyReport(
       key: .init(namespace: "demo", key: "k"), record: KeyRecord(grants: [], waiters: []))
     report.statuses = [KeyStatus(key: "k")]
+    report.statuses[0].held = 1
     #expect(report.summary == .down)
     #expect(report.problems.map(\.object) == ["Key"])
+  }
+
+  @Test func anApplicationThatNeededItsKeyOnlyToStartRunsWithoutAHolder() {
+    var report = KeyReport(
+      key: .init(namespace: "demo", key: "k"), record: KeyRecord(grants: [], waiters: []))
+    report.statuses = [KeyStatus(key: "k")]
+    #expect(report.summary == .running)
+    #expect(report.problems.isEmpty)
   }
 
   @Test func aKeyThatIsDownIsListedFirstAlthoughTheStoreLacksIt() {

@@ -34,9 +34,10 @@ package struct KeyReport: Sendable {
     if isOutdated { return .down }
     return [.running, .down, .unguarded, .waiting].first(where: statuses.map(\.state).contains)
   }
-  /// Whether the store contradicts the report, which stands still without a leader.
+  /// Whether the store contradicts the report, which stands still without a leader. Pods that needed the key only to
+  /// start run without a holder.
   private var isOutdated: Bool {
-    record.grantCount == 0 && statuses.contains { $0.state == .running }
+    record.grantCount == 0 && statuses.contains { $0.state == .running && $0.held > 0 }
   }
   package var isDown: Bool { summary == .down }
   package var problems: [KeyStatus.Problem] {
