@@ -106,9 +106,8 @@ package struct GuardedApplication {
     self.pod = pod
     self.containers = containers
     mainName = try MainContainer.name(of: pod, among: regular)
-    neverEnds =
-      pod.restartPolicy == "Always"
-      || regular.contains { specs[$0]?.policy.restarts(after: 0) == true }
+    neverEnds = RestartPolicy.neverEnds(
+      podPolicy: pod.restartPolicy, guarded: regular.compactMap { specs[$0]?.policy })
     mayRestartPod = containers.contains { status, spec in
       guard case .terminated(let code) = status.state else {
         return spec.policy.restartsPod(after: nil)

@@ -1,4 +1,4 @@
-import JSON
+package import JSON
 
 /// Tells the container that stands for a Pod's application from its helpers, such as proxies and exporters.
 package enum ContainerRoles {
@@ -10,6 +10,21 @@ package enum ContainerRoles {
     names.first { $0 == preferred } ?? names.first
   }
 
+  /// Whether a new Pod will run until it is deleted.
+  ///
+  /// - Throws: `JSONError` if a field that it reads appears twice.
+  package static func neverEnds(_ pod: PodManifest, _ annotations: PodAnnotations)
+    throws(JSONError) -> Bool
+  {
+    let policy = try pod.restartPolicy()
+    var guarded: [RestartPolicy] = []
+    for container in pod.containers where container.list == .containers {
+      if try container.isExempt(by: annotations.unguardedContainers) { continue }
+      guarded.append(try RestartPolicy(of: container.node, podPolicy: policy))
+    }
+    return RestartPolicy.neverEnds(podPolicy: policy, guarded: guarded)
+  }
+
   /// Returns the guarded containers that the sidecar stops when the Pod gives way.
   ///
   /// In a Pod that can complete, each regular container may have work of its own to finish.
@@ -17,9 +32,9 @@ package enum ContainerRoles {
     throws(JSONError) -> [String]
   {
     let regular = guarded.filter { $0.list == .containers }
-    let runsOn = try pod.restartPolicy() == "Always"
+    let policy = try pod.restartPolicy()
     // A native sidecar is then the application.
-    if runsOn, regular.isEmpty { return [] }
+    if policy == "Always", regular.isEmpty { return [] }
     var helpers: [String] = []
     for container in guarded where container.list == .initContainers {
       if try !container.runsToCompletion() { helpers.append(container.name) }
@@ -27,8 +42,8 @@ package enum ContainerRoles {
     let names = regular.map(\.name)
     let name = main(
       among: names, default: try pod.annotations?.field(defaultContainerAnnotation)?.string)
-    guard runsOn, let container = regular.first(where: { $0.name == name }),
-      try RestartPolicy(of: container.node, podPolicy: "Always").restarts(after: 0)
+    guard let container = regular.first(where: { $0.name == name }),
+      try RestartPolicy(of: container.node, podPolicy: policy).restarts(after: 0)
     else { return helpers }
     return helpers + names.filter { $0 != name }
   }

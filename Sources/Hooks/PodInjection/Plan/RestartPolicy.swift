@@ -35,6 +35,12 @@ package struct RestartPolicy: Sendable {
     self.rules = rules
   }
 
+  /// Whether a Pod runs until it is deleted, because it or one of its guarded regular containers restarts after a
+  /// success.
+  package static func neverEnds(podPolicy: String, guarded: [RestartPolicy]) -> Bool {
+    podPolicy == "Always" || guarded.contains { $0.restarts(after: 0) }
+  }
+
   /// Whether no exit code restarts the container.
   package var isNever: Bool { fallback == "Never" && rules.isEmpty }
 

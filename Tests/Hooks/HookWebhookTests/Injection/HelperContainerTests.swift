@@ -30,4 +30,16 @@ struct HelperContainerTests {
     let arguments = try await AdmissionFixture().admit(pod).sidecar["args"]?.words ?? []
     #expect(SidecarSettings(containerArguments: arguments)?.helperContainers == expected)
   }
+
+  @Test(arguments: ["Never", "OnFailure"])
+  func aMainContainerThatAlwaysRestartsHasHelpersInAnyPod(policy: String) async throws {
+    let pod = Pods.pod(spec: [
+      "restartPolicy": .string(policy),
+      "containers": [
+        Pods.container("app", ["restartPolicy": "Always"]), Pods.container("exporter"),
+      ],
+    ])
+    let arguments = try await AdmissionFixture().admit(pod).sidecar["args"]?.words ?? []
+    #expect(SidecarSettings(containerArguments: arguments)?.helperContainers == ["exporter"])
+  }
 }
