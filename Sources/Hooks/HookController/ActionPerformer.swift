@@ -72,7 +72,8 @@ struct ActionPerformer: Sendable {
     case .remind(let pod): try await writer.remind(pod, at: time.unixMilliseconds)
     case .markAvailable(let replicaSet, let revision):
       try await writer.markAvailable(replicaSet, revision: revision)
-    case .removeDiskGate(let pod, let nodes): try await disks.removeGate(of: pod, excluding: nodes)
+    case .removeDiskGate(let pod, let nodes):
+      try await writer.removeDiskGate(of: pod, excluding: nodes)
     case .fenceDisks(let pod, let node): try await disks.fenceDisks(of: pod, on: node)
     case .releaseDisks(let names, let node):
       guard try await disks.release(names, from: node) else { return }

@@ -42,7 +42,7 @@ package struct KeyController: Service {
     let (metrics, time, logger) = (cache.metrics, cache.time, cache.logger)
     func recorder(interval: Duration) -> PodEventRecorder {
       PodEventRecorder(
-        client, controller: identity.name("webhook"), instance: replica, interval: interval,
+        client, controller: identity.eventReporter, instance: replica, interval: interval,
         time: time,
         logger: logger)
     }

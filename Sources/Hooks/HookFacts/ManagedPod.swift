@@ -255,6 +255,14 @@ package struct ManagedPod: Sendable, Hashable {
   }
   /// Whether a guarded container runs, apart from native sidecars. Its supervisor may still hold it back.
   package var hasRunningContainer: Bool { activity == .running || activity == .mainFailed }
+  /// Whether its main container runs, and no other hook's supervisor holds that back.
+  package var mayRunMainContainer: Bool { runs.isMainRunning && !lacksOtherKey }
+  /// Whether its sidecar runs, and should be asking for the key.
+  package var shouldRequestKey: Bool {
+    stage == .starting && isSidecarRunning && !isBeingDeleted && condition != .deferred
+      && condition?.forbidsStart != true && !isOutdated
+      && (need == .whileItRuns || hasRunningContainer)
+  }
   /// Whether a guarded process runs, provided that the Pod holds its key.
   package var mayRunApplication: Bool {
     // A barred sidecar can hold for a moment without starting anything.

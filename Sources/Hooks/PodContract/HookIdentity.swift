@@ -239,6 +239,14 @@ package final class HookIdentity: Sendable {
     hooks.contains { name.hasSuffix($0.placeholderAnnotation) }
   }
 
+  /// The controller that its Events name.
+  package var eventReporter: String { name("webhook") }
+
+  /// Whether either hook, in any variant, has published an Event.
+  package static func isEventReporter(_ name: String) -> Bool {
+    hooks.contains { name.hasSuffix($0.eventReporter) }
+  }
+
   /// Whether a label is the condition label of either hook, in any variant.
   package static func isConditionLabel(_ name: String) -> Bool {
     hooks.contains { name.hasSuffix($0.conditionLabel) }

@@ -36,7 +36,7 @@ struct WarningSearch {
   mutating func add(_ event: WarningEvent) {
     for (index, question) in (questions[event.objectUID] ?? []).enumerated() {
       let time = event.time ?? question.time
-      guard question.kind.includes(reason: event.reason), time >= question.time else { continue }
+      guard question.kind.includes(event), time >= question.time else { continue }
       questions[event.objectUID]?[index].time = time
       questions[event.objectUID]?[index].message = event.message
     }

@@ -27,6 +27,12 @@ extension KeyRecord {
     return role != .holder && claim(of: pod)?.isStale == false ? .claimant : role
   }
 
+  /// Whether a Pod's sidecar should be asking for the key, and the store has not heard from it. If that lasts, the
+  /// sidecar cannot reach the store, or has given way after a failure.
+  func lacksRequest(of pod: ManagedPod) -> Bool {
+    pod.shouldRequestKey && !pod.hasPrerequisite && [.absent, .claimant].contains(role(of: pod))
+  }
+
   func role(ofUID uid: String) -> Role {
     if grant(boundTo: uid)?.isStale == false { return .holder }
     return hasWaiter(uid) || waiters.count >= Self.longQueue ? .waiter : .absent

@@ -157,7 +157,11 @@ struct KeyView: Sendable {
   /// Whether a Pod of another cluster holds the key. False if the store cannot tell.
   func isHeldElsewhere() throws(Query) -> Bool {
     guard issuer != nil else { return false }
-    return try record(allowsCached: true)?.holders.contains(where: isOfOtherCluster) == true
+    return isHeldElsewhere(in: try record(allowsCached: true))
+  }
+
+  func isHeldElsewhere(in record: KeyRecord?) -> Bool {
+    record?.holders.contains(where: isOfOtherCluster) == true
   }
 
   func isOfOtherCluster(_ holder: Holder) -> Bool {

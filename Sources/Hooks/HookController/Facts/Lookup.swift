@@ -1,5 +1,6 @@
 import HookFacts
 import Kubernetes
+import PodContract
 
 /// A question for the API server that no informer answers.
 ///
@@ -32,20 +33,24 @@ enum Lookup: Sendable, Hashable {
     /// A controller could not create a Pod.
     case creation
     case scheduling
-    /// Anything on the Pod's node.
+    /// Anything that Kubernetes reports from the Pod's node.
     case startup
+    /// That, or what a hook has reported about the Pod's sidecar. Only reports ask for it.
+    case startupOrSidecar
 
-    /// The hook's own Events about a Pod, and the probe of its sidecar, which fails whenever that waits.
-    private static let ignoredReasons: Set<String> = [
-      "CannotStart", "HolderNeverEnds", "Requeued", "LockGivenUp", "PermitGivenUp", "LockLost",
-      "PermitLost", "Unhealthy",
+    private static let sidecarReasons: Set<String> = [
+      "StoreUnreachable", "SidecarCAObsolete", "SupervisorNotVisible", "PodOutdated",
     ]
 
-    func includes(reason: String) -> Bool {
-      switch self {
-      case .creation: reason == "FailedCreate"
-      case .scheduling: reason == "FailedScheduling"
-      case .startup: reason != "FailedScheduling" && !Self.ignoredReasons.contains(reason)
+    func includes(_ event: WarningEvent) -> Bool {
+      if HookIdentity.isEventReporter(event.reporter) {
+        return self == .startupOrSidecar && Self.sidecarReasons.contains(event.reason)
+      }
+      return switch self {
+      case .creation: event.reason == "FailedCreate"
+      case .scheduling: event.reason == "FailedScheduling"
+      // The probe of a sidecar fails whenever that waits.
+      case .startup, .startupOrSidecar: !["FailedScheduling", "Unhealthy"].contains(event.reason)
       }
     }
   }

@@ -1,7 +1,7 @@
 import Kubernetes
 import PodContract
 
-/// Writes what moves a disk from one node to another. Each write can be repeated.
+/// Changes Nodes so that a disk can leave them. Each write can be repeated.
 struct DiskWriter: Sendable {
   /// The keys of a dead node all patch it at about the same time, and each round lets one of them through.
   private static let attempts = 8
@@ -9,12 +9,6 @@ struct DiskWriter: Sendable {
   let client: KubernetesClient
   let identity: HookIdentity
   let drivers: Set<String>
-
-  func removeGate(of pod: ObjectReference, excluding nodes: Set<String>) async throws {
-    let exclusion = Placement.excluding(nodes: nodes, annotation: identity.excludedNodesAnnotation)
-    try await client.removeGate(
-      identity.diskGate, of: pod, placing: nodes.isEmpty ? .anywhere : exclusion)
-  }
 
   /// Fences a Pod's disks on its node.
   ///

@@ -28,6 +28,12 @@ struct PlanWriter: Sendable {
     }
   }
 
+  func removeDiskGate(of pod: ObjectReference, excluding nodes: Set<String>) async throws {
+    let exclusion = Placement.excluding(nodes: nodes, annotation: identity.excludedNodesAnnotation)
+    try await client.removeGate(
+      identity.diskGate, of: pod, placing: nodes.isEmpty ? .anywhere : exclusion)
+  }
+
   func setHolderLabel(of pod: ObjectReference, isHolder: Bool) async throws {
     try await client.setLabel(identity.holderLabel, to: isHolder ? "true" : nil, of: pod)
   }

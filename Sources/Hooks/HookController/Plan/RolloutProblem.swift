@@ -38,6 +38,8 @@ enum RolloutProblem: Sendable, Hashable {
   case successorWaits(behind: [Holder])
   /// Another workload's Pod is ahead of the successor in the wait queue.
   case rivalWaits
+  /// The successor's sidecar has not asked for the key.
+  case successorCutOff(pod: String)
   /// The successor has the key.
   case successorNotReady(pod: String, crashedContainer: String?)
   /// - Parameter warning: The message of Kubernetes' Event.

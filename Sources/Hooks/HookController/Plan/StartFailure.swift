@@ -3,6 +3,8 @@ struct StartFailure: Sendable, Hashable {
   /// Each `warning` is the message of Kubernetes' Event, if there is one.
   enum Cause: Sendable, Hashable {
     case nodeNotReady(pod: String)
+    /// The Pod's sidecar has not asked for the key.
+    case cutOff(pod: String)
     /// Without a warning, a container has failed.
     case podDoesNotRun(pod: String, warning: String?)
     /// The Pod's application has ended, and its unguarded containers have not.

@@ -68,10 +68,7 @@ struct EventRule: KeyRule {
       var events = Self.update(&history, to: pod, now: view.now)
       // A previous leader has reported anything that happened before the Pod was first seen.
       if last == nil { events = [] }
-      if pod.stage == .starting, pod.isSidecarRunning, !pod.isBeingDeleted,
-        pod.condition != .deferred, pod.condition?.forbidsStart != true, !pod.isOutdated,
-        pod.need == .whileItRuns || pod.hasRunningContainer
-      {
+      if pod.shouldRequestKey {
         let lookup = Lookup.hasObsoleteCA(pod.reference)
         if let answer = view.answers[lookup], answer != .unknown {
           history.hasObsoleteCA = answer == .yes
@@ -160,7 +157,7 @@ struct EventRule: KeyRule {
     switch role {
     case .holder: return []
     case .absent where history.hasCrashed: reason = .gaveWay
-    case .absent where !pod.hasPrerequisite, .claimant where !pod.hasPrerequisite:
+    case _ where record.lacksRequest(of: pod):
       // A sidecar on a busy node can be slow to start.
       history.absences += 1
       guard history.absences > 1 else { return [] }

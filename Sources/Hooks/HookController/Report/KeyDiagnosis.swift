@@ -197,7 +197,8 @@ struct KeyDiagnosis {
       return .crashed(container: container, othersRun: othersRun)
     }
     if pod.isPrepared, facts.waitsForOtherHook(pod) { return .waitsForOtherHook }
-    let answer = explain(.warning(about: pod), hasFailure(pod))
+    let step: Lookup.WarningKind = pod.node == nil ? .scheduling : .startupOrSidecar
+    let answer = explain(.warning(pod.reference, step), hasFailure(pod))
     // Failed probes can use up the Events that the kubelet sends for a Pod.
     if let message = answer?.message ?? pod.waitingReason { return .cannotStart(warning: message) }
     return answer == .no && pod.node == nil ? .notScheduled : nil

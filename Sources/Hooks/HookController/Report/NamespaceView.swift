@@ -53,7 +53,7 @@ struct NamespaceView {
   }
 
   /// Whether a Pod of another cluster holds the key.
-  var isHeldElsewhere: Bool { record?.holders.contains(where: view.isOfOtherCluster) == true }
+  var isHeldElsewhere: Bool { view.isHeldElsewhere(in: record) }
 
   /// Whether the application runs in a Pod without the key.
   var isServedUnguarded: Bool {

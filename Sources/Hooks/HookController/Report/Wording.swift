@@ -142,6 +142,7 @@ struct Wording {
       }
     switch failure.cause {
     case .nodeNotReady(let pod): return "The node of Pod \(pod) is not ready. \(outlook)"
+    case .cutOff(let pod): return "\(Self.describe(cutOff: pod)) \(outlook)"
     case .podDoesNotRun(let pod, let warning):
       let reason = Self.sentence(quote(warning ?? "a container has failed"))
       return "Pod \(pod) does not run: \(reason) \(outlook)"
@@ -203,6 +204,7 @@ struct Wording {
     case .rivalWaits:
       return "Another workload waits for \(keyName) ahead of the new Pod, and would get it: stop "
         + "that workload, or \(Self.recreate)."
+    case .successorCutOff(let pod): return Self.describe(cutOff: pod)
     case .successorNotReady(let pod, let container):
       return
         "The new Pod \(pod) has the key, and is not Ready.\(Self.describe(crashOf: container)) "
@@ -279,6 +281,11 @@ struct Wording {
       "The new Pod needs the node \(node), which has its ReadWriteOnce volume: \(reason) Make room "
         + "there, or \(recreate)."
     }
+  }
+
+  private static func describe(cutOff pod: String) -> String {
+    "The sidecar of Pod \(pod) cannot reach the store, usually because of a NetworkPolicy. See that "
+      + "Pod's Events."
   }
 
   private static func describe(crashOf container: String?) -> String {

@@ -26,10 +26,25 @@ import Testing
       ("b", "Unhealthy", "a probe", 3), ("other", "FailedCreate", "unasked", 4),
     ] {
       let time = "1970-01-01T00:00:0\(second)Z"
-      search.add(WarningEvent(objectUID: uid, reason: reason, message: message, time: time))
+      search.add(
+        WarningEvent(objectUID: uid, reason: reason, reporter: "", message: message, time: time))
     }
     #expect(search.answers == expected)
     #expect(search.onlyUID == nil)
+  }
+
+  @Test(arguments: [nil, "variant"], ["StoreUnreachable", "NodeUnreachable", "FutureReason"])
+  func noPlannerGetsAnEventOfAHook(variant: String?, reason: String) {
+    let (planner, report) = (lookup("a", .startup), lookup("a", .startupOrSidecar))
+    var search = WarningSearch([planner, report])
+    let hook = HookIdentity.exactlyOne(variant: variant).eventReporter
+    for (reporter, reason) in [("kubelet", "Failed"), (hook, reason)] {
+      search.add(
+        WarningEvent(objectUID: "a", reason: reason, reporter: reporter, message: reason, time: nil)
+      )
+    }
+    let quoted = reason == "StoreUnreachable" ? reason : "Failed"
+    #expect(search.answers == [planner: .message("Failed"), report: .message(quoted)])
   }
 
   @Test func theKeysOfANamespaceShareOneListAndThenPause() async {

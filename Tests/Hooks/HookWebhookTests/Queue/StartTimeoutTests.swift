@@ -149,6 +149,16 @@ struct StartTimeoutTests {
       ])
   }
 
+  @Test func aSidecarThatStaysSilentForTwoChecksIsReported() async throws {
+    let cluster = try ModelCluster(limit: nil)
+    cluster.submit("broken", defect: .cutOff)
+    try await cluster.run(seconds: 12)
+    #expect(cluster.reasons(of: "broken") == [])
+    try await cluster.run(seconds: 18)
+    #expect(cluster.reasons(of: "broken") == ["CannotStart"])
+    #expect(cluster.events.last?.note.contains("cannot reach the store") == true)
+  }
+
   @Test func aJobThatGivesWayBeforeItsFirstCheckIsStillToldWhy() async throws {
     let cluster = try ModelCluster(limit: nil)
     cluster.submit("broken", defect: .noServiceAccount, timeout: 2)

@@ -1,3 +1,4 @@
+import Coordination
 import Core
 import HookFacts
 import HookStatus
@@ -11,6 +12,8 @@ struct CannotStartRule: KeyRule {
     var reported: (failure: StartFailure, at: Duration)?
     /// When the entry gave way without a warning.
     var gaveWayAt: Duration?
+    /// The Pod whose sidecar had not asked for the key at the last check.
+    var silentPod: ObjectReference?
   }
 
   /// What may keep an entry from running.
@@ -44,7 +47,7 @@ struct CannotStartRule: KeyRule {
     }
   }
 
-  mutating func decide(_ view: KeyView) -> Decision {
+  mutating func decide(_ view: KeyView) throws(KeyView.Query) -> Decision {
     var decision = Decision()
     var next: [String: Progress] = [:]
     for (uid, var progress) in stalled
@@ -58,10 +61,11 @@ struct CannotStartRule: KeyRule {
       else { continue }
       let known = stalled[turn.uid]
       next[turn.uid] = Progress(
-        turn: turn, dueAt: known?.dueAt ?? view.now + Self.delay, reported: known?.reported)
+        turn: turn, dueAt: known?.dueAt ?? view.now + Self.delay, reported: known?.reported,
+        silentPod: known?.silentPod)
     }
     for (uid, var progress) in next {
-      if view.now >= progress.dueAt { decision.actions += Self.check(&progress, view) }
+      if view.now >= progress.dueAt { decision.actions += try Self.check(&progress, view) }
       if view.now < progress.dueAt { decision.decideAgain(at: progress.dueAt) }
       next[uid] = progress
     }
@@ -70,11 +74,19 @@ struct CannotStartRule: KeyRule {
   }
 
   /// The entry stays due until its lookup has been answered.
-  private static func check(_ progress: inout Progress, _ view: KeyView) -> [KeyAction] {
+  private static func check(_ progress: inout Progress, _ view: KeyView) throws(KeyView.Query)
+    -> [KeyAction]
+  {
     let turn = progress.turn
     let suspicion = suspicion(about: turn, view)
     if let lookup = suspicion.lookup, view.answers[lookup] == nil { return [.lookUp(lookup)] }
-    guard let cause = suspicion.cause(suspicion.lookup.flatMap { view.answers[$0]?.message }) else {
+    var cause = suspicion.cause(suspicion.lookup.flatMap { view.answers[$0]?.message })
+    let silent = progress.gaveWayAt == nil ? try silentPod(of: turn, view) : nil
+    // A sidecar on a busy node can be slow to start, so it takes two checks.
+    if exchange(&progress.silentPod, with: silent) == silent, let silent {
+      cause = .cutOff(pod: silent.name)
+    }
+    guard let cause else {
       progress.reported = nil
       progress.dueAt = view.now + interval
       return []
@@ -89,6 +101,16 @@ struct CannotStartRule: KeyRule {
     }
     progress.reported = (failure, view.now)
     return [.reportStart(turn.entry, failure)]
+  }
+
+  private static func silentPod(of turn: AdmittedEntry, _ view: KeyView) throws(KeyView.Query)
+    -> ObjectReference?
+  {
+    let pods = turn.waitingPods.map(\.state).filter {
+      !view.isStranded($0) && !$0.isDown && !$0.cannotStart && !$0.hasCrashed
+    }
+    guard !pods.isEmpty, let record = try view.record(allowsCached: true) else { return nil }
+    return pods.first(where: record.lacksRequest)?.reference
   }
 
   private static func suspicion(about turn: AdmittedEntry, _ view: KeyView) -> Suspicion {

@@ -17,6 +17,8 @@ struct Handover: Sendable {
     case unready(ManagedPod)
     /// A Pod is not prepared, and Kubernetes may know why.
     case explain(Lookup, RolloutProblem.Starter)
+    /// A successor is prepared, and has not asked for the key.
+    case silent(ManagedPod)
     case wait
   }
 
@@ -29,6 +31,8 @@ struct Handover: Sendable {
     var reports: [RolloutProblem: Duration] = [:]
     /// What the last check has asked for.
     var question: (lookup: Lookup, starter: RolloutProblem.Starter)?
+    /// Since when each check has found a successor silent.
+    var silentSince: Duration?
   }
 
   /// A rollout that makes no progress is checked less and less often.
@@ -80,6 +84,7 @@ struct Handover: Sendable {
   {
     progress.checkedAt = view.now
     progress.question = nil
+    let silentSince = exchange(&progress.silentSince, with: nil) ?? view.now
     let isOverdue = view.now - progress.changedAt >= reportDelay
     switch step {
     case .delete(let pod):
@@ -94,6 +99,10 @@ struct Handover: Sendable {
     case .explain(let lookup, let starter) where isOverdue:
       progress.question = (lookup, starter)
       return [.lookUp(lookup)]
+    case .silent(let pod):
+      progress.silentSince = silentSince
+      guard view.now - silentSince >= reportDelay else { return [] }
+      return report(.successorCutOff(pod: pod.reference.name), &progress, view)
     case .blocked, .unready, .explain, .wait: return []
     }
   }
@@ -142,7 +151,10 @@ struct Handover: Sendable {
       let isHeld = held.contains($0.reference.uid) && !$0.isPlaceholder
       return $0.isPrepared && !isHeld && record.hasWaiter($0.reference.uid)
     }
-    guard let successor = waiting.first else { return Self.explain(prepared[0], of: current) }
+    guard let successor = waiting.first else {
+      let silent = prepared.first { !$0.hasCrashed && record.lacksRequest(of: $0) }
+      return silent.map(Step.silent) ?? Self.explain(prepared[0], of: current)
+    }
     if successor.isPlaceholder { return .blocked(.successorWaits(behind: record.holders)) }
     let isSettled = holders.allSatisfy {
       readySince[$0.reference.uid].map { view.now - $0 >= Self.settlingTime } ?? false

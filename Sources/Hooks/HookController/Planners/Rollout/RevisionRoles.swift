@@ -67,12 +67,11 @@ struct RevisionRoles {
       // A Pod that is Ready without the key is a standby, which another workload may have kept waiting so far.
       let mayWork = pod.isReady && pod.condition == nil && !crashed.contains(pod.controller)
       if mayWork { continue }
-      let isApplicationRunning = pod.runs.isMainRunning && !pod.lacksOtherKey
       let role = try view.record(allowsCached: true)?.role(of: pod)
       let isStarting = role != .waiter && role != .absent && !pod.isDown && !pod.isGated
       if !isStarting || pod.condition == .withdrawn {
         directives[pod.reference.uid] = .yield(.revisionSuperseded)
-      } else if isApplicationRunning || pod.condition == .lastRun {
+      } else if pod.mayRunMainContainer || pod.condition == .lastRun {
         directives[pod.reference.uid] = .yield(.lastRun)
       }
     }

@@ -128,8 +128,7 @@ struct RevisionTrial: Sendable {
     if decision.hasReached(heldSince + crashTime, now: view.now) {
       if hasCrashed, pod.isDown { return .failed }
       // The sidecar could not tell the end of an init container from a crash.
-      let isApplicationRunning = pod.runs.isMainRunning && !pod.lacksOtherKey
-      if isApplicationRunning || pod.condition == .lastRun { return .lastRun }
+      if pod.mayRunMainContainer || pod.condition == .lastRun { return .lastRun }
     }
     return hasCrashed ? .crashed : .healthy
   }

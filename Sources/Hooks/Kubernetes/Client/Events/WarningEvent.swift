@@ -6,14 +6,18 @@ package struct WarningEvent: Sendable {
   /// The UID of the object that it is about.
   package let objectUID: String
   package let reason: String
+  /// The controller that has published it. Kubernetes' own components can leave this empty.
+  package let reporter: String
   /// At most 512 bytes.
   package let message: String
   /// Its `lastTimestamp` in RFC 3339, so that text order is time order. Events of `events.k8s.io` have none.
   package let time: String?
 
-  package init(objectUID: String, reason: String, message: String, time: String?) {
+  package init(objectUID: String, reason: String, reporter: String, message: String, time: String?)
+  {
     self.objectUID = objectUID
     self.reason = reason
+    self.reporter = reporter
     self.message = message.utf8.count > 512 ? message.truncated(toBytes: 509) + "…" : message
     self.time = time
   }
@@ -36,7 +40,8 @@ package struct WarningEvent: Sendable {
       else { return }
       receive(
         WarningEvent(
-          objectUID: object, reason: (try? event.field("reason"))?.string ?? "", message: message,
+          objectUID: object, reason: (try? event.field("reason"))?.string ?? "",
+          reporter: (try? event.field("reportingComponent"))?.string ?? "", message: message,
           time: (try? event.field("lastTimestamp"))?.string))
     }
   }

@@ -127,7 +127,7 @@ import Testing
   @Test func aSuccessorThatTheStoreDoesNotKnowEndsNothingAndIsReported() throws {
     var runner = try single()
     runner.record = KeyRecord(held: ["old"])
-    runner.warning = "The sidecar cannot reach the store"
+    #expect(runner.run(until: 14) == [])
     #expect(runner.run(until: 60).map { $0.drop { $0 != " " } } == [" web RolloutBlocked"])
   }
 

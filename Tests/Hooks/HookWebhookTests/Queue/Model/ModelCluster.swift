@@ -412,6 +412,7 @@ final class ModelCluster {
       if pod.defect == .noVolume { return }
       if now >= pod.since + (pod.job?.startSeconds ?? 1) { set(pod, to: .waiting) }
     case .waiting:
+      if pod.defect == .cutOff { return }
       // A sidecar that has seen its bar waits until that is lifted.
       let isPausing = pod.hasGivenWay && (isBarred(pod) || shows("failing", pod))
       guard !isPausing, !shows("withdrawn", pod) else {

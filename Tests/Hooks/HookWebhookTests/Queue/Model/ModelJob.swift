@@ -16,6 +16,8 @@ final class ModelJob {
     /// An admission policy refuses every update of it and its Pods.
     case immutable
     case paused
+    /// Its sidecars cannot reach the store.
+    case cutOff
 
     /// Those that only a try can show.
     static let hidden: [Defect] = [
