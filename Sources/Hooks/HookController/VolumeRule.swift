@@ -6,6 +6,8 @@ import Kubernetes
 /// finds those whose disks can be taken from the node.
 struct VolumeRule: KeyRule {
   private struct Check {
+    /// The answer depends on this.
+    let deletionFreesVolumes: Bool
     var answer = Lookup.Answer.unknown
     var dueAt = Duration.zero
   }
@@ -23,7 +25,11 @@ struct VolumeRule: KeyRule {
     var decision = Decision()
     let known = exchange(&checks, with: [:])
     for pod in view.pods where view.needsVolumeCheck(pod) {
-      var check = known[pod.reference.uid] ?? Check()
+      var check = Check(deletionFreesVolumes: pod.deletionFreesVolumes)
+      if let last = known[pod.reference.uid], last.deletionFreesVolumes == pod.deletionFreesVolumes
+      {
+        check = last
+      }
       let lookup = Lookup.unsafeVolume(pod.reference)
       // Another Pod may have come to a disk that was movable.
       if let answer = view.answers[lookup], answer != .unknown || check.answer == .movable {
@@ -39,9 +45,11 @@ struct VolumeRule: KeyRule {
     return decision
   }
 
-  /// A disk can become movable, and stop being so, as other Pods come and go.
+  /// A disk can become movable, and stop being so, as other Pods come and go. A Pod that has not started can still get
+  /// its volume mounted.
   private static func mayChange(_ answer: Lookup.Answer, for pod: ManagedPod) -> Bool {
-    switch answer {
+    if pod.deletionFreesVolumes { return true }
+    return switch answer {
     case .no: false
     case .movable, .immovable: if case .forcedIfMovable = pod.eviction { true } else { false }
     default: true

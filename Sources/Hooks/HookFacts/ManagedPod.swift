@@ -133,6 +133,8 @@ package struct ManagedPod: Sendable, Hashable {
   package let hasVolumeClaim: Bool
   /// See ``KubernetesPod/hasPersistentVolume()``.
   package let hasPersistentVolume: Bool
+  /// Whether it has one, and ``KubernetesPod/deletionFreesVolumes()``.
+  package let deletionFreesVolumes: Bool
   /// The node to which `GateRule` has tied it.
   package let volumeNode: String?
   package let diskPlacement: DiskPlacement?
@@ -229,6 +231,7 @@ package struct ManagedPod: Sendable, Hashable {
     images = isReplica && !lacksApplication ? try PinnedImages(of: pod, identity) : nil
     hasVolumeClaim = try !pod.claimNames().isEmpty
     hasPersistentVolume = try pod.hasPersistentVolume()
+    deletionFreesVolumes = hasPersistentVolume ? try pod.deletionFreesVolumes() : false
     volumeNode = try pod.annotation(Placement.nodeAnnotation)?.truncated(toBytes: 253)
     diskPlacement = try DiskPlacement(pod, of: identity)
     eviction = try Self.eviction(of: pod, isInitOnly: isInitOnly, identity)

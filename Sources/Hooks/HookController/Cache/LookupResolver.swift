@@ -75,12 +75,7 @@ struct LookupResolver: Sendable {
       return .pods(try await unguardedPods(of: workload))
     case .volumeNode(let pod):
       return try await WorkloadClient(client).volumeNode(of: pod).map(Lookup.Answer.message) ?? .no
-    case .unsafeVolume(let pod):
-      if let problem = try await VolumeClient(client).unsafeVolume(of: pod) {
-        return .message(problem)
-      }
-      guard identity.isLock else { return .no }
-      return try await disks.obstacle(toMoving: pod).map(Lookup.Answer.immovable) ?? .movable
+    case .unsafeVolume(let pod): return try await check(volumesOf: pod)
     case .disks(let pod, let nodes): return .disks(try await disks.usage(of: pod, on: nodes))
     case .sharedSettings(let first, let second):
       let shared = try await settings(of: first).intersection(settings(of: second))
@@ -88,6 +83,18 @@ struct LookupResolver: Sendable {
     case .warning(let object, _, _):
       return await warnings([lookup], in: object.namespace)[lookup] ?? .unknown
     }
+  }
+
+  private func check(volumesOf pod: ObjectReference) async throws -> Lookup.Answer {
+    let finding = try await VolumeClient(client).check(volumesOf: pod)
+    if case .unsafe(let problem) = finding { return .message(problem) }
+    var answer = Lookup.Answer.no
+    if identity.isLock {
+      guard let obstacle = try await disks.obstacle(toMoving: pod) else { return .movable }
+      answer = .immovable(obstacle)
+    }
+    if case .unsafeOnceDeleted(let problem) = finding { return .message(problem) }
+    return answer
   }
 
   private func unguardedPods(of workload: WorkloadReference) async throws -> UnguardedPods {

@@ -16,7 +16,7 @@ struct NodeMountIndex: Sendable {
   }
 
   /// How long a kubelet that has returned gets to report its volumes. A disk that left without the hook has no fence,
-  /// so this is also all the time that a restarted one has to unmount it. It tries again within 122 seconds.
+  /// so this is also all the time that a restarted kubelet has to unmount it. A kubelet retries within 122 seconds.
   static let settlingTime = Duration.seconds(150)
   /// How long a Node that was deleted with disks in use is expected to register again.
   private static let deletedLifetime = Duration.seconds(86_400)

@@ -102,11 +102,12 @@ struct KeyView: Sendable {
     pod.hasPersistentVolume && pod.stage != .stopped && isStranded(pod)
   }
 
-  /// Whether the hook may have a Pod replaced, as far as its volumes are concerned.
+  /// Whether the hook may have a Pod replaced without fencing its disks, as far as its volumes are concerned.
   func mayEnd(_ pod: ManagedPod) -> Bool {
     guard needsVolumeCheck(pod) else { return true }
     switch volumeChecks[pod.reference.uid] {
-    case .no?, .movable?, .immovable?: return true
+    case .no?, .immovable?: return true
+    case .movable?: return !pod.deletionFreesVolumes
     default: return false
     }
   }

@@ -15,7 +15,8 @@ struct KeyPlan {
     return actions.filter { action in
       guard case .direct(let pod, let directive) = action else { return true }
       if directed.contains(pod.uid) { return false }
-      guard case .delete = directive else { return true }
+      // A forced deletion follows the fence of the Pod's disks.
+      guard case .delete(let reason) = directive, reason != .deadNodeForced else { return true }
       if kept == nil { kept = Set(view.pods.filter { !view.mayEnd($0) }.map(\.reference.uid)) }
       return kept?.contains(pod.uid) == false
     }

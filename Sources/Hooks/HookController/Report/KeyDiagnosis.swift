@@ -154,6 +154,8 @@ struct KeyDiagnosis {
     switch view.volumeChecks[pod.reference.uid] {
     case .message(let reason)?:
       (Self.name(of: pod), .unsafeVolume(node: pod.node ?? "", reason: reason))
+    case .movable? where !view.mayEnd(pod) && view.eviction(of: pod) != .forced:
+      (Self.name(of: pod), .deletionFreesDisk(node: pod.node ?? ""))
     // The replacement of a Pod on shared storage runs without a move.
     case .immovable(let reason)? where state == .down:
       (Self.name(of: pod), .immovableVolume(node: pod.node ?? "", reason: reason))

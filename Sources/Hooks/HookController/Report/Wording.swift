@@ -45,14 +45,16 @@ struct Wording {
     case .noPod: "It has no Pod yet. It may be paused, or wait for another Pod."
     case .unsafeVolume(let node, let reason):
       "Its node \(node) is not ready, and \(reason). A second mount could corrupt the "
-        + "data, so the Pod is left to Kubernetes, which mounts it elsewhere after about six minutes. "
+        + "data, so the Pod is left to Kubernetes, which mounts it elsewhere after six minutes or more. "
         + "Before that, power the node off and mark it as out of service."
+    case .deletionFreesDisk(let node):
+      describe(.unsafeVolume(node: node, reason: VolumeClient.detachAfterDeletion(of: "its disk")))
     case .immovableVolume(let node, let reason):
       "Its node \(node) is not ready, and the hook does not move its volumes, because \(reason). "
         + "If the node is lost, power it off and mark it as out of service."
     case .diskNotFenced(let node, let reason):
-      "Its node \(node) is unreachable, and its disk stays there, because the hook may not fence it. "
-        + "Let the hook patch nodes/status, or power the node off and mark it as out of service. "
+      "Its node \(node) is unreachable, and its disk stays there, because the hook cannot fence it. "
+        + "Remove the cause, or power the node off and mark it as out of service. "
         + "The API server says: \(reason.truncated(toBytes: 400))"
     case .diskNotReleased(let node, let reason):
       "Its disk is attached to the unreachable node \(node), and moves only when Kubernetes detaches "

@@ -129,11 +129,12 @@ def fail_over(case, storage, text, begin, end):
         workload(case, "deployment", deployment, storage.disk("deployment")),
         workload(case, "stateful", stateful_set, storage.disk("stateful")),
         workload(case, "two-disks", stateful_set, storage.disk("first"), storage.disk("second")),
-        workload(case, "one-pod", deployment, storage.disk("one-pod", mode="ReadWriteOncePod")),
+        workload(case, "one-pod", deployment, storage.disk("one-pod", mode="ReadWriteOncePod"), terminationGracePeriodSeconds=0),
         workload(case, "logged", stateful_set, logged, containers=[writer("logger", [logged])],
                  annotations=lock("logged", None, EXPIRATION, unguarded_containers="logger"))]
     staying = [
         workload(case, "unlisted", deployment, storage.disk("unlisted", UNLISTED)),
+        workload(case, "no-grace", deployment, storage.disk("no-grace", UNLISTED), terminationGracePeriodSeconds=0),
         workload(case, "unlisted-set", stateful_set, storage.disk("unlisted-set", UNLISTED)),
         workload(case, "unattached", deployment, storage.disk("unattached", UNATTACHED)),
         workload(case, "shared", stateful_set, shared),
@@ -160,7 +161,8 @@ def fail_over(case, storage, text, begin, end):
     require(all(before[name] == during[name] for name in ("neighbour", "twin")), "an unguarded Pod was replaced")
     require(all(f"/{name}.img" in in_use for name in ("unlisted", "unlisted-set", "shared", "twin")), f"released: {in_use}")
     for words in (f"claim unlisted has the driver {UNLISTED}", f"claim unlisted-set has the driver {UNLISTED}",
-                  f"claim unattached has the driver {UNATTACHED}", "also uses its claim shared"):
+                  f"claim unattached has the driver {UNATTACHED}", "also uses its claim shared",
+                  "would detach its claim no-grace"):
         require(words in reported, f"no Lock says {words!r}: {reported}")
     require_one_run_at_a_time(case, *seconds, *stayed)
     require(max(seconds.values()) <= LIMIT, f"a failover took more than {LIMIT} s: {figures}")
@@ -202,7 +204,7 @@ def wait_for_deletion(case, before):
 
 
 def refuse_patches(case, *conditions):
-    """Adds a policy like that of a managed cluster, and returns a function that removes it."""
+    """Refuses the hook's patches of Nodes for which a CEL condition holds. Returns a function that ends that."""
     common = {"apiVersion": "admissionregistration.k8s.io/v1", "metadata": {"name": case.namespace}}
     rule = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["UPDATE"], "resources": ["nodes/status"]}
     remove = functools.partial(case.cluster.kubectl, "delete", "validatingadmissionpolicies,validatingadmissionpolicybindings",
@@ -217,12 +219,12 @@ def refuse_patches(case, *conditions):
     return remove
 
 
-def releases(claim):
+def cel_for_release(claim):
     return " != ".join(f"{each}.status.?volumesInUse.orValue([]).exists(name, name.endsWith('/{claim}.img'))"
                        for each in ("object", "oldObject"))
 
 
-def has_fence(claim):
+def cel_for_fence(claim):
     return f"object.metadata.?annotations[?'{FENCES}'].orValue('').contains('/{claim}.img')"
 
 
@@ -241,7 +243,7 @@ def long_outage(case):
              "back-again": deployment}
     unfenced = {"unfenced": deployment, "unfenced-set": stateful_set}
     late = storage.disk("late")
-    refuse_patches(case, releases("refused"), *map(has_fence, unfenced))
+    refuse_patches(case, cel_for_release("refused"), *map(cel_for_fence, unfenced))
     start_on_holder_node(
         case, *(workload(case, name, build, storage.disk(name), **fit.selector(name))
                 for name, build in (kinds | unfenced).items()),
@@ -268,7 +270,7 @@ def long_outage(case):
         case.sleep(10)
         fit.forbid_other_node("back-again")
         case.kubectl("delete", "pods", "--selector=workload=back-again")
-        for words in ("may not release it", "may not fence it", "the provider manages this node",
+        for words in ("may not release it", "cannot fence it", "the provider manages this node",
                       f"is kept off node {case.holder_node}"):
             case.wait(f"a Lock that says {words!r}", lambda words=words: words in problems(case))
         case.expect_alert("ExactlyOneNothingRuns", key="stateful", timeout=LONG_OUTAGE)
@@ -309,7 +311,7 @@ def refusal_ends(case):
         allowed = case.note("allow the patches")
         allow_patches()
         seconds = max(wait_for_new_run(case, name, cut, LIMIT) for name in kinds) - allowed
-        case.wait("the Locks to forget the refusal", lambda: "may not" not in problems(case))
+        case.wait("the Locks to forget the refusal", lambda: "provider" not in problems(case))
     require_one_run_at_a_time(case, *kinds)
     return f"both stayed, and ran {seconds:.0f} s after the refusal had ended; {check_disks(case, storage)}"
 

@@ -30,17 +30,31 @@ struct VolumeClientTests {
     .json(#"{"status":{"volumesAttached":[{"name":"\#(name)"}]}}"#)
   }
 
-  /// Returns the answer, and the paths of the requests after that for the Pod.
+  /// Returns the finding, and the paths of the requests after that for the Pod.
+  private func finding(
+    _ volumes: String, _ responses: [StubAPIServer.Response], gracePeriod: Int = 30,
+    state: String = "running"
+  ) async throws -> (VolumeClient.Finding, [String]) {
+    let pod = #"""
+      {"metadata":{"namespace":"shop","name":"a","uid":"u"},
+       "spec":{"nodeName":"n","terminationGracePeriodSeconds":\#(gracePeriod),"volumes":[\#(volumes)]},
+       "status":{"containerStatuses":[{"name":"app","state":{"\#(state)":{}}}]}}
+      """#
+    return try await StubAPIServer.with([.json(pod)] + responses) { client, api in
+      let finding = try await VolumeClient(client).check(
+        volumesOf: .init(namespace: "shop", name: "a", uid: "u"))
+      return (finding, api.requests.dropFirst().map { String($0.line.dropFirst("GET ".count)) })
+    }
+  }
+
+  /// Like ``finding(_:_:gracePeriod:state:)``, with the text of a finding that is not safe.
   private func check(_ volumes: String, _ responses: [StubAPIServer.Response]) async throws -> (
     String?, [String]
   ) {
-    let pod =
-      #"{"metadata":{"namespace":"shop","name":"a","uid":"u"},"spec":{"nodeName":"n","volumes":[\#(volumes)]}}"#
-    return try await StubAPIServer.with([.json(pod)] + responses) { client, api in
-      let problem = try await VolumeClient(client).unsafeVolume(
-        of: .init(namespace: "shop", name: "a", uid: "u"))
-      return (problem, api.requests.dropFirst().map { String($0.line.dropFirst("GET ".count)) })
-    }
+    let (finding, paths) = try await finding(volumes, responses)
+    if case .unsafe(let problem) = finding { return (problem, paths) }
+    #expect(finding == .safe)
+    return (nil, paths)
   }
 
   static let safeClaims: [[StubAPIServer.Response]] = [
@@ -60,6 +74,34 @@ struct VolumeClientTests {
     let (problem, paths) = try await check(Self.claimVolume, responses)
     #expect(problem == nil)
     #expect(paths.count == responses.count)
+  }
+
+  /// The source of a volume, the lists of its Node that have the disk `d`, and whether a deletion is safe.
+  static let freedClaims: [(String, [String], Bool)] = [
+    (#""csi":{"driver":"disk.example","volumeHandle":"d"}"#, ["attached", "in use"], false),
+    (#""csi":{"driver":"disk.example","volumeHandle":"d"}"#, ["attached"], true),
+    (#""csi":{"driver":"disk.example","volumeHandle":"d"}"#, ["in use"], true),
+    (#""csi":{"driver":"disk.example","volumeHandle":"other"}"#, ["attached", "in use"], true),
+    (#""awsElasticBlockStore":{}"#, ["attached", "in use"], false),
+    (#""nfs":{}"#, ["attached", "in use"], true),
+  ]
+
+  @Test(arguments: freedClaims, [(0, "running"), (30, "waiting")])
+  func aDeletionMustNotFreeAClaimThatMayBeMounted(
+    claim: (source: String, lists: [String], isSafe: Bool), pod: (gracePeriod: Int, state: String)
+  ) async throws {
+    let disk = #""kubernetes.io/csi/disk.example^d""#
+    let attached = claim.lists.contains("attached") ? #"{"name":\#(disk)}"# : ""
+    let inUse = claim.lists.contains("in use") ? disk : ""
+    let node = StubAPIServer.Response.json(
+      #"{"metadata":{"name":"n"},"status":{"volumesAttached":[\#(attached)],"volumesInUse":[\#(inUse)]}}"#
+    )
+    let driver = claim.source.contains("csi") ? [Self.driver(attaches: true)] : []
+    let (finding, _) = try await finding(
+      Self.claimVolume, [Self.claim(), Self.volume(claim.source)] + driver + [node],
+      gracePeriod: pod.gracePeriod, state: pod.state)
+    let problem = VolumeClient.detachAfterDeletion(of: "its claim data")
+    #expect(finding == (claim.isSafe ? .safe : .unsafeOnceDeleted(problem)))
   }
 
   static let unsafeClaims: [([StubAPIServer.Response], String)] = [

@@ -39,7 +39,8 @@ struct EvictionRule: KeyRule {
       wakes[owner] = nil
     }
     let candidates = view.pods.filter {
-      view.mayEnd($0) && (isEvictable($0, view) || isOrphanable($0, view))
+      (isEvictable($0, view) || isOrphanable($0, view))
+        && (view.mayEnd($0) || view.eviction(of: $0) == .forced)
     }
     if candidates.isEmpty { absentSince = [:] }
     unfenced = unfenced.filter { pod, _ in candidates.contains { $0.reference == pod } }

@@ -190,6 +190,26 @@ import Testing
     #expect(runner.decide(at: 60) == [Self.fence, "force out a"])
   }
 
+  @Test(arguments: ["ReplicaSet", "StatefulSet", "Job"], [true, false])
+  func aPodWhoseDeletionFreesItsDiskIsDeletedOnlyAfterTheFence(controller: String, runs: Bool)
+    throws
+  {
+    let pod = try pod(controller: controller) {
+      $0["spec"]?["volumes"] = [Self.claim]
+      $0["spec"]?["terminationGracePeriodSeconds"] = runs ? 0 : 30
+      if runs { return }
+      $0["status"]?["initContainerStatuses"] = []
+      $0["status"]?["containerStatuses"] = [WatchedPods.Report.unstarted.status("app")]
+    }
+    var runner = runner(pod)
+    runner.view.volumeChecks = ["uid-a": .movable]
+    let steps = controller == "Job" ? [] : [Self.fence, "force out a"]
+    #expect(runner.run(until: 17) == steps.map { "16: \($0)" })
+    let reasons: [PodDirective.DeletionReason] = [.deadNode, .outdated, .handover, .deadNodeForced]
+    let deletions = reasons.map { KeyAction.direct(pod.reference, .delete($0)) }
+    #expect(KeyPlan().permitted(deletions, runner.view) == [deletions[3]])
+  }
+
   /// Returns a rule whose first attempt to fence a StatefulSet's disk was refused after 20 seconds.
   private func runnerWithRefusedFence() throws -> RuleRunner<EvictionRule> {
     let pod = try pod(controller: "StatefulSet") { $0["spec"]?["volumes"] = [Self.claim] }

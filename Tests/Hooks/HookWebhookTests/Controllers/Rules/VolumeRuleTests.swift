@@ -53,6 +53,40 @@ import Testing
     }
   }
 
+  /// A Job's Pod with a claim, which a deletion removes at once.
+  private func podWithoutGracePeriod() throws -> ManagedPod {
+    try .running(owner: "Job/backup") {
+      $0["spec"]?["volumes"] = [["persistentVolumeClaim": ["claimName": "data"]]]
+      $0["spec"]?["terminationGracePeriodSeconds"] = 0
+    }
+  }
+
+  @Test func anAnswerEndsOnceADeletionWouldFreeTheVolumes() throws {
+    var runner = RuleRunner(VolumeRule(), [try pod()])
+    runner.view.unreadyNodes = ["node-1"]
+    _ = runner.run(until: 5)
+    #expect(runner.rule.answers == ["uid-a": .no])
+    runner.view.pods = [try podWithoutGracePeriod()]
+    runner.isHanging = true
+    runner.decide()
+    #expect(runner.rule.answers == ["uid-a": .unknown])
+    runner.isHanging = false
+    _ = runner.run(until: 20)
+    #expect(runner.rule.answers == ["uid-a": .no])
+    runner.unsafeVolume = .message(Self.problem)
+    _ = runner.run(until: 30)
+    #expect(runner.rule.answers == ["uid-a": .message(Self.problem)])
+  }
+
+  @Test func theReportSaysWhyAPodWithAMovableDiskIsLeftToKubernetes() throws {
+    var runner = RuleRunner(StatusRule(), [try podWithoutGracePeriod()])
+    runner.view.queue = KeyQueue()
+    runner.view.unreadyNodes = ["node-1"]
+    runner.view.volumeChecks = ["uid-a": .movable]
+    _ = runner.run(until: 10)
+    #expect(runner.reports["demo"]?.problems.first?.message.contains("no grace period") == true)
+  }
+
   @Test func noRuleEndsAPodWhoseVolumesAreNotKnownToBeSafe() throws {
     let pods = try [pod("unsafe"), pod("unchecked"), pod("safe"), pod("plain", hasClaim: false)]
     var view = RuleRunner(VolumeRule(), pods).view
