@@ -106,6 +106,7 @@ nav:
       - docs/design/leases.md
       - docs/design/witness.md
       - docs/design/controller.md
+      - docs/design/disks.md
       - docs/design/simulation.md
       - docs/findings/README.md
   - Benchmarks:
