@@ -88,13 +88,12 @@ struct LookupResolver: Sendable {
   private func check(volumesOf pod: ObjectReference) async throws -> Lookup.Answer {
     let finding = try await VolumeClient(client).check(volumesOf: pod)
     if case .unsafe(let problem) = finding { return .message(problem) }
-    var answer = Lookup.Answer.no
-    if identity.isLock {
-      guard let obstacle = try await disks.obstacle(toMoving: pod) else { return .movable }
-      answer = .immovable(obstacle)
+    let obstacle = identity.isLock ? try await disks.obstacle(toMoving: pod) : nil
+    if identity.isLock, obstacle == nil { return .movable }
+    guard case .unsafeOnceDeleted(let problem) = finding else {
+      return obstacle.map(Lookup.Answer.immovable) ?? .no
     }
-    if case .unsafeOnceDeleted(let problem) = finding { return .message(problem) }
-    return answer
+    return .message(obstacle.map { "\($0). \(problem)" } ?? problem)
   }
 
   private func unguardedPods(of workload: WorkloadReference) async throws -> UnguardedPods {

@@ -19,8 +19,8 @@ enum Problem: Sendable, Hashable {
 
   /// - Parameter reason: See ``Lookup/unsafeVolume(_:)``.
   case unsafeVolume(node: String, reason: String)
-  /// The Pod cannot be deleted by force, and a graceful deletion would free its disk without a fence.
-  case deletionFreesDisk(node: String)
+  /// The disks could move, but the Pod cannot be deleted by force.
+  case podKeepsDisks(node: String)
   /// - Parameter reason: See ``Lookup/Answer/immovable(_:)``.
   case immovableVolume(node: String, reason: String)
   /// - Parameter reason: The API server's.

@@ -81,7 +81,7 @@ struct KeyDiagnosis {
         facts.record?.hasWaiter(pod.reference.uid) == true
         || view.queue?.entries[pod.reference.uid] != nil
       return pod.isStaying && pod.need != .over && pod.condition != .withdrawn && !facts.holds(pod)
-        && !isListed
+        && !isListed && !view.isStranded(pod)
     }
     let missing = facts.missing
     var queue = facts.waiters.prefix(Self.limits.queue).map { Self.name(of: $0) }
@@ -154,8 +154,8 @@ struct KeyDiagnosis {
     switch view.volumeChecks[pod.reference.uid] {
     case .message(let reason)?:
       (Self.name(of: pod), .unsafeVolume(node: pod.node ?? "", reason: reason))
-    case .movable? where !view.mayEnd(pod) && view.eviction(of: pod) != .forced:
-      (Self.name(of: pod), .deletionFreesDisk(node: pod.node ?? ""))
+    case .movable? where state == .down && view.eviction(of: pod) != .forced:
+      (Self.name(of: pod), .podKeepsDisks(node: pod.node ?? ""))
     // The replacement of a Pod on shared storage runs without a move.
     case .immovable(let reason)? where state == .down:
       (Self.name(of: pod), .immovableVolume(node: pod.node ?? "", reason: reason))

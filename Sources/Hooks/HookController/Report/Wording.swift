@@ -46,9 +46,11 @@ struct Wording {
     case .unsafeVolume(let node, let reason):
       "Its node \(node) is not ready, and \(reason). A second mount could corrupt the "
         + "data, so the Pod is left to Kubernetes, which mounts it elsewhere after six minutes or more. "
-        + "Before that, power the node off and mark it as out of service."
-    case .deletionFreesDisk(let node):
-      describe(.unsafeVolume(node: node, reason: VolumeClient.detachAfterDeletion(of: "its disk")))
+        + "To protect the data, power the node off before then, and mark it as out of service."
+    case .podKeepsDisks(let node):
+      "Its node \(node) is not ready, and its disks stay there. The hook moves only those of a Deployment "
+        + "or StatefulSet that guards its application, and tolerates a dead node for at most five minutes. "
+        + "If the node is lost, power it off and mark it as out of service."
     case .immovableVolume(let node, let reason):
       "Its node \(node) is not ready, and the hook does not move its volumes, because \(reason). "
         + "If the node is lost, power it off and mark it as out of service."
@@ -81,7 +83,7 @@ struct Wording {
     case .cannotStart(let warning): quote(warning)
     case .onlyOthersRun: "Its main container does not run. Other guarded containers still run."
     case .notScheduled: "It has no node. See its schedulingGates."
-    case .holderNotStarted: "It has the key, and its application does not run yet."
+    case .holderNotStarted: "It has the key, and its application does not run."
     case .holderTerminating: "It still has the key, and is terminating."
     case .holderGone: "Its Pod is gone, but may still run until its hold on the key expires."
     case .heldByOtherNamespaces: "Pods of other namespaces have the key."
@@ -286,8 +288,8 @@ struct Wording {
   }
 
   private static func describe(cutOff pod: String) -> String {
-    "The sidecar of Pod \(pod) cannot reach the store, usually because of a NetworkPolicy. See that "
-      + "Pod's Events."
+    "The sidecar of Pod \(pod) cannot reach the store, usually because of a NetworkPolicy. Its log "
+      + "has the error."
   }
 
   private static func describe(crashOf container: String?) -> String {

@@ -100,7 +100,9 @@ struct VolumeClientTests {
     let (finding, _) = try await finding(
       Self.claimVolume, [Self.claim(), Self.volume(claim.source)] + driver + [node],
       gracePeriod: pod.gracePeriod, state: pod.state)
-    let problem = VolumeClient.detachAfterDeletion(of: "its claim data")
+    let problem =
+      "Kubernetes would detach its claim data after a deletion, because the Pod has no "
+      + (pod.gracePeriod == 0 ? "grace period" : "running container")
     #expect(finding == (claim.isSafe ? .safe : .unsafeOnceDeleted(problem)))
   }
 

@@ -78,13 +78,19 @@ import Testing
     #expect(runner.rule.answers == ["uid-a": .message(Self.problem)])
   }
 
-  @Test func theReportSaysWhyAPodWithAMovableDiskIsLeftToKubernetes() throws {
-    var runner = RuleRunner(StatusRule(), [try podWithoutGracePeriod()])
+  @Test(arguments: [("Job/backup", true), ("ReplicaSet/web-1", false)])
+  func theReportSaysWhenAPodKeepsDisksThatCouldMove(owner: String, keepsThem: Bool) throws {
+    let pod = try ManagedPod.running(owner: owner) {
+      $0["spec"]?["volumes"] = [["persistentVolumeClaim": ["claimName": "data"]]]
+    }
+    var runner = RuleRunner(StatusRule(), [pod])
     runner.view.queue = KeyQueue()
     runner.view.unreadyNodes = ["node-1"]
     runner.view.volumeChecks = ["uid-a": .movable]
     _ = runner.run(until: 10)
-    #expect(runner.reports["demo"]?.problems.first?.message.contains("no grace period") == true)
+    let report = try #require(runner.reports["demo"])
+    #expect(report.problems.first?.message.contains("its disks stay there") == keepsThem)
+    #expect(report.queue.isEmpty && report.waiting == 0)
   }
 
   @Test func noRuleEndsAPodWhoseVolumesAreNotKnownToBeSafe() throws {
