@@ -12,6 +12,8 @@ enum Problem: Sendable, Hashable {
   case podAwaited
   /// - Parameter warning: The message of Kubernetes' Event, if there is one.
   case podMissing(warning: String?)
+  /// The workload lacks a Pod, because this one has yet to end after its application.
+  case podEnding(String)
   /// The workload has no Pod, and its controller would create none.
   case noPod
 
@@ -32,6 +34,8 @@ enum Problem: Sendable, Hashable {
   /// The Pod fits nowhere, and is kept off a node whose list of mounts is not trusted yet.
   case nodeHasJustReturned(String)
   case nodeNotReady(String)
+  /// The node is not ready, and nothing stops the application when its permit expires.
+  case permitOnLostNode(String)
   case hiddenFromSidecar
   /// The application runs.
   case notReady(crashedContainer: String?)

@@ -57,8 +57,13 @@ struct KeyDiagnosis {
       state = facts.podsWithoutSidecar.isEmpty ? .waiting : .unguarded
     }
     problems = facts.pods.compactMap(volumeProblem) + workloadProblems(explain)
-    problems += podProblems(explain) + queueProblems + keyProblems
-    if state == .down, problems.isEmpty { problems = [nextStep] }
+    problems += podProblems(explain)
+    let (ofQueue, ofKey) = (queueProblems, keyProblems)
+    // What keeps an entry waiting does not explain a holder that runs nothing.
+    if state == .down, problems.isEmpty, ofKey.isEmpty, ofQueue.isEmpty || !facts.holders.isEmpty {
+      problems = [nextStep]
+    }
+    problems += ofQueue + ofKey
   }
 
   /// The report. It shows nothing of other namespaces but counts.
@@ -114,7 +119,11 @@ struct KeyDiagnosis {
       guard let answer = explain(.warning(object, .creation), true) else {
         continue
       }
-      found.append((Self.name(of: workload), .podMissing(warning: answer.message)))
+      let last = facts.pods.first {
+        $0.jobUID == object.uid && !$0.hasEnded && $0.application >= .failed
+      }
+      let ending = answer.message == nil ? last.map { Problem.podEnding($0.reference.name) } : nil
+      found.append((Self.name(of: workload), ending ?? .podMissing(warning: answer.message)))
     }
     if facts.lacksAllPods, facts.missing.isEmpty, !facts.isServedUnguarded,
       let first = facts.workloads.first
@@ -159,6 +168,8 @@ struct KeyDiagnosis {
     // The replacement of a Pod on shared storage runs without a move.
     case .immovable(let reason)? where state == .down:
       (Self.name(of: pod), .immovableVolume(node: pod.node ?? "", reason: reason))
+    case .no? where state == .down && view.resource == .permit && !pod.hasOtherSidecar:
+      (Self.name(of: pod), .permitOnLostNode(pod.node ?? ""))
     default: nil
     }
   }
@@ -186,7 +197,10 @@ struct KeyDiagnosis {
 
   /// Says what is wrong with a stalled Pod, if that is known.
   private func problem(of pod: ManagedPod, _ explain: Explain) -> Problem? {
-    if view.isStranded(pod) { return .nodeNotReady(pod.node ?? "") }
+    if view.isStranded(pod) {
+      let mayRunOn = view.resource == .permit && pod.stage == .started && !pod.hasOtherSidecar
+      return mayRunOn ? .permitOnLostNode(pod.node ?? "") : .nodeNotReady(pod.node ?? "")
+    }
     if pod.isHiddenFromSidecar { return .hiddenFromSidecar }
     if let container = pod.slowContainer, pod.unrecoveredContainer == nil, facts.holds(pod),
       !pod.isDown, !pod.cannotStart, !pod.lacksOtherKey, !pod.lacksApplication

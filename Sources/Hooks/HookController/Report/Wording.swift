@@ -42,14 +42,16 @@ struct Wording {
     case .podAwaited: "It lacks a Pod."
     case .podMissing(let warning):
       "It lacks a Pod. \(warning.map(quote(refusal:)) ?? "No Event says why.")"
+    case .podEnding(let pod):
+      "The application of Pod \(pod) has ended, and the next Pod waits for that Pod's end. See its Events."
     case .noPod: "It has no Pod yet. It may be paused, or wait for another Pod."
     case .unsafeVolume(let node, let reason):
       "Its node \(node) is not ready, and \(reason). A second mount could corrupt the "
-        + "data, so the Pod is left to Kubernetes, which mounts it elsewhere after six minutes or more. "
+        + "data, so the Pod is left to Kubernetes, which mounts it elsewhere 6 to 12 minutes after the failure. "
         + "To protect the data, power the node off before then, and mark it as out of service."
     case .podKeepsDisks(let node):
-      "Its node \(node) is not ready, and its disks stay there. The hook moves only those of a Deployment "
-        + "or StatefulSet that guards its application, and tolerates a dead node for at most five minutes. "
+      "Its node \(node) is not ready, and its disks stay there. The hook moves no disks of a Job, a bare "
+        + "Pod, a Pod that guards only init containers, or a Pod with a long toleration. "
         + "If the node is lost, power it off and mark it as out of service."
     case .immovableVolume(let node, let reason):
       "Its node \(node) is not ready, and the hook does not move its volumes, because \(reason). "
@@ -72,6 +74,9 @@ struct Wording {
       "It fits nowhere, and is kept off node \(node), which was unreachable and may not have reported its "
         + "mounts yet. It is replaced once that node has been ready for 150 seconds."
     case .nodeNotReady(let node): "Its node \(node) is not ready."
+    case .permitOnLostNode(let node):
+      "Its node \(node) is not ready. Its application may still run there, because a permit's expiry "
+        + "does not stop it. If the node is lost, power it off and mark it as out of service."
     case .hiddenFromSidecar: "Its application cannot start: see the Event SupervisorNotVisible."
     case .notReady(let container):
       "Its application runs, but is not Ready.\(Self.describe(crashOf: container))"
@@ -87,7 +92,7 @@ struct Wording {
     case .holderTerminating: "It still has the key, and is terminating."
     case .holderGone: "Its Pod is gone, but may still run until its hold on the key expires."
     case .heldByOtherNamespaces: "Pods of other namespaces have the key."
-    case .noHolder: "No Pod has taken the key yet."
+    case .noHolder: "No Pod holds the key."
     case .storeUnreadable: "The store cannot be read, so the holders are unknown."
     case .guardOff: "The guard is off, so one unguarded Pod has the key."
     case .podWithoutSidecar: "A Pod has no sidecar: see the Event NotGuarded."

@@ -66,7 +66,7 @@ import Testing
     return runner
   }
 
-  private func queue(of names: [String]) throws -> KeyQueue {
+  private func queue(of names: [String], state: String = "waiting") throws -> KeyQueue {
     let identity = WatchedPods.identity
     var snapshot = QueueSnapshot()
     for name in names {
@@ -74,9 +74,12 @@ import Testing
       let job: JSONValue = [
         "metadata": [
           "namespace": "demo", "name": .string(name), "uid": .string(name),
-          "labels": [identity.queueLabel: "waiting"],
+          "labels": [identity.queueLabel: .string(state)],
         ],
-        "spec": ["suspend": true, "template": ["metadata": ["annotations": annotations]]],
+        "spec": [
+          "suspend": .bool(state == "waiting"),
+          "template": ["metadata": ["annotations": annotations]],
+        ],
       ]
       snapshot.setEntry(
         name, to: try QueueEntry(JSONDocument(parsing: job.encoded).root, kind: .job, of: identity))
@@ -340,6 +343,49 @@ import Testing
     runner.decide()
     #expect(runner.reports["demo"]?.waiting == 4096)
     #expect(runner.reports["demo"]?.queue == names.prefix(20).map { "Job/\($0)" })
+  }
+
+  @Test func aWaitingJobsProblemDoesNotHideAHolderThatRunsNothing() throws {
+    var runner = runner()
+    runner.view.queue = try queue(of: ["next"])
+    runner.rule.findings.refusedEntries = ["next": "no"]
+    runner.record = KeyRecord(held: ["gone"])
+    runner.decide()
+    #expect(runner.reports["demo"]?.problems.map(\.object) == ["Pod/gone", "Job/next"])
+  }
+
+  @Test func aJobWhoseApplicationHasFailedWaitsForThatPodsEnd() throws {
+    let pod = try ManagedPod.ofRevision(1, "a", application: .terminated(137)) {
+      $0["metadata"]?["ownerReferences"] = [
+        ["kind": "Job", "name": "job", "uid": "job", "controller": true]
+      ]
+      $0["spec"]?["restartPolicy"] = "Never"
+    }
+    var runner = runner([pod])
+    runner.view.queue = try queue(of: ["job"], state: "started")
+    let turn = AdmittedEntry(
+      try #require(runner.view.queue?.entries["job"]), pods: [pod], room: 1, hasGivenWay: false,
+      isOverQuota: false, KeyRecord(held: []), runner.view)
+    runner.rule.findings.turns = [turn]
+    _ = runner.run(until: 2)
+    let problem = try #require(runner.reports["demo"]?.problems.first)
+    #expect(problem.object == "Job/job" && problem.message.contains("Pod a has ended"))
+  }
+
+  @Test(arguments: [false, true])
+  func aPermitsApplicationMayStillRunOnALostNode(isTerminatingWithDisk: Bool) throws {
+    let pod = try ManagedPod.ofRevision(
+      1, "a", isReady: true, isBeingDeleted: isTerminatingWithDisk)
+    var runner = runner([pod, try .ofRevision(1, "b") { $0["spec"]?["nodeName"] = "node-2" }])
+    runner.view = KeyView(
+      key: runner.view.key, resource: .permit, now: .zero, leaderSince: .zero,
+      pods: runner.view.pods)
+    runner.view.queue = KeyQueue()
+    runner.view.unreadyNodes = ["node-1"]
+    runner.view.volumeChecks = isTerminatingWithDisk ? ["uid-a": .no] : [:]
+    _ = runner.run(until: 2)
+    let problem = try #require(runner.reports["demo"]?.problems.first)
+    #expect(problem.object == "Pod/a" && problem.message.contains("may still run there"))
   }
 
   @Test func aSharedSemaphoreShowsANamespaceOnlyTheCountOfTheOthers() throws {
