@@ -351,7 +351,8 @@ package final class ClusterCache: Service {
   private func followLimitsAndStore() async throws {
     var last = (isStoreWatched: false, isQueueKnown: false)
     while true {
-      try await time.sleep(for: .seconds(1))
+      // Each wake-up costs an idle replica as much as a request does.
+      try await time.sleep(for: .seconds(last.isQueueKnown ? 2 : 1))
       let next = (
         isStoreWatched: store.backend.watch?.isCurrent == true, isQueueKnown: isQueueKnown
       )

@@ -45,19 +45,27 @@ package struct KeyQueue: Sendable {
   {
     // The first entry has places in the store too, and a Job's places stand for its gated Pods.
     let placed = Set(stored.compactMap(\.podUID))
-    var queued: [(rank: (Int, Int, Int, String), holder: Holder)] = []
+    // An entry is large, so this sorts their places in the dictionary.
+    var queued: [(rank: (Int, Int, Int, String), place: [String: QueueEntry].Index)] = []
+    queued.reserveCapacity(entries.count)
     for (namespace, line) in lines {
       let turn = stored.firstIndex { $0.namespace ?? key.namespace == namespace } ?? stored.count
       for (index, uid) in line.enumerated() where !placed.contains(uid) {
-        guard let entry = entries[uid], !placed.contains(entry.ownerUID ?? "") else { continue }
+        guard let place = entries.index(forKey: uid) else { continue }
         // The Pods of a Job that has its turn come first, and the entries that have given way last.
-        let group = job(of: entry) != nil ? 0 : namespace == nil ? 2 : 1
-        queued.append(((group, index, turn, namespace ?? ""), entry.holder))
+        var group = namespace == nil ? 2 : 1
+        if let owner = entries.values[place].ownerUID {
+          if placed.contains(owner) { continue }
+          if job(of: entries.values[place]) != nil { group = 0 }
+        }
+        queued.append(((group, index, turn, namespace ?? ""), place))
       }
     }
+    queued.sort { $0.rank < $1.rank }
     var seen = Set(holders.compactMap { entries[$0.podUID ?? ""]?.ownerUID })
-    return stored.filter { $0.podUID.map { seen.insert($0).inserted } ?? true }
-      + queued.sorted { $0.rank < $1.rank }.map(\.holder)
+    var waiters = stored.filter { $0.podUID.map { seen.insert($0).inserted } ?? true }
+    waiters.append(contentsOf: queued.lazy.map { entries.values[$0.place].holder })
+    return waiters
   }
 
   mutating func insert(_ entry: QueueEntry) {
@@ -65,13 +73,7 @@ package struct KeyQueue: Sendable {
     if !entry.isWaiting || entry.job?.hasStartTime == true { activeUIDs.insert(uid) }
     if entry.needsTurn {
       var line = lines.removeValue(forKey: Self.line(of: entry)) ?? []
-      var range = line.indices
-      while !range.isEmpty {
-        let middle = (range.lowerBound + range.upperBound) / 2
-        let isBehind = entries[line[middle]]?.isAhead(of: entry) == true
-        range = isBehind ? middle + 1..<range.upperBound : range.lowerBound..<middle
-      }
-      line.insert(uid, at: range.lowerBound)
+      line.insert(uid, at: position(of: entry, in: line))
       lines[Self.line(of: entry)] = line
     }
     entries[uid] = entry
@@ -79,15 +81,29 @@ package struct KeyQueue: Sendable {
   }
 
   mutating func remove(_ uid: String) -> QueueEntry? {
-    guard let entry = entries.removeValue(forKey: uid) else { return nil }
+    guard let entry = entries[uid] else { return nil }
     activeUIDs.remove(uid)
     revision += 1
     let name = Self.line(of: entry)
-    if entry.needsTurn, let index = lines[name]?.firstIndex(of: uid) {
+    let index =
+      entry.needsTurn
+      ? lines[name].flatMap { $0[position(of: entry, in: $0)...].firstIndex(of: uid) } : nil
+    if let index {
       lines[name]?.remove(at: index)
       if lines[name]?.isEmpty == true { lines[name] = nil }
     }
-    return entry
+    return entries.removeValue(forKey: uid)
+  }
+
+  /// Returns the index of the first entry of a line that is not ahead of `entry`.
+  private func position(of entry: QueueEntry, in line: [String]) -> Int {
+    var range = line.indices
+    while !range.isEmpty {
+      let middle = (range.lowerBound + range.upperBound) / 2
+      let isBehind = entries[line[middle]]?.isAhead(of: entry) == true
+      range = isBehind ? middle + 1..<range.upperBound : range.lowerBound..<middle
+    }
+    return range.lowerBound
   }
 
   private func first(in line: [String], where isIncluded: (QueueEntry) -> Bool) -> QueueEntry? {
