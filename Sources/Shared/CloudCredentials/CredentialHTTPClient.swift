@@ -123,7 +123,7 @@ package final class CredentialHTTPClient: Sendable {
         let secret = try root.field("SecretAccessKey")?.string
       else { throw CredentialError("\(serviceName) responded without access keys") }
       let expiration = try root.field("Expiration")?.string
-      let expires = expiration.flatMap(AWSTime.seconds(iso8601:))
+      let expires = expiration.flatMap(RFC3339Timestamp.seconds(parsing:))
       if expiration != nil, expires == nil {
         throw CredentialError("\(serviceName) responded with an invalid Expiration")
       }

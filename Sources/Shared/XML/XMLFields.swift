@@ -7,7 +7,7 @@ package struct XMLFields {
   /// Parses a complete document.
   package init(_ bytes: [UInt8]) throws(XMLError) {
     var path: [String] = []
-    for event in try XMLReader().parse(bytes, isFinal: true) {
+    try XMLReader().parse(bytes, isFinal: true) { event in
       switch event {
       case .start(let name):
         if path.isEmpty { root = name }

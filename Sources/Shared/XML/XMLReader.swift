@@ -19,20 +19,22 @@ package final class XMLReader {
 
   private let parser = XML_ParserCreate("UTF-8")
   private var sanitizer = XMLSanitizer()
-  private var events: [Event] = []
-  private var text = ""
-  private var depth = 0
-  private var bytesSinceEvent = 0
-  private var failure: XMLError?
+  // expat calls one handler at a time. Checking that costs 7 % of a listing from a bucket.
+  /// Is set during ``parse(_:isFinal:receive:)``.
+  @exclusivity(unchecked) private var receive: ((Event) throws(XMLError) -> Void)?
+  /// The text since the last tag.
+  @exclusivity(unchecked) private var text: [UInt8] = []
+  /// The names of the elements that are open.
+  @exclusivity(unchecked) private var path: [String] = []
+  @exclusivity(unchecked) private var bytesSinceEvent = 0
+  @exclusivity(unchecked) private var failure: XMLError?
 
   package init() {
     XML_SetUserData(parser, Unmanaged.passUnretained(self).toOpaque())
     XML_SetStartElementHandler(parser) { context, name, _ in
       if let name { XMLReader.from(context)?.startElement(String(cString: name)) }
     }
-    XML_SetEndElementHandler(parser) { context, name in
-      if let name { XMLReader.from(context)?.endElement(String(cString: name)) }
-    }
+    XML_SetEndElementHandler(parser) { context, _ in XMLReader.from(context)?.endElement() }
     XML_SetCharacterDataHandler(parser) { context, start, count in
       XMLReader.from(context)?.appendText(UnsafeRawBufferPointer(start: start, count: Int(count)))
     }
@@ -51,21 +53,29 @@ package final class XMLReader {
 
   deinit { XML_ParserFree(parser) }
 
-  /// Parses the next bytes of the document, which may be split anywhere, and returns their events.
+  /// Parses the next bytes of the document, which may be split anywhere.
   ///
-  /// - Parameter isFinal: Whether the document ends here. If so, it must be complete.
-  package func parse(_ chunk: [UInt8], isFinal: Bool = false) throws(XMLError) -> [Event] {
+  /// - Parameters:
+  ///   - chunk: The bytes.
+  ///   - isFinal: Whether the document ends here. If so, it must be complete.
+  ///   - receive: Gets each event, and must not call the reader. Its error ends the document.
+  package func parse(
+    _ chunk: [UInt8], isFinal: Bool = false, receive: (Event) throws(XMLError) -> Void
+  ) throws(XMLError) {
     let bytes = sanitizer.sanitize(chunk, isFinal: isFinal)
     guard let count = Int32(exactly: bytes.count) else { throw .tooLong }
-    defer { events = [] }
-    guard XML_Parse(parser, bytes, count, isFinal ? 1 : 0) == XML_STATUS_OK else {
+    bytesSinceEvent += chunk.count
+    let status = withoutActuallyEscaping(receive) { receive in
+      self.receive = receive
+      defer { self.receive = nil }
+      return XML_Parse(parser, bytes, count, isFinal ? 1 : 0)
+    }
+    guard status == XML_STATUS_OK else {
       let reason = XML_ErrorString(XML_GetErrorCode(parser)).map { String(cString: $0) }
       throw failure ?? .malformed(reason ?? "unknown error")
     }
     // expat buffers an unfinished tag or comment without a limit of its own.
-    bytesSinceEvent = events.isEmpty ? bytesSinceEvent + chunk.count : 0
     guard bytesSinceEvent <= Self.maximumTokenBytes else { throw .tooLong }
-    return events
   }
 
   private static func from(_ context: UnsafeMutableRawPointer?) -> XMLReader? {
@@ -73,27 +83,36 @@ package final class XMLReader {
   }
 
   private func startElement(_ name: String) {
-    depth += 1
-    if depth > Self.maximumDepth { stop(.tooDeep) }
+    path.append(name)
+    if path.count > Self.maximumDepth { stop(.tooDeep) }
     if name.utf8.count > Self.maximumNameBytes { stop(.tooLong) }
     emit(.start(name))
   }
 
-  private func endElement(_ name: String) {
-    depth -= 1
-    emit(.end(name))
+  /// expat has checked that the end tag matches.
+  private func endElement() {
+    if let name = path.popLast() { emit(.end(name)) }
   }
 
   private func appendText(_ bytes: UnsafeRawBufferPointer) {
-    guard depth > 0 else { return stop(.malformed("text outside the root element")) }
-    guard text.utf8.count + bytes.count <= Self.maximumTokenBytes else { return stop(.tooLong) }
-    text += String(decoding: bytes, as: UTF8.self)
+    guard !path.isEmpty else { return stop(.malformed("text outside the root element")) }
+    guard text.count + bytes.count <= Self.maximumTokenBytes else { return stop(.tooLong) }
+    text.append(contentsOf: bytes.assumingMemoryBound(to: UInt8.self))
   }
 
   private func emit(_ tag: Event) {
-    if !text.isEmpty { events.append(.text(text)) }
-    text = ""
-    events.append(tag)
+    // expat can call further handlers after it was stopped.
+    guard failure == nil, let receive else { return }
+    bytesSinceEvent = 0
+    do {
+      if !text.isEmpty {
+        try receive(.text(String(decoding: text, as: UTF8.self)))
+        text.removeAll(keepingCapacity: true)
+      }
+      try receive(tag)
+    } catch {
+      stop(error)
+    }
   }
 
   private func stop(_ error: XMLError) {

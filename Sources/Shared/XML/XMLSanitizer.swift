@@ -9,6 +9,8 @@ struct XMLSanitizer {
   static let target = "character"
 
   private static let maximumReferenceBytes = 12
+  /// How MinIO writes the quotes of every ETag.
+  private static let quote = Array("&#34;".utf8)
 
   private var hasStarted = false
   /// The end of the previous chunk, if it may be the start of a forbidden character.
@@ -16,29 +18,40 @@ struct XMLSanitizer {
 
   /// Returns the rewritten bytes of the next chunk. The last few may follow with the next call.
   mutating func sanitize(_ chunk: [UInt8], isFinal: Bool) -> [UInt8] {
-    var rest = (pending + chunk)[...]
-    if !hasStarted { rest = rest.drop { " \t\r\n".utf8.contains($0) } }
-    hasStarted = hasStarted || !rest.isEmpty
+    var input = pending.isEmpty ? chunk : pending + chunk
+    if !hasStarted { input = Array(input.drop { " \t\r\n".utf8.contains($0) }) }
+    hasStarted = hasStarted || !input.isEmpty
     var output: [UInt8] = []
-    output.reserveCapacity(rest.count)
-    while true {
-      // 0xEF is the first byte of U+FFFE and U+FFFF.
-      let plain = rest.prefix { $0 >= 0x20 && $0 != UInt8(ascii: "&") && $0 != 0xef }
-      output += plain
-      rest = rest.dropFirst(plain.count)
-      guard let byte = rest.first, isFinal || rest.count >= Self.maximumReferenceBytes else {
-        break
-      }
-      if let (codePoint, length) = Self.character(startingAt: rest), Self.isForbidden(codePoint) {
+    // The bytes from here to `index` need no change, and are not in the output yet.
+    var start = 0
+    var index = Self.nextSuspect(in: input, from: 0)
+    while index < input.count, isFinal || input.count - index >= Self.maximumReferenceBytes {
+      if let (codePoint, length) = Self.character(startingAt: input[index...]),
+        Self.isForbidden(codePoint)
+      {
+        output += input[start..<index]
         output += "<?\(Self.target) \(codePoint)?>".utf8
-        rest = rest.dropFirst(length)
-      } else {
-        output.append(byte)
-        rest.removeFirst()
+        start = index + length
       }
+      index = Self.nextSuspect(in: input, from: max(start, index + 1))
     }
-    pending = Array(rest)
-    return output
+    pending = Array(input[index...])
+    return start == 0 && pending.isEmpty ? input : output + input[start..<index]
+  }
+
+  /// Returns the index of the next byte with which a forbidden character can begin, or else the count.
+  private static func nextSuspect(in bytes: [UInt8], from start: Int) -> Int {
+    bytes.withUnsafeBufferPointer { bytes in
+      var index = start
+      while index < bytes.count {
+        let byte = bytes[index]
+        // 0xEF is the first byte of U+FFFE and U+FFFF.
+        if byte < 0x20 || byte == 0xef { break }
+        if byte == UInt8(ascii: "&"), !bytes[index...].starts(with: quote) { break }
+        index += 1
+      }
+      return index
+    }
   }
 
   /// Decodes a control character, U+FFFE, U+FFFF or a numeric character reference.

@@ -45,8 +45,8 @@ enum S3XMLTarget {
   private static func parse(_ pieces: [[UInt8]]) throws -> [XMLReader.Event] {
     let reader = XMLReader()
     var events: [XMLReader.Event] = []
-    for piece in pieces { events += try reader.parse(piece) }
-    events += try reader.parse([], isFinal: true)
+    for piece in pieces { try reader.parse(piece) { events.append($0) } }
+    try reader.parse([], isFinal: true) { events.append($0) }
     return events
   }
 

@@ -7,7 +7,7 @@ import Testing
 struct SignatureVectorTests {
   @Test("The classic suite", arguments: SignatureVector.classic)
   func classic(_ vector: SignatureVector) throws {
-    let time = try #require(AWSTime.seconds(iso8601: "2015-08-30T12:36:00Z"))
+    let time = try #require(RFC3339Timestamp.seconds(parsing: "2015-08-30T12:36:00Z"))
     #expect(AWSTime.timestamp(time) == "20150830T123600Z")
     let signature = SignatureV4(
       accessKeyID: "AKIDEXAMPLE", secret: "wJalrXUtnFEMI/K7MDENG+bPxRfiCYEXAMPLEKEY",

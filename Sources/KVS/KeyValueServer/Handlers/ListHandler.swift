@@ -34,7 +34,8 @@ struct ListHandler {
           writer.field("size", object.size)
           // Quoted, so that clients can pass it to `If-Match` unchanged.
           writer.field("etag", object.etag.description)
-          writer.field("modified", time(object.modified))
+          writer.key("modified")
+          writer.ascii(RFC3339Timestamp.text(seconds: Int(object.modified)).utf8)
         }
       }
     }
@@ -45,10 +46,5 @@ struct ListHandler {
     if let next = page.next { writer.string(next) } else { writer.null() }
     writer.endObject()
     return writer.bytes
-  }
-
-  /// Formats a time as RFC 3339, without fractional seconds.
-  private static func time(_ seconds: Int64) -> String {
-    RFC3339Timestamp.text(seconds: Int(seconds), milliseconds: 0).prefix(19) + "Z"
   }
 }

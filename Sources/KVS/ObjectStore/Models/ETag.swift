@@ -8,16 +8,16 @@ package struct ETag: Sendable, Hashable, CustomStringConvertible {
 
   /// Returns nil if the text has a character that is not allowed in an entity tag.
   package init?(_ text: String) {
-    guard text.utf8.allSatisfy({ $0 == 0x21 || (0x23...0x7e).contains($0) || $0 >= 0x80 }) else {
-      return nil
-    }
+    var text = text
+    let isValid = text.withUTF8 { $0.allSatisfy { $0 > 0x20 && $0 != 0x22 && $0 != 0x7f } }
+    guard isValid else { return nil }
     self.text = text
   }
 
   /// Skips the validation of a text that is known to be valid.
   init(validated text: String) { self.text = text }
 
-  package var description: String { "\"\(text)\"" }
+  package var description: String { "\"" + text + "\"" }
 
   /// Returns a tag of 128 random bits. Unlike a content hash, it is never reused, so
   /// compare-and-swap also detects a value that was changed and then changed back.
@@ -30,8 +30,9 @@ package struct ETag: Sendable, Hashable, CustomStringConvertible {
 
   /// Parses an `ETag` header, which some servers send without quotes. Returns nil for a weak tag.
   init?(header text: String) {
-    if text.hasPrefix("\""), text.hasSuffix("\""), text.utf8.count >= 2 {
-      self.init(String(text.dropFirst().dropLast()))
+    let (bytes, quote) = (text.utf8, UInt8(ascii: "\""))
+    if bytes.first == quote, bytes.last == quote, bytes.count >= 2 {
+      self.init(String(Substring(bytes.dropFirst().dropLast())))
     } else if text.isEmpty || text.hasPrefix("W/") {
       return nil
     } else {

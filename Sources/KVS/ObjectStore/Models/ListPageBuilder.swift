@@ -83,7 +83,7 @@ package enum ListPosition: Sendable, Hashable {
   package func isBefore(_ key: [UInt8]) -> Bool {
     switch self {
     case .start: true
-    case .after(let last): last.lexicographicallyPrecedes(key)
+    case .after(let last): last.precedes(key)
     case .past(let prefix):
       prefix.lexicographicallyPrecedes(key) && !key.starts(with: prefix)
     }

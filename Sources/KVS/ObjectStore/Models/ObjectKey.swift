@@ -41,7 +41,7 @@ package struct ObjectKey: Sendable, Hashable, Comparable, CustomStringConvertibl
   }
 
   package static func < (left: ObjectKey, right: ObjectKey) -> Bool {
-    left.text.utf8.lexicographicallyPrecedes(right.text.utf8)
+    left.text.precedesByBytes(right.text)
   }
 
   package func hash(into hasher: inout Hasher) {

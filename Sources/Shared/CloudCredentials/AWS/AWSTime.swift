@@ -11,13 +11,6 @@ package enum AWSTime {
     basicFormat.format(Date(timeIntervalSince1970: Double(seconds)))
   }
 
-  /// Parses a UTC time in XML or JSON, such as `2015-08-30T12:36:00.123Z`. Drops the fraction.
-  package static func seconds(iso8601 text: String) -> Int64? {
-    let format = Date.ISO8601FormatStyle(includingFractionalSeconds: text.contains("."))
-    guard text.hasSuffix("Z"), let date = try? format.parse(text) else { return nil }
-    return Int64(exactly: date.timeIntervalSince1970.rounded(.down))
-  }
-
   /// Parses a header such as `Sun, 06 Nov 1994 08:49:37 GMT`, but not the obsolete date formats.
   package static func seconds(httpDate text: String) -> Int64? {
     text.utf8.count == 29 ? HTTPDate.seconds(parsing: text) : nil

@@ -72,7 +72,7 @@ struct WebIdentityCredentials: AWSCredentialSource {
     let path = "AssumeRoleWithWebIdentityResult/Credentials"
     guard status == 200, let fields, let id = fields["\(path)/AccessKeyId"],
       let secret = fields["\(path)/SecretAccessKey"], let token = fields["\(path)/SessionToken"],
-      let expires = fields["\(path)/Expiration"].flatMap(AWSTime.seconds(iso8601:))
+      let expires = fields["\(path)/Expiration"].flatMap(RFC3339Timestamp.seconds(parsing:))
     else {
       let code = fields?["Error/Code"] ?? "status \(status)"
       throw CredentialError(

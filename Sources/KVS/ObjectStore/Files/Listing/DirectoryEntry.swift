@@ -1,5 +1,3 @@
-import Glibc
-
 /// An entry in a directory of values: a value's file or a subdirectory.
 struct DirectoryEntry: Sendable {
   let name: String
@@ -61,13 +59,5 @@ struct DirectoryEntry: Sendable {
 
   static func sort(_ entries: inout [DirectoryEntry]) {
     entries.sort { $0.sortKey.precedes($1.sortKey) }
-  }
-}
-
-extension [UInt8] {
-  /// Like `lexicographicallyPrecedes`, but compares many bytes at a time.
-  func precedes(_ other: [UInt8]) -> Bool {
-    let order = memcmp(self, other, count < other.count ? count : other.count)
-    return order == 0 ? count < other.count : order < 0
   }
 }

@@ -1,4 +1,3 @@
-import CloudCredentials
 import Core
 import XML
 
@@ -13,35 +12,57 @@ struct S3ListDocument {
   private(set) var continuation: String?
 
   private let reader = XMLReader()
-  private var path: [String] = []
+  private var depth = 0
   private var text = ""
   /// Whether names are URL-encoded. Servers that lack this feature omit `EncodingType`.
   private var isEncoded = false
   /// No element that is used here comes close to this length.
   private static let maximumTextBytes = 16 << 10
-  private static let maximumFields = 64
+  private var fields = Fields()
+
   /// The children of the current `Contents` or `CommonPrefixes` element.
-  private var fields: [String: String] = [:]
+  private struct Fields {
+    var key: String?
+    var prefix: String?
+    var size: Int?
+    var etag: ETag?
+    var modified: Int64?
+
+    mutating func set(_ name: String, to text: String) {
+      switch name {
+      case "Key": key = text
+      case "LastModified": modified = RFC3339Timestamp.seconds(parsing: text)
+      // `rclone serve s3` lists an empty ETag for an object that is being deleted.
+      case "ETag": etag = text.isEmpty ? ETag("") : ETag(header: text)
+      case "Size": size = Int(text)
+      case "Prefix": prefix = text
+      default: break
+      }
+    }
+  }
 
   /// Parses the next bytes. Also throws if an entry is incomplete or the page has too many entries.
-  mutating func append(_ bytes: some Sequence<UInt8>, isFinal: Bool = false) throws(XMLError) {
-    for event in try reader.parse(Array(bytes), isFinal: isFinal) {
-      switch event {
-      case .start(let name):
-        if path.isEmpty, name != "ListBucketResult" {
-          throw .malformed("the root element is not ListBucketResult")
-        }
-        path.append(name)
-        text = ""
-        if path.count == 2 { fields = [:] }
-      case .text(let more):
-        text += more
-        guard text.utf8.count <= Self.maximumTextBytes else { throw .tooLong }
-      case .end(let name):
-        try end(name)
-        path.removeLast()
-        text = ""
+  mutating func append(_ bytes: [UInt8], isFinal: Bool = false) throws(XMLError) {
+    let reader = reader
+    try reader.parse(bytes, isFinal: isFinal) { event throws(XMLError) in try read(event) }
+  }
+
+  private mutating func read(_ event: XMLReader.Event) throws(XMLError) {
+    switch event {
+    case .start(let name):
+      if depth == 0, name != "ListBucketResult" {
+        throw .malformed("the root element is not ListBucketResult")
       }
+      depth += 1
+      text = ""
+      if depth == 2 { fields = Fields() }
+    case .text(let whole):
+      guard whole.utf8.count <= Self.maximumTextBytes else { throw .tooLong }
+      text = whole
+    case .end(let name):
+      try end(name)
+      depth -= 1
+      text = ""
     }
   }
 
@@ -54,6 +75,9 @@ struct S3ListDocument {
   }
 
   private static func decode(_ text: String) throws(XMLError) -> String {
+    guard text.utf8.contains(where: { $0 == UInt8(ascii: "%") || $0 == UInt8(ascii: "+") }) else {
+      return text
+    }
     guard let decoded = PercentEncoding.decodeText(text.utf8, plusIsSpace: true) else {
       throw .malformed("a key has invalid URL encoding")
     }
@@ -61,13 +85,11 @@ struct S3ListDocument {
   }
 
   private mutating func end(_ name: String) throws(XMLError) {
-    switch (path.count, name) {
-    case (3, _):
-      fields[name] = text
-      guard fields.count <= Self.maximumFields else { throw .tooLong }
+    switch (depth, name) {
+    case (3, _): fields.set(name, to: text)
     case (2, "Contents"): try addObject()
     case (2, "CommonPrefixes"):
-      guard let prefix = fields["Prefix"] else {
+      guard let prefix = fields.prefix else {
         throw .malformed("CommonPrefixes lacks a Prefix")
       }
       prefixes.append(prefix)
@@ -82,11 +104,8 @@ struct S3ListDocument {
   }
 
   private mutating func addObject() throws(XMLError) {
-    guard let key = fields["Key"],
-      let size = fields["Size"].flatMap({ Int($0) }), size >= 0,
-      // `rclone serve s3` lists an empty ETag for an object that is being deleted.
-      let etag = fields["ETag"].flatMap({ $0.isEmpty ? ETag("") : ETag(header: $0) }),
-      let time = fields["LastModified"].flatMap(AWSTime.seconds(iso8601:))
+    guard let key = fields.key, let size = fields.size, size >= 0, let etag = fields.etag,
+      let time = fields.modified
     else { throw .malformed("an object lacks Key, Size, ETag or LastModified") }
     objects.append(
       ListedObject(key: key, size: size, etag: etag, modified: time))

@@ -128,9 +128,7 @@ final class S3Bucket: Sendable {
     let entries =
       document.objects.map { ListPage.Entry.object($0) }
       + document.prefixes.map { ListPage.Entry.prefix($0) }
-    let sorted = entries.sorted {
-      $0.name.utf8.lexicographicallyPrecedes($1.name.utf8)
-    }
+    let sorted = entries.sorted { $0.name.precedesByBytes($1.name) }
     return (sorted, document.isTruncated ? document.continuation : nil)
   }
 
@@ -142,7 +140,7 @@ final class S3Bucket: Sendable {
       guard let stream = response.stream else { throw storeError(for: call, response) }
       do {
         var document = S3ListDocument()
-        while let chunk = try await stream.next() { try document.append(chunk.readableBytesView) }
+        while let chunk = try await stream.next() { try document.append(Array(buffer: chunk)) }
         try document.finish()
         return document
       } catch let error as XMLError {

@@ -47,6 +47,7 @@ struct S3ListCursor {
   private let prefix: [UInt8]
   private let delimiter: [UInt8]
   private let after: [UInt8]
+  private let recordsPrefix: [UInt8]
   private var position: ListPosition
   private var pageSize: Int
   private var levels: [Level] = []
@@ -58,6 +59,7 @@ struct S3ListCursor {
     prefix = Array(request.prefix.utf8)
     delimiter = Array((request.delimiter ?? "").utf8)
     after = Array((request.after ?? "").utf8)
+    recordsPrefix = Array(bucket.recordsPrefix.utf8)
     position = .after(after)
     pageSize = min(max(request.limit, 1), ListRequest.maximumLimit) + 1
     // SeaweedFS keeps the parts of unfinished uploads there.
@@ -85,7 +87,7 @@ struct S3ListCursor {
       let commonPrefix = ListPageBuilder.commonPrefix(name, after: prefix, at: delimiter)
       guard position.isBefore(commonPrefix ?? name) else { continue }
       guard let commonPrefix else {
-        if name.starts(with: bucket.recordsPrefix.utf8) {
+        if name.starts(with: recordsPrefix) {
           // Continue after the last shared record.
           let end = bucket.recordsPrefix + "~"
           if name.lexicographicallyPrecedes(end.utf8) {
@@ -152,9 +154,8 @@ struct S3ListCursor {
         try await readPage(top)
         continue
       }
-      let upcoming = levels[top].entries.last.map { sortName(of: $0) }
       if let directory = levels[top].directories.last,
-        upcoming.map({ directory.lexicographicallyPrecedes($0) }) ?? true
+        levels[top].entries.last.map({ directory.precedes(sortName(of: $0)) }) ?? true
       {
         levels[top].directories.removeLast()
         if ListPageBuilder.commonPrefix(directory, after: prefix, at: delimiter) != nil {
@@ -201,8 +202,7 @@ struct S3ListCursor {
     else { throw ObjectStoreError(.corrupt, "S3 continues a listing without making progress") }
     level.continuation = page.continuation
     level.hasMorePages = page.continuation != nil
-    let named = page.entries.map { (name: sortName(of: $0), entry: $0) }
-    level.entries = named.sorted { $1.name.lexicographicallyPrecedes($0.name) }.map { $0.entry }
+    level.entries = inServersOrder(page.entries).reversed()
     // SeaweedFS's continuation tokens lose keys if the prefix ends within a name.
     if capabilities.hasDirectories, level.hasMorePages, let last = level.entries.first {
       let name = sortName(of: last)
@@ -239,6 +239,14 @@ struct S3ListCursor {
       guard error.kind == .invalidKey else { throw error }
       return nil
     }
+  }
+
+  /// - Parameter entries: In byte order.
+  private func inServersOrder(_ entries: [ListPage.Entry]) -> [ListPage.Entry] {
+    if capabilities.sortedListings { return entries }
+    let named = entries.map { (name: sortName(of: $0), entry: $0) }
+    // Equal names, such as those of the key `a` and the directory `a/`, end up in reverse order.
+    return named.sorted { $1.name.precedes($0.name) }.map { $0.entry }.reversed()
   }
 
   /// The name by which the server orders an entry within one listing.

@@ -14,9 +14,9 @@ struct XMLReaderTests {
   ) throws(XMLError) -> (events: [XMLReader.Event], isComplete: Bool) {
     let reader = XMLReader()
     var events: [XMLReader.Event] = []
-    for chunk in chunks { events += try reader.parse(chunk) }
-    guard let last = try? reader.parse([], isFinal: true) else { return (events, false) }
-    return (events + last, true)
+    for chunk in chunks { try reader.parse(chunk) { events.append($0) } }
+    let end: Void? = try? reader.parse([], isFinal: true) { events.append($0) }
+    return (events, end != nil)
   }
 
   private static let sample = """
@@ -123,6 +123,30 @@ struct XMLReaderTests {
     #expect(outcome([Array("<a/>\u{1}".utf8)]) == nil)
   }
 
+  @Test("A full page gives each entry its own fields")
+  func fullPage() throws {
+    func page(_ last: String) -> [UInt8] {
+      let entries = (0..<999).map {
+        "<Contents><Key>key-\($0)</Key><LastModified>1970-01-01T00:00:\(10 + $0 % 50).5Z</LastModified>"
+          + "<ETag>&#34;tag-\($0)&#34;</ETag><Size>\($0)</Size></Contents>"
+      }
+      return Array("<ListBucketResult>\(entries.joined())\(last)</ListBucketResult>".utf8)
+    }
+    var document = S3ListDocument()
+    try document.append(page(""))
+    try document.finish()
+    let expected = (0..<999).map {
+      ListedObject(
+        key: "key-\($0)", size: $0, etag: ETag(validated: "tag-\($0)"),
+        modified: Int64(10 + $0 % 50))
+    }
+    #expect(document.objects == expected)
+    var incomplete = S3ListDocument()
+    #expect(throws: XMLError.self) {
+      try incomplete.append(page("<Contents><Key>last</Key></Contents>"))
+    }
+  }
+
   @Test("A listing has its keys decoded, and is rejected if incomplete")
   func list() throws {
     let text = """
@@ -150,7 +174,7 @@ struct XMLReaderTests {
       }
     }
     var cut = S3ListDocument()
-    try cut.append(Array(text.utf8).dropLast(5))
+    try cut.append(Array(text.utf8.dropLast(5)))
     #expect(throws: XMLError.self) { try cut.finish() }
   }
 }

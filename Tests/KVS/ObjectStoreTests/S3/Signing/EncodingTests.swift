@@ -1,6 +1,4 @@
 import Core
-import TestSupport
-import FoundationEssentials
 import Testing
 
 @testable import CloudCredentials
@@ -41,18 +39,6 @@ struct EncodingTests {
       (1_763_741_132, "20251121T160532Z"), (4_107_542_400, "21000301T000000Z"),
     ] as [(Int64, String)] {
       #expect(AWSTime.timestamp(seconds) == text)
-    }
-    var random = SeededRandom(seed: 3)
-    for _ in 0..<2000 {
-      let seconds = Int64.random(in: -60_000_000_000...200_000_000_000, using: &random)
-      let text = Date(timeIntervalSince1970: Double(seconds)).ISO8601Format()
-      #expect(AWSTime.seconds(iso8601: text) == seconds)
-    }
-    #expect(
-      AWSTime.seconds(iso8601: "2026-11-21T16:05:52.123Z").map(AWSTime.timestamp)
-        == "20261121T160552Z")
-    for wrong in ["", "2026-11-21T16:05:52", "2026-13-21T16:05:52Z", "2026-11-21T16:05:52.Z"] {
-      #expect(AWSTime.seconds(iso8601: wrong) == nil)
     }
     #expect(AWSTime.seconds(httpDate: "Sun, 06 Nov 1994 08:49:37 GMT") == 784_111_777)
     #expect(AWSTime.seconds(httpDate: "Sunday, 06-Nov-94 08:49:37 GMT") == nil)
