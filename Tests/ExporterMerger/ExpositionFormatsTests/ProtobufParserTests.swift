@@ -24,6 +24,46 @@ import Testing
         == "the value of a metric is not of the family's type")
   }
 
+  @Test(arguments: [1, 120, 121, 122, 123, 127, 128, 300])
+  func theOrderAndTheLengthOfFieldsDoNotMatter(length: Int) throws {
+    let value = String(repeating: "v", count: length)
+    let gauge = Message { $0.add(1, 1.5) }
+    let reversed = Message {
+      $0.add(2, value)
+      $0.add(1, "k")
+    }
+    let repeated = Message {
+      $0.add(1, "k")
+      $0.add(2, "earlier")
+      $0.add(2, value)
+    }
+    let overwritten = Message {
+      $0.add(1, 7.0)
+      $0.add(1, 1.5)
+    }
+    let layouts: [[(UInt64, Message)]] = [
+      [(1, .label("k", value)), (2, gauge)], [(2, gauge), (1, .label("k", value))],
+      [(1, reversed), (2, gauge)], [(1, repeated), (2, overwritten)],
+      [(1, .label("k", value)), (2, Message { $0.add(1, 7.0) }), (2, gauge)],
+    ]
+    for fields in layouts {
+      let metric = Message { for (number, content) in fields { $0.add(number, content) } }
+      let text = try rewrite(
+        Message.exposition(.family("g", type: 1, metric)), .protobuf, as: NegotiatedFormat(.text))
+      #expect(String(decoding: text, as: UTF8.self) == "# TYPE g gauge\ng{k=\"\(value)\"} 1.5\n")
+    }
+  }
+
+  @Test(arguments: [[0x0A, 1, 0xFF, 0x12, 1, 0x61], [0x0A, 1, 0x61, 0x12, 1, 0xFF]] as [[UInt8]])
+  func rejectsALabelThatIsNotUTF8(label: [UInt8]) {
+    let metric = Message {
+      $0.add(1, label)
+      $0.add(2) { $0.add(1, 1.5) }
+    }
+    #expect(
+      error(Message.exposition(.family("g", type: 1, metric)))?.reason == "a string is not UTF-8")
+  }
+
   @Test func countsLinesRatherThanMessages() throws {
     let histogram = Message {
       $0.add(7) {

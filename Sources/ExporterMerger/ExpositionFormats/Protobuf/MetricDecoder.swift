@@ -19,6 +19,12 @@ enum MetricDecoder {
     receive: (Label) throws(ProtobufError) -> Void
   ) throws(ProtobufError) -> MetricPoint {
     var reader = ProtobufReader(bytes, range)
+    while let label = reader.nextShortBytes(ofField: 1) {
+      try receive(locateLabel(bytes, label, validates: kind != nil))
+    }
+    if let value = plainValue(reader, of: kind) {
+      return MetricPoint(content: .value(value, exemplar: nil))
+    }
     var point = MetricPoint(content: .value(0, exemplar: nil))
     var hasContent = false
     while let (fieldNumber, value) = try reader.next() {
@@ -46,6 +52,20 @@ enum MetricDecoder {
     return point
   }
 
+  /// Returns the value of a gauge or a counter if the rest of its `Metric` has nothing else.
+  @inline(__always)
+  private static func plainValue(_ rest: ProtobufReader, of kind: FamilyKind?) -> Double? {
+    var rest = rest
+    let number: UInt8 = rest.isAtEnd ? 0 : rest.bytes[rest.position] >> 3
+    guard number == 2 || number == 3 || number == 5,
+      kind == nil || kind?.protobufField == UInt64(number),
+      let range = rest.nextShortBytes(ofField: number), rest.isAtEnd
+    else { return nil }
+    var fields = ProtobufReader(rest.bytes, range)
+    let value = fields.nextDouble(ofField: 1)
+    return fields.isAtEnd ? value : nil
+  }
+
   static func label(
     _ bytes: UnsafeBufferPointer<UInt8>, _ range: Range<Int>
   ) throws(ProtobufError) -> SeriesLabel {
@@ -54,6 +74,22 @@ enum MetricDecoder {
 
   @inline(__always)
   private static func locateLabel(
+    _ bytes: UnsafeBufferPointer<UInt8>, _ range: Range<Int>, validates: Bool
+  ) throws(ProtobufError) -> Label {
+    var reader = ProtobufReader(bytes, range)
+    guard let name = reader.nextShortBytes(ofField: 1),
+      let value = reader.nextShortBytes(ofField: 2), reader.isAtEnd
+    else { return try locateUnusualLabel(bytes, range, validates: validates) }
+    if validates {
+      try reader.validateText(name)
+      try reader.validateText(value)
+    }
+    return (name, value)
+  }
+
+  /// A label whose fields are long, missing, repeated or in another order.
+  @inline(never)
+  private static func locateUnusualLabel(
     _ bytes: UnsafeBufferPointer<UInt8>, _ range: Range<Int>, validates: Bool
   ) throws(ProtobufError) -> Label {
     var reader = ProtobufReader(bytes, range)

@@ -43,6 +43,27 @@ struct ProtobufReader {
     }
   }
 
+  /// Reads the next field only if it has this number, below 16, and fewer than 128 bytes. Most labels
+  /// do, and this costs far less than ``next()``.
+  @inline(__always)
+  mutating func nextShortBytes(ofField number: UInt8) -> Range<Int>? {
+    guard end &- position >= 2, bytes[position] == number << 3 | 2 else { return nil }
+    let (start, count) = (position &+ 2, Int(bytes[position &+ 1]))
+    guard count < 0x80, count <= end &- start else { return nil }
+    position = start &+ count
+    return start..<position
+  }
+
+  /// Reads the next field only if it has this number, below 16, and is a `double`.
+  @inline(__always)
+  mutating func nextDouble(ofField number: UInt8) -> Double? {
+    guard end &- position >= 9, bytes[position] == number << 3 | 1 else { return nil }
+    let bits = UnsafeRawBufferPointer(bytes).loadUnaligned(
+      fromByteOffset: position &+ 1, as: UInt64.self)
+    position &+= 9
+    return Double(bitPattern: UInt64(littleEndian: bits))
+  }
+
   @inline(__always)
   mutating func varint() throws(ProtobufError) -> UInt64 {
     // Keys and most lengths have one byte.
