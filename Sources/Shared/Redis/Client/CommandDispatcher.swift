@@ -55,15 +55,18 @@ final class CommandDispatcher: Sendable {
     }
   }
 
-  /// Sends a command and discards its reply.
+  /// Sends a command and discards its reply. On the event loop, it saves a write of its own by
+  /// waiting for the next command, or else for the next check of the deadlines.
   func post(_ command: RESPCommand, deadline: NIODeadline) {
     let pending = PendingCommand(
       name: command.name, length: command.encodedLength, deadline: deadline, address: address)
-    submit(QueuedCommand(command: command, pending: pending))
+    let waits = eventLoop.inEventLoop
+    submit(QueuedCommand(command: command, pending: pending), isUrgent: !waits)
+    if waits { scheduleDeadlineCheck() }
   }
 
-  private func submit(_ command: QueuedCommand) {
-    switch queue.withLock({ $0.admit(command) }) {
+  private func submit(_ command: QueuedCommand, isUrgent: Bool = true) {
+    switch queue.withLock({ $0.admit(command, isUrgent: isUrgent) }) {
     case .queued: break
     case .wake: eventLoop.execute { self.handleWakeup() }
     case .refused(let kind, let message, let cause):
@@ -138,6 +141,7 @@ final class CommandDispatcher: Sendable {
     let now = eventLoop.now
     for pending in queue.withLock({ $0.removeExpired(at: now) }) { pending.expire() }
     loopState.value.handler?.checkDeadlines(at: now)
+    loopState.value.handler?.flush()
     scheduleDeadlineCheck()
   }
 }

@@ -27,7 +27,7 @@ struct CommandQueue {
 
   /// The result of adding a command.
   enum Admission {
-    /// Queued; a wakeup is already pending.
+    /// Queued; a wakeup is already pending, or the command needs none.
     case queued
     /// Queued; wake the event loop.
     case wake
@@ -50,7 +50,8 @@ struct CommandQueue {
     self.maximumLength = maximumLength
   }
 
-  mutating func admit(_ command: QueuedCommand) -> Admission {
+  /// - Parameter isUrgent: If false, the command waits for the batch of a later one.
+  mutating func admit(_ command: QueuedCommand, isUrgent: Bool = true) -> Admission {
     switch phase {
     case .connecting, .ready: break
     case .refusing(let error):
@@ -68,7 +69,7 @@ struct CommandQueue {
     count += 1
     length += command.pending.length
     queued.append(command)
-    if isWakeupPending { return .queued }
+    if isWakeupPending || !isUrgent { return .queued }
     isWakeupPending = true
     return .wake
   }

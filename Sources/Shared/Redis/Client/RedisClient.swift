@@ -78,7 +78,8 @@ package final class RedisClient: Service, Sendable {
     try await send(command, deadline: deadline(after: timeout))
   }
 
-  /// Sends a command whose reply and failure do not matter, without waiting.
+  /// Sends a command whose reply and failure do not matter, without waiting. It can be delayed by
+  /// 10 ms, but is sent before any later command.
   package func post(_ command: RESPCommand, timeout: Duration) {
     dispatcher.post(command, deadline: deadline(after: timeout))
   }

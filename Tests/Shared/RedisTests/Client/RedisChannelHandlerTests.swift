@@ -22,6 +22,32 @@ import Testing
     }
   }
 
+  @Test func aPostedCommandWaitsForTheNextCommandOrTheNextCheck() async throws {
+    let connection = try await FakeConnection.connected()
+    let loop = connection.channel.testingEventLoop
+    func post(_ name: String) async throws {
+      try await loop.executeInContext {
+        connection.dispatcher.post(RESPCommand(name), deadline: loop.now + .seconds(5))
+      }
+      await connection.runPendingTasks()
+      #expect(try await connection.writtenSoFar() == "")
+    }
+    try await post("A")
+    await connection.advance(CommandDispatcher.deadlineCheckInterval)
+    #expect(try await connection.writtenSoFar() == wire("A"))
+
+    let recorder = ReplyRecorder()
+    try await post("B")
+    try await withThrowingTaskGroup(of: Void.self) { group in
+      await connection.start(RESPCommand("C"), in: &group, recorder.completion("C"))
+      #expect(try await connection.nextWrite() == wire("B", "C"))
+      try await connection.reply("+1\r\n+2\r\n+3\r\n")
+      await recorder.wait(for: 1)
+    }
+    #expect(recorder.all == ["C = 3"])
+    #expect(connection.dispatcher.pendingCount == 0)
+  }
+
   @Test func commandsWaitForTheHandshakeAndAreBatched() async throws {
     let connection = try await FakeConnection()
     let recorder = ReplyRecorder()
