@@ -80,18 +80,14 @@ package final class EventRelay: EventSource {
 
   /// Translates events up to the final or a malformed one, and returns whether there was one.
   private func translate(_ events: [ServerSentEvent]) -> Bool {
-    for event in events {
-      let count = ready.count
-      guard translator.translate(event, into: &ready) else {
-        failure = .malformedStream
-        return true
-      }
-      guard translator.isFinished else { continue }
-      last = Array(ready[count...])
+    switch translator.translate(all: events, into: &ready) {
+    case .open: return false
+    case .malformed: failure = .malformedStream
+    case .finished(let start):
+      last = Array(ready[start...])
       ready.removeLast(last.count)
-      return true
     }
-    return false
+    return true
   }
 
   /// Completes `last`, and returns the failure that it reports.

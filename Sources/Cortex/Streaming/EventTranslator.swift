@@ -25,6 +25,30 @@ protocol EventTranslator: Sendable {
   func usage(promptTokens: Int) -> UsageMeter.Reading
 }
 
+/// How a stream stands after some of its events.
+enum TranslationProgress {
+  case open
+  case malformed
+  /// The output from this index on ends the response.
+  case finished(from: Int)
+}
+
+extension EventTranslator {
+  /// Translates events up to the final or a malformed one.
+  ///
+  /// Asking an `any EventTranslator` for ``isFinished`` after each event would copy all of its state.
+  mutating func translate(all events: [ServerSentEvent], into output: inout [ServerSentEvent])
+    -> TranslationProgress
+  {
+    for event in events {
+      let count = output.count
+      guard translate(event, into: &output) else { return .malformed }
+      if isFinished { return .finished(from: count) }
+    }
+    return .open
+  }
+}
+
 extension StreamTranslator: EventTranslator {
   func usage(promptTokens: Int) -> UsageMeter.Reading { meter.reading(promptTokens: promptTokens) }
 }

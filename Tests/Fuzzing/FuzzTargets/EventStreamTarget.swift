@@ -51,8 +51,8 @@ enum EventStreamTarget {
     var repair = ResponsesStreamRepair()
     for event in events {
       if let event = MessagesEvent(parsing: event.data) { meter.observe(event) }
-      if let event = try? ResponsesEvent(parsing: repair.repair(event).data) {
-        meter.observe(event)
+      if let event = try? ResponsesEvent(parsing: event.data) {
+        meter.observe(repair.repair(event))
       }
       guard case .chunk(let chunk) = try? ChatStreamPayload(parsing: event.data) else { continue }
       meter.observe(chunk)

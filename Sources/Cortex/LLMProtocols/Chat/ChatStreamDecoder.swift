@@ -54,8 +54,10 @@ struct ChatStreamDecoder: StreamDecoder {
 
   private mutating func add(_ delta: JSONNode, isComplete: Bool) throws(StreamDecodingError) {
     // vLLM, DeepSeek and others use `reasoning_content`. Newer servers use `reasoning`, or both.
-    let reasoning = ["reasoning_content", "reasoning"].compactMap(delta.member)
-    if let text = reasoning.first(where: { !$0.rawContents.isEmpty }) {
+    func text(_ name: String) -> JSONNode? {
+      delta.member(name).flatMap { $0.rawContents.isEmpty ? nil : $0 }
+    }
+    if let text = text("reasoning_content") ?? text("reasoning") {
       try parts.add(RawText(text), to: .reasoning)
     }
     if let content = delta.member("content") {
@@ -63,7 +65,7 @@ struct ChatStreamDecoder: StreamDecoder {
       let texts = content.isArray ? content.elements.compactMap { $0.member("text") } : [content]
       for text in texts { try parts.add(RawText(text), to: .text) }
     }
-    if let refusal = delta.member("refusal"), !refusal.rawContents.isEmpty {
+    if let refusal = text("refusal") {
       hasRefusal = true
       try parts.add(RawText(refusal), to: .refusal)
     }

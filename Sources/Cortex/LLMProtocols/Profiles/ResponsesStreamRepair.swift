@@ -23,18 +23,17 @@ package struct ResponsesStreamRepair: Sendable {
   package init() {}
 
   /// Returns the event to send in place of `event`.
-  package mutating func repair(_ event: ServerSentEvent) -> ServerSentEvent {
-    guard let parsed = try? ResponsesEvent(parsing: event.data), parsed.type.hasPrefix("response.")
-    else { return event }
-    let root = parsed.root
-    let number = parsed.sequenceNumber ?? sequenceNumber
+  package mutating func repair(_ event: ResponsesEvent) -> ResponsesEvent {
+    guard event.type.hasPrefix("response.") else { return event }
+    let root = event.root
+    let number = event.sequenceNumber ?? sequenceNumber
     sequenceNumber = number + 1
     var edits = JSONObjectEdits(root)
-    for (name, index) in indexes(of: parsed) + [("sequence_number", number)]
+    for (name, index) in indexes(of: event) + [("sequence_number", number)]
     where root.nonNullMember(name) == nil {
       edits.set(name, to: String(index).utf8)
     }
-    if let (parent, name, value) = Self.emptyMember(of: parsed), let object = root.member(parent),
+    if let (parent, name, value) = Self.emptyMember(of: event), let object = root.member(parent),
       object.isObject, object.nonNullMember(name) == nil
     {
       var inner = JSONObjectEdits(object)
@@ -42,7 +41,7 @@ package struct ResponsesStreamRepair: Sendable {
       if let bytes = try? inner.applied() { edits.set(parent, to: bytes) }
     }
     guard !edits.isEmpty, let data = try? edits.applied() else { return event }
-    return ServerSentEvent(name: event.name, data: data)
+    return (try? ResponsesEvent(parsing: data)) ?? event
   }
 
   /// Returns the indexes that locate an event in the response.
@@ -65,7 +64,8 @@ package struct ResponsesStreamRepair: Sendable {
     if type == "response.content_part.added" { items[position].contentIndex += 1 }
     if type == "response.reasoning_summary_part.added" { items[position].summaryIndex += 1 }
     var indexes = [("output_index", items[position].outputIndex)]
-    switch type.split(separator: ".").dropFirst().first {
+    let subject = type.utf8.dropFirst("response.".utf8.count).prefix { $0 != UInt8(ascii: ".") }
+    switch String(Substring(subject)) {
     case "content_part", "output_text", "refusal", "reasoning_text":
       indexes.append(("content_index", max(items[position].contentIndex, 0)))
     case "reasoning_summary_part", "reasoning_summary_text":

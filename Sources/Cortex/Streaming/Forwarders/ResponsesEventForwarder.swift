@@ -14,12 +14,14 @@ struct ResponsesEventForwarder: EventTranslator {
 
   mutating func translate(_ event: ServerSentEvent, into output: inout [ServerSentEvent]) -> Bool {
     guard !isFinished else { return true }
-    var data = (repair?.repair(event) ?? event).data
+    var data = event.data
     // Some servers end these streams like chat completions.
     if data.starts(with: "[DONE]".utf8) {
       isFinished = true
     } else {
-      guard let parsed = try? ResponsesEvent(parsing: data) else { return false }
+      guard let sent = try? ResponsesEvent(parsing: data) else { return false }
+      let parsed = repair?.repair(sent) ?? sent
+      data = parsed.root.document.bytes
       meter.observe(parsed)
       lastSequenceNumber = parsed.sequenceNumber ?? lastSequenceNumber + 1
       isFinished = parsed.isLast

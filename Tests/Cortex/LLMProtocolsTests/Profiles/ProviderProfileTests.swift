@@ -82,7 +82,7 @@ import Testing
   }
 
   @Test func repairedEventsAreCompleteAndStayAsTheyAre() throws {
-    let events = [
+    let events = try [
       "'type':'response.created','response':{}",
       "'type':'response.output_item.added','item':{'id':'r','type':'reasoning'}",
       "'type':'response.output_item.added','item':{'call_id':'c','type':'function_call'}",
@@ -90,9 +90,9 @@ import Testing
       "'type':'response.reasoning_text.delta','item_id':'r'",
       "'type':'response.output_item.done','item':{'id':'r'}",
       "'type':'response.output_text.delta','sequence_number':9007199254740991,'item_id':[]",
-    ].map { ServerSentEvent(data: "{" + $0.replacing("'", with: "\"") + "}") }
+    ].map { try ResponsesEvent(parsing: Array("{\($0)}".replacing("'", with: "\"").utf8)) }
     var repair = ResponsesStreamRepair()
-    let values = try events.map { repair.repair($0) }.map { try JSONValue(parsing: $0.data) }
+    let values = try events.map { try JSONValue(parsing: repair.repair($0).root.document.bytes) }
     #expect(values.map { $0["output_index"]?.integer } == [nil, 0, 1, 1, 0, 0, 1])
     #expect(values.prefix(6).map { $0["sequence_number"]?.integer } == Array(0..<6))
     #expect(values[0]["response"]?["output"] == [] && values[2]["item"]?["arguments"] == "")
@@ -100,7 +100,8 @@ import Testing
     for _ in 0..<Soak.size(100, soaking: 10_000) {
       var (first, second) = (ResponsesStreamRepair(), ResponsesStreamRepair())
       let repaired = (events + events).shuffled(using: &random).map { first.repair($0) }
-      #expect(repaired.map { second.repair($0) } == repaired)
+      let again = repaired.map { second.repair($0) }
+      #expect(again.map(\.root.document.bytes) == repaired.map(\.root.document.bytes))
     }
   }
 }
