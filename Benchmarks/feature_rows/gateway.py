@@ -72,11 +72,11 @@ def encode(value: Object) -> bytes:
     return json.dumps(value, ensure_ascii=False, separators=(",", ":")).encode()
 
 
-def stream(api: str, count: int) -> bytes:
-    _, events = REPLIES[api]([WORD] * count)
+def encoded_events(api: str, words: list[str]) -> list[bytes]:
+    _, events = REPLIES[api](words)
     if api == "chat":
-        return b"".join(b"data: %s\n\n" % encode(event) for event in events) + LAST_EVENTS[api] + b"\n\n"
-    return b"".join(b"event: %s\ndata: %s\n\n" % (event["type"].encode(), encode(event)) for event in events)
+        return [*(b"data: %s\n\n" % encode(event) for event in events), LAST_EVENTS[api] + b"\n\n"]
+    return [b"event: %s\ndata: %s\n\n" % (event["type"].encode(), encode(event)) for event in events]
 
 
 def post(path: str, check: Check, **fields: object) -> Request:
@@ -119,7 +119,7 @@ def rows(setup: Setup) -> Iterator[Row]:
     for api, upstream in ROUTES:
         title = PATHS[api] + f" translated to {PATHS[upstream]}" * (api != upstream)
         for shape, messages, events in shapes:
-            file = serve(f"{PATHS[upstream]}.sse", stream(upstream, events)) if events else None
+            file = serve(f"{PATHS[upstream]}.sse", b"".join(encoded_events(upstream, [WORD] * events))) if events else None
             yield Row(f"{title}, {shape}", peer, gateways[upstream].work(completion(api, messages, events)),
                       nginx.work(completion(upstream, messages, events)))
             if file:
