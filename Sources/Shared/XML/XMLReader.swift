@@ -20,7 +20,7 @@ package final class XMLReader {
   private let parser = XML_ParserCreate("UTF-8")
   private var sanitizer = XMLSanitizer()
   // expat calls one handler at a time. Checking that costs 7 % of a listing from a bucket.
-  /// Is set during ``parse(_:isFinal:receive:)``.
+  /// The closure of the current call of ``parse(_:isFinal:receive:)``.
   @exclusivity(unchecked) private var receive: ((Event) throws(XMLError) -> Void)?
   /// The text since the last tag.
   @exclusivity(unchecked) private var text: [UInt8] = []

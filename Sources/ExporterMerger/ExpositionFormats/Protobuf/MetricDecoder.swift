@@ -57,8 +57,9 @@ enum MetricDecoder {
   private static func plainValue(_ rest: ProtobufReader, of kind: FamilyKind?) -> Double? {
     var rest = rest
     let number: UInt8 = rest.isAtEnd ? 0 : rest.bytes[rest.position] >> 3
-    guard number == 2 || number == 3 || number == 5,
-      kind == nil || kind?.protobufField == UInt64(number),
+    let isGaugeCounterOrUntyped = number == 2 || number == 3 || number == 5
+    let hasFamilysType = kind == nil || kind?.protobufField == UInt64(number)
+    guard isGaugeCounterOrUntyped, hasFamilysType,
       let range = rest.nextShortBytes(ofField: number), rest.isAtEnd
     else { return nil }
     var fields = ProtobufReader(rest.bytes, range)
@@ -88,7 +89,6 @@ enum MetricDecoder {
   }
 
   /// A label whose fields are long, missing, repeated or in another order.
-  @inline(never)
   private static func locateUnusualLabel(
     _ bytes: UnsafeBufferPointer<UInt8>, _ range: Range<Int>, validates: Bool
   ) throws(ProtobufError) -> Label {

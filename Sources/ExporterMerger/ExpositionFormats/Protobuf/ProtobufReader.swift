@@ -48,7 +48,8 @@ struct ProtobufReader {
   @inline(__always)
   mutating func nextShortBytes(ofField number: UInt8) -> Range<Int>? {
     guard end &- position >= 2, bytes[position] == number << 3 | 2 else { return nil }
-    let (start, count) = (position &+ 2, Int(bytes[position &+ 1]))
+    let start = position &+ 2
+    let count = Int(bytes[position &+ 1])
     guard count < 0x80, count <= end &- start else { return nil }
     position = start &+ count
     return start..<position

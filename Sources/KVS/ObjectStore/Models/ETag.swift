@@ -30,7 +30,8 @@ package struct ETag: Sendable, Hashable, CustomStringConvertible {
 
   /// Parses an `ETag` header, which some servers send without quotes. Returns nil for a weak tag.
   init?(header text: String) {
-    let (bytes, quote) = (text.utf8, UInt8(ascii: "\""))
+    let bytes = text.utf8
+    let quote = UInt8(ascii: "\"")
     if bytes.first == quote, bytes.last == quote, bytes.count >= 2 {
       self.init(String(Substring(bytes.dropFirst().dropLast())))
     } else if text.isEmpty || text.hasPrefix("W/") {

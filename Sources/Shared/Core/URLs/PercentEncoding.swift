@@ -33,7 +33,7 @@ package enum PercentEncoding {
   }
 
   /// Decodes each escape once, or returns nil if one is malformed. Set `plusIsSpace` for form data.
-  @inlinable package static func decode(
+  package static func decode(
     _ text: some Collection<UInt8>, plusIsSpace: Bool = false
   ) -> [UInt8]? {
     var bytes: [UInt8] = []
@@ -53,7 +53,7 @@ package enum PercentEncoding {
   }
 
   /// Decodes to a string. Returns nil if an escape is malformed or the result is not UTF-8.
-  @inlinable package static func decodeText(
+  package static func decodeText(
     _ text: some Collection<UInt8>, plusIsSpace: Bool = false
   ) -> String? {
     decode(text, plusIsSpace: plusIsSpace).flatMap { String(validating: $0, as: UTF8.self) }

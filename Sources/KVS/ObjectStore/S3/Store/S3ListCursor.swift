@@ -202,7 +202,7 @@ struct S3ListCursor {
     else { throw ObjectStoreError(.corrupt, "S3 continues a listing without making progress") }
     level.continuation = page.continuation
     level.hasMorePages = page.continuation != nil
-    level.entries = inServersOrder(page.entries).reversed()
+    level.entries = inReverseOrder(page.entries)
     // SeaweedFS's continuation tokens lose keys if the prefix ends within a name.
     if capabilities.hasDirectories, level.hasMorePages, let last = level.entries.first {
       let name = sortName(of: last)
@@ -241,12 +241,11 @@ struct S3ListCursor {
     }
   }
 
-  /// - Parameter entries: In byte order.
-  private func inServersOrder(_ entries: [ListPage.Entry]) -> [ListPage.Entry] {
-    if capabilities.sortedListings { return entries }
+  /// Turns entries in byte order into the reverse of the server's order.
+  private func inReverseOrder(_ entries: [ListPage.Entry]) -> [ListPage.Entry] {
+    if capabilities.sortedListings { return entries.reversed() }
     let named = entries.map { (name: sortName(of: $0), entry: $0) }
-    // Equal names, such as those of the key `a` and the directory `a/`, end up in reverse order.
-    return named.sorted { $1.name.precedes($0.name) }.map { $0.entry }.reversed()
+    return named.sorted { $1.name.precedes($0.name) }.map { $0.entry }
   }
 
   /// The name by which the server orders an entry within one listing.
