@@ -74,6 +74,14 @@ final class CommandDispatcher: Sendable {
     }
   }
 
+  /// Closes the connection, after sending the posted commands that still wait for a batch.
+  func close(_ channel: any Channel) {
+    eventLoop.execute {
+      self.loopState.value.handler?.flush()
+      channel.close(promise: nil)
+    }
+  }
+
   /// Fails queued and new commands until a connection is ready.
   func refuse(_ error: RedisError) {
     for pending in queue.withLock({ $0.refuse(error) }) {

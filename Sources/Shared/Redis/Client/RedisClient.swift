@@ -186,7 +186,7 @@ package final class RedisClient: Service, Sendable {
         return RedisSession.End(reason: reason, replyCount: 0)
       }
     } onCancel: {
-      session.channel.close(promise: nil)
+      dispatcher.close(session.channel)
     }
   }
 

@@ -22,7 +22,7 @@ import Testing
     }
   }
 
-  @Test func aPostedCommandWaitsForTheNextCommandOrTheNextCheck() async throws {
+  @Test func aPostedCommandWaitsForTheNextCommandCheckOrClose() async throws {
     let connection = try await FakeConnection.connected()
     let loop = connection.channel.testingEventLoop
     func post(_ name: String) async throws {
@@ -46,6 +46,12 @@ import Testing
     }
     #expect(recorder.all == ["C = 3"])
     #expect(connection.dispatcher.pendingCount == 0)
+
+    try await post("D")
+    connection.dispatcher.close(connection.channel)
+    await connection.runPendingTasks()
+    #expect(try await connection.writtenSoFar() == wire("D"))
+    #expect(!connection.channel.isActive)
   }
 
   @Test func commandsWaitForTheHandshakeAndAreBatched() async throws {
