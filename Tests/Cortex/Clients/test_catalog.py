@@ -501,7 +501,7 @@ class Limits(CatalogCase):
             history = [{"role": role, "content": "word " * words} for role in ("user", "assistant") * 3] + MESSAGES
             wire = self.wire(gateway).post(CHAT, {"model": model, "messages": history}, Cortex_Mode="true")
             self.assertEqual(wire.response()[0], 200)
-            self.assertEqual(len(self.provider.requests) > 1, is_summarized)
+            self.assertEqual(any(b"Sum up this part" in request.body for request in self.provider.requests), is_summarized)
 
 
 class Refresh(CatalogCase):

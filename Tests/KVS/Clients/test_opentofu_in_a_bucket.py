@@ -11,7 +11,7 @@ CONFIGURATION = """
 terraform {
   backend "http" {}
 }
-resource "terraform_data" "example" { input = timestamp() }
+resource "terraform_data" "example" { input = uuid() }
 """
 
 
