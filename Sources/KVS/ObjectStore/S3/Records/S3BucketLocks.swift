@@ -144,10 +144,11 @@ final class S3BucketLocks: Sendable {
   ) async throws(ObjectStoreError) -> Bool {
     var backoff = Self.backoff
     while true {
+      let now = bucket.clock.objectTime
       let all: [Record]
       do throws(ObjectStoreError) {
         all = try await repeatingRefusal { () async throws(ObjectStoreError) in
-          try await records.unexpired(prefix: scope, at: bucket.clock.objectTime)
+          try await records.unexpired(prefix: scope, at: now)
         }
       } catch {
         throw error.withoutEffect
@@ -160,7 +161,7 @@ final class S3BucketLocks: Sendable {
         await change?.verify()
         if change == nil { rivals.append(other) }
         // Another replica keeps a record beyond its work only for such a change, or because it has died.
-        let secondsLeft = other.time - bucket.clock.objectTime
+        let secondsLeft = other.time - now
         if change?.isPending ?? (.seconds(Self.lifetimeSeconds - secondsLeft) > Self.workLimit) {
           throw Self.unanswered(forSeconds: secondsLeft)
         }
