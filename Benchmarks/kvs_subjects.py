@@ -9,6 +9,9 @@ from measured import MeasuredProcess, free_port, install, wait_for_port
 
 def allow_anonymous(bucket: str, action: str, resource: str) -> None:
     """Sets the policy of a bucket on MinIO."""
+    # MinIO answers before it has loaded the buckets' policies, and is healthy only afterwards.
+    health = bucket.rpartition("/")[0] + "/minio/health/cluster"
+    subprocess.run(["curl", "-sf", "--retry", "30", "--retry-delay", "1", "-o", "/dev/null", health], check=True)
     policy = {"Version": "2012-10-17", "Statement": [{
         "Effect": "Allow", "Principal": "*", "Action": action, "Resource": f"arn:aws:s3:::{resource}"}]}
     subprocess.run(
