@@ -141,11 +141,13 @@ class Server(Browsers):
     def __init__(self, *options, folder=None, prefix=(), host="127.0.0.1", ready=True):
         folder = pathlib.Path(folder or tempfile.mkdtemp(prefix="browsers-"))
         self._awaits_readiness = ready
+        # The server refuses an option that is given with two values.
+        default_sandbox = [] if "--sandbox" in options else sandbox()
         super().__init__(
             *prefix, pathlib.Path(SERVER), "--address", f"{host}:0", "--monitor-address", "127.0.0.1:0",
             "--chromium", folder / "chromium", "--prewarm", "0", "--lameduck", "0s", "--termination-grace-period", "5s",
             "--queue-timeout", "1h", "--connect-timeout", "1h", "--idle-timeout", "1h", "--session-timeout", "1h",
-            *self.data_options(folder), *sandbox(), *options, folder=folder)
+            *self.data_options(folder), *default_sandbox, *options, folder=folder)
 
     def data_options(self, folder):
         return ["--data-dir", folder / "data"]
