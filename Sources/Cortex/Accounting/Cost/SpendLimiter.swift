@@ -31,6 +31,23 @@ final class SpendLimiter: Sendable {
     var needsAdmission: Bool { shares.contains(where: \.needsAdmission) }
   }
 
+  /// What a request that has ended must still write to its budgets.
+  struct Bill: Sendable {
+    /// Nil if the request has used nothing, or its model has no price.
+    let charge: Quote.Charge?
+    fileprivate let reservations: [TokenReservation]
+
+    /// The bill of a request that has used nothing, which only releases its hold.
+    init(releasing hold: Hold) {
+      self.init(nil, hold.shares.filter(\.needsAdmission).map(\.reservation))
+    }
+
+    fileprivate init(_ charge: Quote.Charge?, _ reservations: [TokenReservation]) {
+      self.charge = charge
+      self.reservations = reservations
+    }
+  }
+
   fileprivate struct Share: Sendable {
     let budget: MoneyBudget
     let needsAdmission: Bool
@@ -216,18 +233,16 @@ final class SpendLimiter: Sendable {
   }
 
   /// Releases the hold of a request that has used nothing.
-  func release(_ hold: Hold) async {
-    for share in hold.shares where share.needsAdmission {
-      await limiter.settle(share.reservation, used: 0)
-    }
+  func release(_ hold: Hold) async { await settle(Bill(releasing: hold)) }
+
+  /// Charges the cost of a request, records its tokens and releases its hold.
+  func settle(_ bill: Bill) async {
+    let amount = bill.charge?.amount.billionths ?? 0
+    for reservation in bill.reservations { await limiter.settle(reservation, used: amount) }
   }
 
-  /// Charges the cost of a reading, records its tokens and releases the hold.
-  ///
-  /// - Returns: The charge, or `nil` if the model has no price.
-  func settle(_ hold: Hold, _ reading: UsageMeter.Reading, record: UsageRecord) async
-    -> Quote.Charge?
-  {
+  /// Prices a reading. The result must be passed to ``settle(_:)``.
+  func bill(_ hold: Hold, _ reading: UsageMeter.Reading, record: UsageRecord) -> Bill {
     let usage = reading.usage
     let charge = hold.quote?.charge(for: usage, record)
     if charge?.isEstimate == true { warnOfMissingPrice(record.model, at: record.provider ?? "") }
@@ -236,16 +251,16 @@ final class SpendLimiter: Sendable {
     let totals = SpendTotals(
       requests: 1, inputTokens: usage.input, cachedTokens: usage.cachedInput,
       outputTokens: usage.output, estimatedRequests: isEstimate ? 1 : 0)
-    for share in hold.shares {
+    let reservations = hold.shares.map { share in
       var reservation = share.reservation
       if var row = share.row {
         row.upstream = record.provider ?? ""
         reservation.ledgerEntry = LedgerEntry(
           account: share.budget.account, row: row, time: hold.time, totals: totals)
       }
-      await limiter.settle(reservation, used: charge?.amount.billionths ?? 0)
+      return reservation
     }
-    return charge
+    return Bill(charge, reservations)
   }
 
   private var now: Int64 { Int64(time.unixSeconds) }

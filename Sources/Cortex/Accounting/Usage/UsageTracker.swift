@@ -21,6 +21,20 @@ package final class UsageTracker: Sendable {
     fileprivate var measured = TokenUsage()
   }
 
+  /// What must be written to the budgets' stores. It is a class, because an async function reserves
+  /// space for every copy that it might make.
+  private final class Due: Sendable {
+    let reservation: TokenReservation
+    let tokens: Int
+    let bill: SpendLimiter.Bill
+
+    init(_ reservation: TokenReservation, tokens: Int, bill: SpendLimiter.Bill) {
+      self.reservation = reservation
+      self.tokens = tokens
+      self.bill = bill
+    }
+  }
+
   private let caller: Caller
   private let endUser: String?
   private let accountant: Accountant
@@ -99,17 +113,26 @@ package final class UsageTracker: Sendable {
 
   /// Charges the part of `total` that earlier rounds have not, and releases the reservations.
   private func charge(_ total: UsageMeter.Reading?) async {
-    guard let reserved = reservations.withLock({ $0.take() }) else { return }
-    let record = takeUncharged(of: total, reserved)
-    let used = record.usage.map { max($0.usage.total, $0.usage.input + $0.usage.output) } ?? 0
+    guard let due = takeDue(of: total) else { return }
     if accountant.tokens.isLocal {
-      await accountant.tokens.settle(reserved.tokens, used: used)
-      return await charge(reserved.money, record)
+      await accountant.tokens.settle(due.reservation, used: due.tokens)
+      return await accountant.spend.settle(due.bill)
     }
     // At once, so that both commands share one round trip to Redis.
-    async let tokens: Void = accountant.tokens.settle(reserved.tokens, used: used)
-    await charge(reserved.money, record)
+    async let tokens: Void = accountant.tokens.settle(due.reservation, used: due.tokens)
+    await accountant.spend.settle(due.bill)
     await tokens
+  }
+
+  /// Returns nil if the reservations are already settled.
+  ///
+  /// Inlined, its variables would be on the stack of the connection's task, which never shrinks.
+  @inline(never)
+  private func takeDue(of total: UsageMeter.Reading?) -> Due? {
+    guard let reserved = reservations.withLock({ $0.take() }) else { return nil }
+    let record = takeUncharged(of: total, reserved)
+    let used = record.usage.map { max($0.usage.total, $0.usage.input + $0.usage.output) } ?? 0
+    return Due(reserved.tokens, tokens: used, bill: bill(reserved.money, record))
   }
 
   /// Returns the record with the part of `total` that is due, and learns from it for later estimates.
@@ -131,16 +154,19 @@ package final class UsageTracker: Sendable {
     return record
   }
 
-  private func charge(_ hold: SpendLimiter.Hold, _ record: UsageRecord) async {
+  /// Prices the record's usage, and adds the cost to ``charged`` and the metrics.
+  private func bill(_ hold: SpendLimiter.Hold, _ record: UsageRecord) -> SpendLimiter.Bill {
     guard let reading = record.usage, !reading.usage.isEmpty else {
-      return await accountant.spend.release(hold)
+      return SpendLimiter.Bill(releasing: hold)
     }
-    let charge = await accountant.spend.settle(hold, reading, record: record)
+    let bill = accountant.spend.bill(hold, reading, record: record)
+    let charge = bill.charge
     settled.withLock { settled in
       if let charge { settled.cost = (settled.cost ?? .zero) + charge.amount }
       if reading.isEstimate || charge?.isEstimate == true { settled.isEstimate = true }
     }
     if hold.quote != nil { accountant.metrics.recordCost(charge?.amount, of: record) }
+    return bill
   }
 
   /// Charges the rounds of an agent or a realtime session so far, and reserves for the next.

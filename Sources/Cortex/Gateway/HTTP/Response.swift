@@ -15,7 +15,7 @@ struct Response {
   enum Body {
     case bytes(ByteBuffer)
     /// Is sent in the format of the API that the client uses.
-    case error(APIError)
+    indirect case error(APIError)
     /// A provider's body, which is relayed as it arrives.
     case relayed(ProviderReply)
     case events(any EventSource)

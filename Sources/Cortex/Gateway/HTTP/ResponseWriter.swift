@@ -23,6 +23,13 @@ struct ResponseWriter: Sendable {
     case nothing
   }
 
+  /// What follows the head of a response.
+  private enum NextStep {
+    case remainder(Remainder)
+    case stream(any EventSource)
+    case upgrade(() async throws -> UsageMeter.Reading?)
+  }
+
   let users: UserDirectory
   /// How long a stream may be idle before the client gets a keep-alive.
   let keepAliveInterval: Duration
@@ -66,6 +73,20 @@ struct ResponseWriter: Sendable {
   ///
   /// - Throws: `APIError` if a stream fails before its first event, or `CancellationError`.
   func begin(_ response: Response, _ context: RequestContext) async throws -> Remainder {
+    switch try sendHead(of: response, context) {
+    case .remainder(let remainder): return remainder
+    case .stream(let source): return try await stream(source, context)
+    case .upgrade(let upgrade):
+      metrics.streamOpened()
+      defer { metrics.streamClosed() }
+      context.outcome.usage = try await upgrade()
+      return .nothing
+    }
+  }
+
+  /// It is not inlined, for the reason that ``GatewayService`` gives.
+  @inline(never)
+  private func sendHead(of response: Response, _ context: RequestContext) throws -> NextStep {
     let exchange = context.exchange
     if !context.log.isRevoked { context.log.status = response.status }
     if let usage = response.usage {
@@ -73,28 +94,24 @@ struct ResponseWriter: Sendable {
       context.outcome.firstToken = SystemTime().now
     }
     if exchange.isResponding, !exchange.discardUnsentResponse() {
-      return try await continueAfterKeepAlive(response, context)
+      return continueAfterKeepAlive(response, context)
     }
     let head = head(of: response, context)
     switch response.body {
     case .bytes(let bytes):
       try exchange.begin(head, length: bytes.readableBytes)
-      return .bytes(bytes)
+      return .remainder(.bytes(bytes))
     case .error(let error):
       let bytes = body(of: error, context)
       try exchange.begin(head, length: bytes.count)
-      return .bytes(ByteBuffer(bytes: bytes))
+      return .remainder(.bytes(ByteBuffer(bytes: bytes)))
     case .relayed(let reply):
       try exchange.begin(head, length: reply.contentLength)
-      return .relayed(reply)
+      return .remainder(.relayed(reply))
     case .events(let source):
       try exchange.begin(head, length: nil)
-      return try await stream(source, context)
-    case .upgrade(let upgrade):
-      metrics.streamOpened()
-      defer { metrics.streamClosed() }
-      context.outcome.usage = try await upgrade(head)
-      return .nothing
+      return .stream(source)
+    case .upgrade(let upgrade): return .upgrade { try await upgrade(head) }
     }
   }
 
@@ -122,16 +139,15 @@ struct ResponseWriter: Sendable {
   }
 
   /// The client already has the head of a stream, so whatever follows must be events.
-  private func continueAfterKeepAlive(_ response: Response, _ context: RequestContext) async throws
-    -> Remainder
-  {
+  private func continueAfterKeepAlive(_ response: Response, _ context: RequestContext) -> NextStep {
+    let failure: APIError
     switch response.body {
-    case .events(let source): try await stream(source, context)
-    case .bytes(let events) where response.isEventStream: .bytes(events)
-    case .error(let error): .bytes(client(context).errorEvent(for: error))
-    default:
-      .bytes(client(context).errorEvent(for: .badGateway("The provider did not send a stream.")))
+    case .events(let source): return .stream(source)
+    case .bytes(let events) where response.isEventStream: return .remainder(.bytes(events))
+    case .error(let error): failure = error
+    default: failure = .badGateway("The provider did not send a stream.")
     }
+    return .remainder(.bytes(client(context).errorEvent(for: failure)))
   }
 
   /// Sends the events of a stream, except the last ones, which it returns.

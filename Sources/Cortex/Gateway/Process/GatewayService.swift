@@ -5,6 +5,9 @@ import NIOHTTP1
 import OTLP
 
 /// The gateway's request pipeline: the middleware in order, the router, and the response.
+///
+/// An open stream keeps the stack frames of its async callers, which include the variables of all
+/// that is inlined into them. So the work before and after a stream is `@inline(never)`.
 struct GatewayService: Sendable {
   let tracing: RequestTracing
   let accessLog: AccessLogMiddleware
@@ -20,22 +23,37 @@ struct GatewayService: Sendable {
   ///
   /// - Throws: If the response could not be completed. The server then closes the connection.
   func respond(to exchange: HTTPExchange) async throws {
-    let context = RequestContext(exchange, bodyLimits: bodyLimits, logger: logger)
+    let context = begin(exchange)
     try await tracing.run(exchange.request.method, exchange.request.headers) {
-      accessLog.requestBegan()
-      defer {
-        context.usage?.report(context.outcome)
-        accessLog.requestEnded(context)
-      }
+      defer { end(context) }
       do {
         try await writer.finish(beginAndSettle(context), context)
       } catch {
-        context.outcome.recordFailure(error)
-        let response = try errors.replacement(afterFailingWith: error, context)
-        try await writer.finish(writer.begin(response, context), context)
+        try await replaceResponse(afterFailingWith: error, context)
       }
       return context.log.status
     }
+  }
+
+  @inline(never)
+  private func begin(_ exchange: HTTPExchange) -> RequestContext {
+    accessLog.requestBegan()
+    return RequestContext(exchange, bodyLimits: bodyLimits, logger: logger)
+  }
+
+  @inline(never)
+  private func end(_ context: RequestContext) {
+    context.usage?.report(context.outcome)
+    accessLog.requestEnded(context)
+  }
+
+  @inline(never)
+  private func replaceResponse(afterFailingWith error: any Error, _ context: RequestContext)
+    async throws
+  {
+    context.outcome.recordFailure(error)
+    let response = try errors.replacement(afterFailingWith: error, context)
+    try await writer.finish(writer.begin(response, context), context)
   }
 
   /// Handles the request, begins its response, and settles its usage.

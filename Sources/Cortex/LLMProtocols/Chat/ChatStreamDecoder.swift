@@ -53,10 +53,10 @@ struct ChatStreamDecoder: StreamDecoder {
   }
 
   private mutating func add(_ delta: JSONNode, isComplete: Bool) throws(StreamDecodingError) {
-    // vLLM, DeepSeek and others use `reasoning_content`. Newer servers use `reasoning`, or both.
     func text(_ name: String) -> JSONNode? {
       delta.member(name).flatMap { $0.rawContents.isEmpty ? nil : $0 }
     }
+    // vLLM, DeepSeek and others use `reasoning_content`. Newer servers use `reasoning`, or both.
     if let text = text("reasoning_content") ?? text("reasoning") {
       try parts.add(RawText(text), to: .reasoning)
     }

@@ -156,6 +156,9 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
   // MARK: Reading requests
 
   /// Returns the next request, or `nil` if the connection is closed or closing.
+  ///
+  /// Inlined, its variables would stay on the task's stack for as long as a response is streamed.
+  @inline(never)
   func nextRequest() async -> HTTPRequestHead? {
     let action = state.nextRequest(isReceivingHead: meter.start != nil)
     guard case .wait = action else { return perform(action) }

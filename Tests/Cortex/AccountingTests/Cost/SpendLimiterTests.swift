@@ -46,9 +46,9 @@ import Testing
   @Test(arguments: [(Period.Length.day, 1, "29 Feb"), (.month, 2, "01 Mar")])
   func budgetResetsWithTheCalendar(period: Period.Length, days: Int, date: String) async throws {
     let limiter = try limiter(per: period)
-    _ = await limiter.settle(
-      try await admit(limiter, 1), .init(usage: .init(input: 10), isEstimate: false), record: record
-    )
+    let hold = try await admit(limiter, 1)
+    await limiter.settle(
+      limiter.bill(hold, .init(usage: .init(input: 10), isEstimate: false), record: record))
     clock.advance(by: .seconds(days * 86_400 - 1))
     let error = await refusal(limiter)
     #expect(error?.status == 402)
@@ -64,8 +64,8 @@ import Testing
     let second = try await admit(limiter, 7)
     #expect(await refusal(limiter)?.status == 429)
     // The second still holds all of its 7, not only the 3 that were left.
-    _ = await limiter.settle(
-      first, .init(usage: .init(input: 5), isEstimate: false), record: record)
+    await limiter.settle(
+      limiter.bill(first, .init(usage: .init(input: 5), isEstimate: false), record: record))
     #expect(await refusal(limiter)?.status == 429)
     await limiter.release(second)
     _ = try await admit(limiter, 7)
@@ -111,7 +111,7 @@ import Testing
       guard Int.random(in: 0..<8, using: &random) == 0, let ended = open.popLast() else { continue }
       spent += ended.tokens
       let reading = UsageMeter.Reading(usage: TokenUsage(output: ended.tokens), isEstimate: false)
-      _ = await limiter.settle(ended.hold, reading, record: record)
+      await limiter.settle(limiter.bill(ended.hold, reading, record: record))
     }
     #expect(spent > 0)
   }
