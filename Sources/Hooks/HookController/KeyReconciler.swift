@@ -22,6 +22,13 @@ final class KeyReconciler: Sendable {
     var missingPods = MissingPodsRule()
   }
 
+  /// A ``Memory`` has kilobytes, which a dictionary would also reserve for each of its free slots.
+  private final class MemoryBox: Sendable {
+    let memory: Memory
+
+    init(_ memory: Memory) { self.memory = memory }
+  }
+
   /// The rules look at each Pod and entry. A large key pauses this long for each, so that a stream of
   /// changes cannot keep a core busy.
   private static let pausePerObject = Duration.microseconds(50)
@@ -30,7 +37,7 @@ final class KeyReconciler: Sendable {
   private let cache: ClusterCache
   private let actions: ActionPerformer
   private let time: any TimeSource
-  private let memories = Mutex<[NamespacedKey: Memory]>([:])
+  private let memories = Mutex<[NamespacedKey: MemoryBox]>([:])
 
   init(cache: ClusterCache, actions: ActionPerformer, time: any TimeSource) {
     self.cache = cache
@@ -50,7 +57,7 @@ final class KeyReconciler: Sendable {
   /// - Returns: When the key is due, how many objects it has, and under which leader the rules have run.
   private func applyRules(to key: NamespacedKey) async -> (Duration?, Int, Duration?) {
     var pass = KeyPass(cache.takeView(of: key), actions: actions, time: time)
-    var memory = memories.withLock { $0.removeValue(forKey: key) } ?? Memory()
+    var memory = memories.withLock { $0.removeValue(forKey: key)?.memory } ?? Memory()
     if memory.leader.since != pass.view.leaderSince {
       memory.leader = Leadership(since: pass.view.leaderSince)
       let gauges: [KeyGauges.Name] = [
@@ -68,7 +75,7 @@ final class KeyReconciler: Sendable {
       view.pods.count + view.podsWithoutSidecar.count + view.workloads.count
       + (view.queue?.entries.count ?? 0)
     if size > 0 || view.isGuardOff || pass.next.dueAt != nil {
-      memories.withLock { [memory] in $0[key] = memory }
+      memories.withLock { [box = MemoryBox(memory)] in $0[key] = box }
     }
     return (pass.next.dueAt, size, view.leaderSince)
   }
