@@ -145,7 +145,8 @@ package final class HookIdentity: Sendable {
   }
 
   /// Whether this is `exactly-one-pod-hook`, in any variant.
-  package var isLock: Bool { guardName == Self.exactlyOne(variant: nil).guardName }
+  package var isLock: Bool { guardName == Self.lockGuardName }
+  private static let lockGuardName = exactlyOne(variant: nil).guardName
 
   /// Every annotation that this hook reads or writes.
   package var annotations: Set<String> {

@@ -17,7 +17,15 @@ package struct ETag: Sendable, Hashable, CustomStringConvertible {
   /// Skips the validation of a text that is known to be valid.
   init(validated text: String) { self.text = text }
 
-  package var description: String { "\"" + text + "\"" }
+  package var description: String {
+    // Appending would allocate twice, for each response.
+    String(unsafeUninitializedCapacity: text.utf8.count + 2) { bytes in
+      let end = bytes[1...].initialize(fromContentsOf: text.utf8)
+      bytes[0] = UInt8(ascii: "\"")
+      bytes[end] = UInt8(ascii: "\"")
+      return end + 1
+    }
+  }
 
   /// Returns a tag of 128 random bits. Unlike a content hash, it is never reused, so
   /// compare-and-swap also detects a value that was changed and then changed back.

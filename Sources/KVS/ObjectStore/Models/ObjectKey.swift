@@ -13,9 +13,12 @@ package struct ObjectKey: Sendable, Hashable, Comparable, CustomStringConvertibl
     if bytes.isEmpty { throw .empty }
     if bytes.count > Self.maximumLength { throw .tooLong(bytes.count) }
     if bytes.contains(0) { throw .containsNUL }
-    guard let text = String(validating: bytes, as: UTF8.self) else { throw .isNotUTF8 }
+    do {
+      text = String(copying: try UTF8Span(validating: bytes.span))
+    } catch {
+      throw .isNotUTF8
+    }
     if Self.hasDotSegment(bytes) { throw .dotSegment }
-    self.text = text
   }
 
   private static func hasDotSegment(_ bytes: [UInt8]) -> Bool {

@@ -30,10 +30,14 @@ package struct FairQueue<Element: Sendable>: Sendable {
   /// - Returns: False, without a change, if the key has reached its limit.
   package mutating func append(_ element: Element, for key: String, isUrgent: Bool = false) -> Bool
   {
-    let lane = isUrgent ? \Lanes.urgent : \Lanes.ordinary
-    guard lanes[key]?[keyPath: lane].count ?? 0 < limitPerKey else { return false }
-    if lanes[key] == nil { turns.append(key) }
-    lanes[key, default: Lanes()][keyPath: lane].append(element)
+    let count = isUrgent ? lanes[key]?.urgent.count : lanes[key]?.ordinary.count
+    guard count ?? 0 < limitPerKey else { return false }
+    if count == nil { turns.append(key) }
+    if isUrgent {
+      lanes[key, default: Lanes()].urgent.append(element)
+    } else {
+      lanes[key, default: Lanes()].ordinary.append(element)
+    }
     return true
   }
 

@@ -34,8 +34,8 @@ struct ConnectionPool<Connection: AnyObject & Sendable>: Sendable {
     _ connection: Connection, to group: String, client: String = "",
     rank: (Connection) -> UInt64 = { _ in 0 }
   ) -> Connection? {
-    let removed = candidates(for: client, in: group).lazy.map(\.connection)
-      .min { rank($0) < rank($1) }
+    let removed = candidates(for: client, in: group)
+      .min { rank($0.connection) < rank($1.connection) }?.connection
     if let removed { remove(removed) }
     additions += 1
     groups[group, default: []].append(

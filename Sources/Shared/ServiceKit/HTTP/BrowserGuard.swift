@@ -37,14 +37,21 @@ package struct BrowserGuard: Sendable {
   /// Whether the value of a `Host` header names this machine, whatever DNS says.
   static func isLoopback(host: String) -> Bool {
     // Most requests take this path, which allocates nothing.
-    if let colon = host.utf8.lastIndex(of: UInt8(ascii: ":")),
-      UInt16(host[colon...].dropFirst()) != nil,
-      host[..<colon] == "127.0.0.1" || host[..<colon] == "localhost"
-    {
-      return true
-    }
-    let host = host.lowercased()
+    var host = host
+    if host.withUTF8(isUsualLoopback) { return true }
+    host = host.lowercased()
     guard let address = ListenAddress(host) ?? ListenAddress(host + ":80") else { return false }
     return address.port != nil && address.isLoopback
+  }
+
+  /// Whether the bytes are `127.0.0.1:` or `localhost:`, and then digits.
+  private static func isUsualLoopback(_ host: UnsafeBufferPointer<UInt8>) -> Bool {
+    guard let colon = host.firstIndex(of: UInt8(ascii: ":")) else { return false }
+    let name = host[..<colon]
+    let port = host[(colon + 1)...]
+    guard name.elementsEqual("127.0.0.1".utf8) || name.elementsEqual("localhost".utf8) else {
+      return false
+    }
+    return !port.isEmpty && port.allSatisfy { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) }
   }
 }

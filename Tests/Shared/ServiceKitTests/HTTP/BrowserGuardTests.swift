@@ -23,7 +23,10 @@ import Testing
   @Test(arguments: ["localhost", "LocalHost:8080", "127.0.0.1:1", "[::1]", "[::1]:80"])
   func aLoopbackHostIsAllowed(host: String) throws { #expect(try allows(["Host": host])) }
 
-  @Test(arguments: ["rebound.example:80", "127.0.0.1.example", "a@localhost", "unix:/a", ""])
+  @Test(arguments: [
+    "rebound.example:80", "127.0.0.1.example", "a@localhost", "localhost:80@rebound.example",
+    "localhost:", "unix:/a", "",
+  ])
   func aForeignHostIsRefusedOnlyWhereLoopbackIsTheProtection(host: String) throws {
     #expect(try !allows(["Host": host]))
     #expect(try allows(["Host": host], anonymous: true))
