@@ -22,7 +22,7 @@ final class KeyReconciler: Sendable {
     var missingPods = MissingPodsRule()
   }
 
-  /// A ``Memory`` has kilobytes, which a dictionary would also reserve for each of its free slots.
+  /// A ``Memory`` takes kilobytes, which a dictionary would also reserve for each of its free slots.
   private final class MemoryBox: Sendable {
     let memory: Memory
 

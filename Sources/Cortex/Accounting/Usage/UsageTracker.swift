@@ -25,12 +25,12 @@ package final class UsageTracker: Sendable {
   /// space for every copy that it might make.
   private final class Due: Sendable {
     let reservation: TokenReservation
-    let tokens: Int
+    let usedTokens: Int
     let bill: SpendLimiter.Bill
 
-    init(_ reservation: TokenReservation, tokens: Int, bill: SpendLimiter.Bill) {
+    init(_ reservation: TokenReservation, usedTokens: Int, bill: SpendLimiter.Bill) {
       self.reservation = reservation
-      self.tokens = tokens
+      self.usedTokens = usedTokens
       self.bill = bill
     }
   }
@@ -115,16 +115,16 @@ package final class UsageTracker: Sendable {
   private func charge(_ total: UsageMeter.Reading?) async {
     guard let due = takeDue(of: total) else { return }
     if accountant.tokens.isLocal {
-      await accountant.tokens.settle(due.reservation, used: due.tokens)
+      await accountant.tokens.settle(due.reservation, used: due.usedTokens)
       return await accountant.spend.settle(due.bill)
     }
     // At once, so that both commands share one round trip to Redis.
-    async let tokens: Void = accountant.tokens.settle(due.reservation, used: due.tokens)
+    async let tokens: Void = accountant.tokens.settle(due.reservation, used: due.usedTokens)
     await accountant.spend.settle(due.bill)
     await tokens
   }
 
-  /// Returns nil if the reservations are already settled.
+  /// Takes the reservations, and prices what is due. Returns nil if they are already settled.
   ///
   /// Inlined, its variables would be on the stack of the connection's task, which never shrinks.
   @inline(never)
@@ -132,7 +132,7 @@ package final class UsageTracker: Sendable {
     guard let reserved = reservations.withLock({ $0.take() }) else { return nil }
     let record = takeUncharged(of: total, reserved)
     let used = record.usage.map { max($0.usage.total, $0.usage.input + $0.usage.output) } ?? 0
-    return Due(reserved.tokens, tokens: used, bill: bill(reserved.money, record))
+    return Due(reserved.tokens, usedTokens: used, bill: bill(reserved.money, record))
   }
 
   /// Returns the record with the part of `total` that is due, and learns from it for later estimates.

@@ -84,7 +84,7 @@ struct ResponseWriter: Sendable {
     }
   }
 
-  /// It is not inlined, for the reason that ``GatewayService`` gives.
+  /// Begins the response, unless a keep-alive has. ``GatewayService`` says why this is not inlined.
   @inline(never)
   private func sendHead(of response: Response, _ context: RequestContext) throws -> NextStep {
     let exchange = context.exchange

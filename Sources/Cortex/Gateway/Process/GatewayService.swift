@@ -23,9 +23,9 @@ struct GatewayService: Sendable {
   ///
   /// - Throws: If the response could not be completed. The server then closes the connection.
   func respond(to exchange: HTTPExchange) async throws {
-    let context = begin(exchange)
+    let context = beginRequest(exchange)
     try await tracing.run(exchange.request.method, exchange.request.headers) {
-      defer { end(context) }
+      defer { endRequest(context) }
       do {
         try await writer.finish(beginAndSettle(context), context)
       } catch {
@@ -36,13 +36,13 @@ struct GatewayService: Sendable {
   }
 
   @inline(never)
-  private func begin(_ exchange: HTTPExchange) -> RequestContext {
+  private func beginRequest(_ exchange: HTTPExchange) -> RequestContext {
     accessLog.requestBegan()
     return RequestContext(exchange, bodyLimits: bodyLimits, logger: logger)
   }
 
   @inline(never)
-  private func end(_ context: RequestContext) {
+  private func endRequest(_ context: RequestContext) {
     context.usage?.report(context.outcome)
     accessLog.requestEnded(context)
   }

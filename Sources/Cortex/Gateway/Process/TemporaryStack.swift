@@ -3,6 +3,7 @@
 /// A task's stack never shrinks. Without this, every open stream and idle connection would keep the
 /// 14 KiB or so that handling a request takes. The child inherits the task executor preference,
 /// and runs while the caller is suspended, so they may share values that are not `Sendable`.
+/// Inlining it would leave the `async let` in the caller's frame.
 @inline(never)
 func withTemporaryStack<Result>(
   isolation: isolated (any Actor)? = #isolation, _ body: () async throws -> Result

@@ -25,6 +25,7 @@ enum FirstProcess {
   /// - Parameter command: A program and its arguments, of which one may be a shell script.
   static func isUsed(in command: [String]) -> Bool {
     let script = command.joined(separator: " ").utf8.prefix(maximumBytes)
+    // Each rule below needs this digit, and most commands lack it.
     guard script.contains(UInt8(ascii: "1")) else { return false }
     return script.split(whereSeparator: ";|&()`\n".utf8.contains).contains { statement in
       let words = statement.split(whereSeparator: " \t\"'[]".utf8.contains)

@@ -44,7 +44,7 @@ package struct BrowserGuard: Sendable {
     return address.port != nil && address.isLoopback
   }
 
-  /// Whether the bytes are `127.0.0.1:` or `localhost:`, and then digits.
+  /// Whether the bytes are `127.0.0.1:` or `localhost:`, and then a port.
   private static func isUsualLoopback(_ host: UnsafeBufferPointer<UInt8>) -> Bool {
     guard let colon = host.firstIndex(of: UInt8(ascii: ":")) else { return false }
     let name = host[..<colon]
@@ -52,6 +52,6 @@ package struct BrowserGuard: Sendable {
     guard name.elementsEqual("127.0.0.1".utf8) || name.elementsEqual("localhost".utf8) else {
       return false
     }
-    return !port.isEmpty && port.allSatisfy { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) }
+    return UInt16(String(decoding: port, as: UTF8.self)) != nil
   }
 }

@@ -25,7 +25,7 @@ import Testing
 
   @Test(arguments: [
     "rebound.example:80", "127.0.0.1.example", "a@localhost", "localhost:80@rebound.example",
-    "localhost:", "unix:/a", "",
+    "localhost:", "localhost:65536", "unix:/a", "",
   ])
   func aForeignHostIsRefusedOnlyWhereLoopbackIsTheProtection(host: String) throws {
     #expect(try !allows(["Host": host]))
