@@ -70,6 +70,22 @@ struct CorruptFileTests {
     }
   }
 
+  @Test("Ranges of one open file are verified on both sides of a page of checksums")
+  func rangesAcrossPages() async throws {
+    try await withTemporaryDirectory { directory in
+      let store = try fileStore(directory)
+      let boundary = 512 * BlockChecksums.blockSize
+      try await store.put("key", String(repeating: "a", count: boundary) + "bbb")
+      let file = try #require(try await store.open(try ObjectKey("key")))
+      let texts = try [-2, 0, 1, -1, -2].map { distance in
+        let range = boundary + distance..<boundary + distance + 2
+        let chunk = try file.read(range, endingAt: range.upperBound, known: nil, blocking: true)
+        return chunk.map { String(buffer: $0.bytes) }
+      }
+      #expect(texts == ["aa", "bb", "bb", "ab", "aa"])
+    }
+  }
+
   @Test("A file that is truncated during a read fails the read")
   func shorterWhileRead() async throws {
     try await withTemporaryDirectory { directory in
@@ -89,8 +105,8 @@ struct CorruptFileTests {
 
   @Test(
     "A file that is overwritten in place gives no mix of two values",
-    arguments: [(0, false), (1, false), (1, true)])
-  func overwrittenInPlace(afterChunks: Int, keepsHeader: Bool) async throws {
+    arguments: [(0, false, false), (0, false, true), (1, false, false), (1, true, false)])
+  func overwrittenInPlace(afterChunks: Int, keepsHeader: Bool, wasRead: Bool) async throws {
     try await withTemporaryDirectory { directory in
       let stores = try ["old", "new"].map { try fileStore("\(directory)/\($0)") }
       let info = try await stores[0].put("key", String(repeating: "a", count: 600_000))
@@ -100,6 +116,7 @@ struct CorruptFileTests {
       let key = try ObjectKey("key")
       // A writer may come to the header last.
       let start = keepsHeader ? ValueHeader(key: key, info: info).length : 0
+      if wasRead { _ = try await stores[0].get("key", .init(range: .closed(0...1))) }
       var received = ""
       let kind = try await failure {
         try await stores[0].read(key, ReadRequest()) { result in

@@ -1,5 +1,6 @@
 import Glibc
 import NIOCore
+import Synchronization
 
 /// The open file of a value: a ``ValueHeader``, the content, and ``BlockChecksums``. It stays
 /// readable even if the key is overwritten or deleted.
@@ -17,15 +18,23 @@ final class ValueFile: Sendable {
   private let contentStart: Int
   /// The start of the file: the header, and the bytes that were read together with it.
   private let first: ByteBuffer
+  /// The page of checksums that a reader has accepted last. A range in it takes one system call, not three.
+  private let lastPage = Mutex<Checksums?>(nil)
 
   /// The checksums of consecutive blocks.
   struct Checksums: Sendable {
     /// Enough for 2 GiB of content, in bytes.
     fileprivate static let maximumLength = 256 << 10
+    /// Checksums are read in multiples of this many bytes.
+    fileprivate static let pageLength = 4096
 
     /// Where the bytes begin among all of the file's checksums.
     fileprivate let offset: Int
     fileprivate let bytes: ByteBuffer
+
+    fileprivate func covers(_ start: Int, _ end: Int) -> Bool {
+      offset <= start && end <= offset + bytes.readableBytes
+    }
   }
 
   /// Verified content, and the checksums to pass to the next read.
@@ -132,8 +141,9 @@ final class ValueFile: Sendable {
       let offset = BlockChecksums.length(forContent: start)
       let length = BlockChecksums.length(forContent: count)
       var checksums = known
-      if checksums.map({ $0.offset + $0.bytes.readableBytes < offset + length }) ?? true {
-        checksums = try readChecksums(at: offset, endingAt: end, blocking: blocking)
+      if checksums?.covers(offset, offset + length) != true {
+        checksums = try readChecksums(
+          from: offset, to: BlockChecksums.length(forContent: end), blocking: blocking)
       }
       guard let checksums else { return nil }
       let expected = checksums.bytes.getSlice(
@@ -145,15 +155,25 @@ final class ValueFile: Sendable {
     }
   }
 
+  /// Returns the pages between two offsets among the checksums, or as many as are allowed at once.
   private func readChecksums(
-    at offset: Int, endingAt end: Int, blocking: Bool
+    from start: Int, to end: Int, blocking: Bool
   ) throws(FileError) -> Checksums? {
-    let count = min(BlockChecksums.length(forContent: end) - offset, Checksums.maximumLength)
+    if let page = lastPage.withLock({ $0 }), page.covers(start, end) { return page }
+    let pageLength = Checksums.pageLength
+    let offset = start / pageLength * pageLength
+    let pagesEnd = min(
+      (end + pageLength - 1) / pageLength * pageLength, BlockChecksums.length(forContent: info.size)
+    )
+    let count = min(pagesEnd - offset, Checksums.maximumLength)
     let position = contentStart + info.size + offset
     guard let bytes = try read(at: position, count: count, blocking: blocking) else { return nil }
+    let checksums = Checksums(offset: offset, bytes: bytes)
     let wasReadWithHeader = position + count <= first.readableBytes
-    if !wasReadWithHeader, try !checkIdentity(blocking: blocking) { return nil }
-    return Checksums(offset: offset, bytes: bytes)
+    if wasReadWithHeader { return checksums }
+    guard try checkIdentity(blocking: blocking) else { return nil }
+    if count <= pageLength { lastPage.withLock { $0 = checksums } }
+    return checksums
   }
 
   /// Throws `corrupt` if the file has another header by now. Returns false if the read would block.
