@@ -82,10 +82,11 @@ package final class ClusterCache: Service {
     pods = informer(.pods(label: "\(identity.managedLabel)=true")) { object in
       let pod = try KubernetesPod(object)
       guard let managed = try ManagedPod(pod, of: identity) else { return nil }
-      guard try pod.label(identity.queueLabel) != nil else { return (managed, nil) }
-      return (
-        managed, try QueueEntry(object, kind: .pod, of: identity, maximumLength: maximumLength)
-      )
+      guard try pod.label(identity.queueLabel) != nil else {
+        return ClusterState.WatchedPod(managed)
+      }
+      let entry = try QueueEntry(object, kind: .pod, of: identity, maximumLength: maximumLength)
+      return ClusterState.WatchedPod(managed, entry: entry)
     }
     unguardedPods = Reflector(
       client: client, selector: .unfinishedPods(label: "!\(identity.managedLabel)"), time: time,

@@ -6,8 +6,16 @@ import PodInjection
 
 /// What the informers have reported, sorted by key. It notes which keys each change concerns.
 struct ClusterState: Sendable {
-  /// What is kept of a Pod with the sidecar.
-  typealias WatchedPod = (pod: ManagedPod, entry: QueueEntry?)
+  /// What is kept of a Pod with the sidecar. As a struct, it would take a kilobyte in each free slot of a dictionary.
+  final class WatchedPod: Sendable {
+    let pod: ManagedPod
+    let entry: QueueEntry?
+
+    init(_ pod: ManagedPod, entry: QueueEntry? = nil) {
+      self.pod = pod
+      self.entry = entry
+    }
+  }
 
   /// How long a deleted Pod shows that its workload's adoption is over. Its successor comes sooner.
   private static let successorTime = Duration.seconds(60)
@@ -213,18 +221,20 @@ struct ClusterState: Sendable {
   /// - Parameter isWatched: False during a list.
   mutating func apply(_ change: Informer<WatchedPod>.Change, isWatched: Bool, now: Duration) {
     switch change {
-    case .updated((var pod, let entry), _):
+    case .updated(let watched, _):
+      var pod = watched.pod
       let uid = pod.reference.uid
       let old = pods[uid: uid]
       pod.apply(limits, after: old)
-      setEntry(uid, to: entry, isWatched: isWatched)
+      setEntry(uid, to: watched.entry, isWatched: isWatched)
       guard pod != old else { return }
       lostHolders.update(pod, after: old, isGone: false, now: now)
       indexKey(of: pod, after: old)
       mark(pods.set(pod, uid: uid, key: pod.key))
       mark(pod.key)
       if isWatched { podsChangedAt[pod.key] = now }
-    case .deleted((var pod, _)):
+    case .deleted(let watched):
+      var pod = watched.pod
       let uid = pod.reference.uid
       let old = pods[uid: uid]
       pod.apply(limits, after: old)

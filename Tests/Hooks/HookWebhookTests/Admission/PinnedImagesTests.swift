@@ -77,7 +77,7 @@ struct PinnedImagesTests {
     {
       state.apply(.updated(workload, old: nil), of: workload.kind, isWatched: true)
     }
-    state.apply(.deleted((pod, nil)), isWatched: true, now: .zero)
+    state.apply(.deleted(.init(pod)), isWatched: true, now: .zero)
     #expect(state.history(of: Self.replicaSet, key: pod.key).images == pod.images)
     state.removeExpired(now: .seconds(61))
     #expect(state.history(of: Self.replicaSet, key: pod.key).images == nil)

@@ -13,7 +13,7 @@ import Testing
   private var state = ClusterState()
 
   private mutating func add(_ pod: ManagedPod) {
-    state.apply(.updated((pod, nil), old: nil), isWatched: true, now: .zero)
+    state.apply(.updated(.init(pod), old: nil), isWatched: true, now: .zero)
   }
 
   private mutating func setNode(_ name: String, isUnreachable: Bool, was: Bool? = nil) {
@@ -54,7 +54,7 @@ import Testing
     let pod = try ManagedPod.running(owner: "DaemonSet/agent")
     let workload = try #require(pod.controller)
     add(pod)
-    state.apply(.deleted((pod, nil)), isWatched: true, now: .zero)
+    state.apply(.deleted(.init(pod)), isWatched: true, now: .zero)
     state.removeExpired(now: .seconds(59))
     #expect(state.isFullyGuarded(workload, by: Self.key))
     state.removeExpired(now: .seconds(60))
@@ -77,7 +77,7 @@ import Testing
     state.setLeader(since: .zero)
     let pod = try ManagedPod.running()
     add(pod)
-    state.apply(.deleted((pod, nil)), isWatched: true, now: .zero)
+    state.apply(.deleted(.init(pod)), isWatched: true, now: .zero)
     #expect(view().deletedPods == [pod])
     #expect(view().deletedPods == [])
   }

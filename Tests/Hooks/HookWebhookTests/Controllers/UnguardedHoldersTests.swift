@@ -129,10 +129,10 @@ import Testing
     let pod = try ManagedPod.running(owner: "StatefulSet/db") {
       $0["metadata"]?["annotations"]?[Self.identity.keyAnnotation] = .string(key)
     }
-    state.apply(.updated((pod, nil), old: nil), isWatched: true, now: .zero)
+    state.apply(.updated(.init(pod), old: nil), isWatched: true, now: .zero)
     #expect(holders.count == count)
     _ = state.takeChangedKeys()
-    state.apply(.deleted((pod, nil)), isWatched: true, now: .zero)
+    state.apply(.deleted(.init(pod)), isWatched: true, now: .zero)
     #expect(holders == [])
     #expect(state.takeChangedKeys().contains(Self.key))
     let view = state.takeView(of: Self.key, resource: .lock, nodeCount: 1, now: .zero)

@@ -27,16 +27,16 @@ import Testing
     }
     state.setLeader(since: .zero)
     var pod = try ManagedPod.running("old")
-    state.apply(.updated((pod, nil), old: nil), isWatched: true, now: .zero)
-    state.apply(.deleted((pod, nil)), isWatched: true, now: .zero)
+    state.apply(.updated(.init(pod), old: nil), isWatched: true, now: .zero)
+    state.apply(.deleted(.init(pod)), isWatched: true, now: .zero)
     for count in 0...steps.count {
       let done = steps.prefix(count)
       pod = try .running(
         "new", holds: done.contains(.isReportedReady), isBeingDeleted: done.contains(.isDeleted))
-      state.apply(.updated((pod, nil), old: nil), isWatched: true, now: .zero)
+      state.apply(.updated(.init(pod), old: nil), isWatched: true, now: .zero)
       try decide(held: done.contains(.acquires) ? ["new"] : [])
     }
-    state.apply(.deleted((pod, nil)), isWatched: true, now: .zero)
+    state.apply(.deleted(.init(pod)), isWatched: true, now: .zero)
     try decide(held: [])
     #expect(replacements.reservedCount == 1)
   }

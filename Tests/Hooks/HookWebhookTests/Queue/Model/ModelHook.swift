@@ -94,7 +94,8 @@ final class ModelHook {
         let node = try JSONDocument(parsing: pod.json(annotations: annotations).encoded).root
         guard let managed = try ManagedPod(KubernetesPod(node), of: identity) else { continue }
         let isQueued = pod.metadata.labels[identity.queueLabel] != nil
-        let watched = (managed, isQueued ? try QueueEntry(node, kind: .pod, of: identity) : nil)
+        let watched = ClusterState.WatchedPod(
+          managed, entry: isQueued ? try QueueEntry(node, kind: .pod, of: identity) : nil)
         cachedPods[name] = watched
         state.apply(.updated(watched, old: nil), isWatched: true, now: cluster.time.now)
         continue
