@@ -55,6 +55,8 @@ class Realtime(Case):
                                ({"Sec-WebSocket-Key": "short"}, 400),
                                ({"Sec-WebSocket-Protocol": "a b"}, 400)):
             self.assert_error(self.raw(**headers), status)
+        self.assert_error(self.raw(**{"Sec-WebSocket-Version": "8"}), 426,
+                          message="Invalid WebSocket handshake: only WebSocket version 13 is supported.")
         for path in ("/v1/realtime?model=a&model=b", "/v1/realtime?model="):
             with self.assertRaises(InvalidStatus) as raised:
                 self.connect(path=path)

@@ -123,6 +123,32 @@ class EveryEnd(StreamCase):
         self.assertEqual(costs, {"whole": round(REPORTED, 9), "failed": None, "busy": None, "empty": None})
         self.assertEqual(len(self.provider.requests), 4)
 
+    def leave_before_the_stream(self, api, *models_by_upstream):
+        upstreams = [{"name": f"upstream-{number}", "base_url": self.provider.url, "apis": [api.name], "models": [models]}
+                     for number, models in enumerate(models_by_upstream)]
+        gateway = self.priced("--upstreams", self.write("upstreams", upstreams), prices=PRICES)
+        ends = {"whole": (events_of(api), round(REPORTED, 9)), "failed": (api.failures("Overloaded")[:1], None)}
+        expected = {}
+        for (end, (events, cost)), client in itertools.product(ends.items(), hosted.APIS):
+            model, gate = f"late-{api.name}-{client.name}-{end}", self.gate()
+            self.provider.script_model(model, [gate, *shapes.stream(*events, done=False)])
+            with self.post(gateway, client, request(client, model)):
+                gate.wait()
+            eventually(lambda: gateway.metrics()["cortex_connections"] == 0, "the client has left")
+            gate.open()
+            expected[model] = cost
+        costs = {model: row and row["cost"] for model, (_, row) in self.charges(gateway, len(expected)).items()}
+        self.assertEqual(costs, expected)
+
+    def test_a_stream_that_begins_after_the_client_has_left_decides(self):
+        self.leave_before_the_stream(hosted.CHAT, "late-*")
+
+    def test_a_stream_that_begins_late_beside_another_upstream(self):
+        self.leave_before_the_stream(hosted.MESSAGES, "late-*", "other")
+
+    def test_a_stream_that_begins_late_and_could_fail_over(self):
+        self.leave_before_the_stream(hosted.RESPONSES, "late-*", "late-*")
+
     def test_a_running_total_before_any_output_is_not_final(self):
         gateway = self.serve(hosted.CHAT)
         first = shapes.chunk({"model": "m"}, {"role": "assistant"}) | {"usage": {"prompt_tokens": 9, "completion_tokens": 0}}

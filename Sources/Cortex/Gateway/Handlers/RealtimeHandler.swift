@@ -20,7 +20,8 @@ struct RealtimeHandler: Sendable {
     } catch {
       throw APIError(
         status: error.status,
-        ErrorObject("Invalid WebSocket handshake: \(error).", type: "invalid_request_error"))
+        ErrorObject(
+          "Invalid WebSocket handshake: \(error.description).", type: "invalid_request_error"))
     }
     let admitted = try await admission.admit(handshake, context)
     let channel: WebSocketChannel

@@ -57,11 +57,8 @@ enum ResponseCheck {
     let provider = reply.provider
     let finding: Finding?
     do {
-      // Heartbeats would satisfy the connection's idle timeout for ever.
-      finding = try await withDeadline(.now + provider.configuration.responseTimeout) {
-        try await reply.isEventStream ? readEvents(reply.response) : readDocument(reply.response)
-      }
-    } catch is DeadlineExceededError, is CancellationError {
+      finding = try await readStart(of: reply)
+    } catch is DeadlineExceededError {
       reply.response.close()
       throw HTTPUpstreamError(
         Task.isCancelled ? .cancelled : .timedOut, provider.origin, "sent no output",
@@ -79,6 +76,27 @@ enum ResponseCheck {
     }
     reply.response.close()
     throw Failure(error: failure, fault: fault)
+  }
+
+  /// A cancelled task reads on for `ProviderCall.readOnTime`, and so can still have a result.
+  private static func readStart(of reply: ProviderReply) async throws -> Finding? {
+    let response = reply.response
+    let outcome = Observed<Result<Finding?, any Error>>(.success(nil))
+    do {
+      // Heartbeats would satisfy the connection's idle timeout for ever.
+      try await withDeadline(.now + reply.provider.configuration.responseTimeout) {
+        do {
+          let finding =
+            try await reply.isEventStream ? readEvents(response) : readDocument(response)
+          outcome.update { $0 = .success(finding) }
+        } catch {
+          outcome.update { $0 = .failure(error) }
+        }
+      }
+    } catch is CancellationError {
+      // That is the timer's error. The reader has ended too.
+    }
+    return try outcome.current.get()
   }
 
   private static func readDocument(_ response: HTTPUpstreamResponse) async throws -> Finding? {
