@@ -51,10 +51,23 @@ final class PromptHistory: Sendable {
     let known = withGenerations { known in
       prompt.prefixes.prefix { known.current.contains($0) || known.previous.contains($0) }.count
     }
+    guard known > 0 else { return prompt }
     // Attachments have more bytes than tokens, so it is the new part that is measured.
-    let newBytes = cost.prompt.reduce(0) { $0 + $1.count } - known * Self.blockBytes
-    if known > 0 { prompt.cachedTokens = max(0, cost.promptTokens - newBytes / 4) }
+    let newBytes = Self.unescapedLength(of: cost.prompt, afterBlocks: known)
+    prompt.cachedTokens = max(0, cost.promptTokens - newBytes / 4)
     return prompt
+  }
+
+  private static func unescapedLength(of parts: [ArraySlice<UInt8>], afterBlocks: Int) -> Int {
+    var blocksToSkip = afterBlocks
+    var length = 0
+    for part in parts {
+      let blocks = min(blocksToSkip, part.count / blockBytes)
+      let rest = part.dropFirst(blocks * blockBytes)
+      blocksToSkip -= blocks
+      length += rest.span.unescapedLength
+    }
+    return length
   }
 
   /// Records that a provider has processed a prompt.

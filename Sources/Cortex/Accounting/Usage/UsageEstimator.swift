@@ -25,7 +25,7 @@ package enum UsageEstimator {
   /// The size of the generated output, including its JSON framing.
   private static func text(in response: JSONNode?) -> Int {
     let output = response?.member("choices") ?? response?.member("output")
-    return TokenEstimate.tokens(utf8Bytes: output?.rawBytes.count ?? 0)
+    return TokenEstimate.tokens(utf8Bytes: output?.unescapedLength ?? 0)
   }
 
   private static func images(in response: JSONNode?) -> Int {
@@ -38,7 +38,7 @@ package enum UsageEstimator {
     guard let root = response else { return TokenUsage(input: promptTokens) }
     let length = root.member("usage")?.member("seconds") ?? root.member("duration")
     let seconds = (length?.number ?? length?.string).flatMap { Double($0) }
-    let text = root.member("text")?.rawContents.count ?? 0
+    let text = root.member("text")?.textLength ?? 0
     return TokenUsage(
       input: seconds.map { MediaEstimate.inputAudioTokens(seconds: $0) } ?? promptTokens,
       output: TokenEstimate.tokens(utf8Bytes: text))

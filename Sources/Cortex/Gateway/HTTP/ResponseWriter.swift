@@ -109,7 +109,7 @@ struct ResponseWriter: Sendable {
       try exchange.begin(head, length: reply.contentLength)
       return .remainder(.relayed(reply))
     case .events(let source):
-      // This can fail if the client has left. The stream is still read for its usage.
+      // `begin` fails if the client has left. The stream is still read for its usage.
       try? exchange.begin(head, length: nil)
       return .stream(source)
     case .upgrade(let upgrade): return .upgrade { try await upgrade(head) }

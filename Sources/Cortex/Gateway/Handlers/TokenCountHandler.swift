@@ -26,7 +26,7 @@ struct TokenCountHandler: Sendable {
           status: response.status, headers: response.headers, body: body, context: context)
       }
       let bytes = Array(buffer: body)
-      if (try? ProviderJSON.parse(bytes))?.member("input_tokens")?.integer != nil {
+      if (try? ProviderJSON.parse(bytes))?.member("input_tokens")?.wholeNumber != nil {
         return .json(bytes)
       }
     }

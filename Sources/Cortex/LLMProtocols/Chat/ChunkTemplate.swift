@@ -72,7 +72,9 @@ package struct ChunkTemplate: Sendable {
       guard data.has(input, inputPosition..<gap.input.lowerBound, at: position),
         let end = Self.endOfString(in: data, at: start)
       else { return nil }
-      if gap.isGenerated { generated.add(byteCount: end - start - 2) }
+      if gap.isGenerated {
+        generated.add(byteCount: data.span.extracting(start + 1..<end - 1).unescapedLength)
+      }
       if let output {
         edited += output[outputPosition..<gap.output.lowerBound]
         edited += data[start..<end]

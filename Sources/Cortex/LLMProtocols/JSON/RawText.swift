@@ -35,9 +35,6 @@ package struct RawText: Sendable, Hashable {
 }
 
 extension JSONNode {
-  /// The length of `rawContents`.
-  var rawContentsCount: Int { isString ? byteCount - 2 : 0 }
-
   /// The escaped contents of a string, without quotes. Empty for other values.
   package var rawContents: ArraySlice<UInt8> {
     let raw = rawBytes

@@ -44,7 +44,7 @@ struct MessagesUsage: Sendable {
     }
     for name in Self.fields {
       // Some compatible servers send zero for the counts that they do not repeat.
-      guard let value = usage.nonNullMember(name), value.integer != 0 || counts[name] == nil
+      guard let value = usage.nonNullMember(name), value.tokenCount != 0 || counts[name] == nil
       else { continue }
       counts[name] = try? JSONValue(value)
     }

@@ -79,7 +79,7 @@ package struct GenerationRequest: Sendable {
     let system = root.member(api == .responses ? "instructions" : "system")
     let texts = [conversation, system] + (system?.elements ?? []).map { $0.member("text") }
     return TokenEstimate.prompt(messages: conversation, tools: root.member("tools"))
-      + TokenEstimate.tokens(utf8Bytes: texts.reduce(0) { $0 + ($1?.rawContentsCount ?? 0) })
+      + TokenEstimate.tokens(utf8Bytes: texts.reduce(0) { $0 + ($1?.textLength ?? 0) })
   }
 
   /// Returns the body for a provider that speaks the client's API. Unchanged fields keep their bytes.

@@ -19,11 +19,11 @@ package enum TokenEstimate {
     if value.isString {
       let contents = value.rawContents
       let isData = contents.count > 4 * attachmentTokens && contents.starts(with: "data:".utf8)
-      return isData ? attachmentTokens : tokens(utf8Bytes: contents.count)
+      return isData ? attachmentTokens : tokens(utf8Bytes: value.textLength)
     }
     // Descend only into values that are large enough to hold an attachment.
     guard value.byteCount > 4 * attachmentTokens, value.isArray || value.isObject else {
-      return tokens(utf8Bytes: value.byteCount)
+      return tokens(utf8Bytes: value.unescapedLength)
     }
     if value.member("type")?.isString("base64") == true { return attachmentTokens }
     return value.sumOfElements(tokens(in:))
@@ -32,19 +32,19 @@ package enum TokenEstimate {
 
   /// Estimates the messages and tools of a chat completions request.
   package static func prompt(messages: JSONNode?, tools: JSONNode? = nil) -> Int {
-    let tokens = TokenEstimate.tokens(utf8Bytes: tools?.byteCount ?? 0)
+    let tokens = TokenEstimate.tokens(utf8Bytes: tools?.unescapedLength ?? 0)
     return tokens + (messages?.sumOfElements(message) ?? 0)
   }
 
   package static func message(_ message: JSONNode) -> Int {
     var tokens = messageTokens
-    tokens += self.tokens(utf8Bytes: message.member("tool_calls")?.byteCount ?? 0)
+    tokens += self.tokens(utf8Bytes: message.member("tool_calls")?.unescapedLength ?? 0)
     // In the Responses API, tool calls and their results are items without content.
     guard
       let content = message.member("content") ?? message.member("output")
         ?? message.member("arguments")
     else { return tokens }
-    tokens += self.tokens(utf8Bytes: content.rawContentsCount)
+    tokens += self.tokens(utf8Bytes: content.textLength)
     return tokens + content.sumOfElements(partTokens)
   }
 
@@ -52,13 +52,13 @@ package enum TokenEstimate {
   private static func partTokens(_ part: JSONNode) -> Int {
     // A tool result has nested content: a string or an array of parts.
     guard let inner = part.member("content") else { return unnestedPartTokens(part) }
-    return tokens(utf8Bytes: inner.rawContentsCount) + inner.sumOfElements(unnestedPartTokens)
+    return tokens(utf8Bytes: inner.textLength) + inner.sumOfElements(unnestedPartTokens)
   }
 
   private static func unnestedPartTokens(_ part: JSONNode) -> Int {
-    if let text = part.member("text") { return tokens(utf8Bytes: text.rawContentsCount) }
+    if let text = part.member("text") { return tokens(utf8Bytes: text.textLength) }
     let type = part.member("type")?.string ?? ""
     let isAttachment = attachmentTypes.contains { type.containsBytes(of: $0) }
-    return isAttachment ? attachmentTokens : tokens(utf8Bytes: part.byteCount)
+    return isAttachment ? attachmentTokens : tokens(utf8Bytes: part.unescapedLength)
   }
 }

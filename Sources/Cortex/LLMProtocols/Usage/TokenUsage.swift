@@ -238,8 +238,13 @@ package struct TokenUsage: Sendable, Hashable {
 }
 
 extension JSONNode {
-  /// Returns a count, clamped so that later additions cannot overflow.
-  fileprivate func count(_ name: String) -> Int? {
-    member(name)?.integer.map { min(max($0, 0), 1 << 40) }
+  /// The value as a count of tokens, clamped so that later additions cannot overflow. Some
+  /// providers write counts as floats or as strings, and a negative one means that it is unknown.
+  package var tokenCount: Int? {
+    let count =
+      integer ?? (number ?? string).flatMap { Double($0) }.flatMap { Int(exactly: $0.rounded()) }
+    return count.flatMap { $0 < 0 ? nil : min($0, 1 << 40) }
   }
+
+  fileprivate func count(_ name: String) -> Int? { member(name)?.tokenCount }
 }

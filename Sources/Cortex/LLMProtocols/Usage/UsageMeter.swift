@@ -48,7 +48,7 @@ package struct UsageMeter: Sendable {
 
   package mutating func observe(_ chunk: ChatCompletionChunk) {
     serviceTier = serviceTier ?? PriceVariant(chunk.root).serviceTier
-    for choice in chunk.choices { choice.forEachText { count(bytes: $0.rawContentsCount) } }
+    for choice in chunk.choices { choice.forEachText { count(bytes: $0.textLength) } }
     if let usage = chunk.usage { report(usage) }
   }
 
@@ -66,12 +66,12 @@ package struct UsageMeter: Sendable {
     // Hidden reasoning has no deltas.
     if event.type == "response.output_item.done", generated.pieces == 0 { count(bytes: 1) }
     if event.type == "response.web_search_call.completed" { webSearches += 1 }
-    if let text = event.delta { count(bytes: text.rawContentsCount) }
+    if let text = event.delta { count(bytes: text.textLength) }
   }
 
   package mutating func observe(_ event: MessagesEvent) {
     if let usage = messagesUsage.add(event) { report(usage) }
-    if let text = event.delta { count(bytes: text.rawContentsCount) }
+    if let text = event.delta { count(bytes: text.textLength) }
     if event.type == "content_block_stop", generated.pieces == 0 { count(bytes: 1) }
     guard event.type == "content_block_start", let block = event.root.member("content_block")
     else { return }
@@ -80,7 +80,7 @@ package struct UsageMeter: Sendable {
     case let type? where ["advisor_tool_result", "fallback", "compaction"].contains(type):
       guard furtherCalls.count < TokenUsage.maximumParts else { return }
       answeringModel = block.member("to")?.member("model")?.string ?? answeringModel
-      let output = TokenEstimate.tokens(utf8Bytes: block.byteCount)
+      let output = TokenEstimate.tokens(utf8Bytes: block.unescapedLength)
       furtherCalls.append(
         TokenUsage.Part(
           model: type == "advisor_tool_result" ? "" : nil,
@@ -92,7 +92,7 @@ package struct UsageMeter: Sendable {
   mutating func observe(_ event: ModelEvent) {
     switch event {
     case .usage(let usage): report(usage)
-    case .delta(let text): count(bytes: text.bytes.count)
+    case .delta(let text): count(bytes: text.bytes.span.unescapedLength)
     case .stop: isReportPartial = false
     case .partEnd(.some) where generated.pieces == 0: count(bytes: 1)
     case .partStart, .partEnd: break

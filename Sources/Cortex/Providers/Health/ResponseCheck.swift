@@ -78,7 +78,8 @@ enum ResponseCheck {
     throw Failure(error: failure, fault: fault)
   }
 
-  /// A cancelled task reads on for `ProviderCall.readOnTime`, and so can still have a result.
+  /// Reads until the first output or error. A cancelled task reads on for
+  /// `ProviderCall.readOnTime`, and so can still have a result.
   private static func readStart(of reply: ProviderReply) async throws -> Finding? {
     let response = reply.response
     let outcome = Observed<Result<Finding?, any Error>>(.success(nil))
@@ -94,7 +95,7 @@ enum ResponseCheck {
         }
       }
     } catch is CancellationError {
-      // That is the timer's error. The reader has ended too.
+      // The cancellation is the timer's. The reader has ended too.
     }
     return try outcome.current.get()
   }

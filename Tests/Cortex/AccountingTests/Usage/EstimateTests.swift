@@ -29,6 +29,22 @@ import Testing
     #expect((10_000 * common - 1100...10_000 * common).contains(prompt.cachedTokens))
   }
 
+  @Test(arguments: ["中", #"\u4e2d"#])
+  func theCachedPartDoesNotDependOnEscapes(letter: String) throws {
+    let message = #"{"content": "\#(String(repeating: letter, count: 20_000))"}"#
+    let history = PromptHistory(time: clock)
+    let cached = try [message, "\(message),\(message)"].map { messages in
+      let body = try JSONDocument(parsing: Array(#"{"messages": [\#(messages)]}"#.utf8)).root
+      let tokens = TokenEstimate.prompt(messages: body.member("messages"))
+      let prompt = history.prompt(
+        of: RequestCost(promptTokens: tokens, body: body), account: "ada", model: "m")
+      history.record(prompt)
+      return prompt.cachedTokens
+    }
+    #expect(cached[0] == 0)
+    #expect((13_900...15_010).contains(cached[1]))
+  }
+
   @Test func anotherAccountModelOrSystemPromptHasNoCache() throws {
     let history = try history(after: "a")
     for (account, model, system) in [("bob", "m", ""), ("ada", "n", ""), ("ada", "m", "new")] {

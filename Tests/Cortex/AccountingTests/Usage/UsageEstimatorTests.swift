@@ -23,6 +23,16 @@ import Testing
     }
   }
 
+  @Test(arguments: [("audio/transcriptions", Endpoint.audio), ("chat/completions", .chat)])
+  func escapesCostNothing(path: String, endpoint: Endpoint) {
+    let outputs = ["é", #"\u00e9"#].map { letter in
+      let text = String(repeating: letter, count: 200)
+      return usage(endpoint, path, prompt: 1, #"{"text":"\#(text)","choices":["\#(text)"]}"#).output
+    }
+    #expect(outputs[0] == outputs[1])
+    #expect((100...101).contains(outputs[0]))
+  }
+
   @Test func transcriptionCountsByDuration() {
     let path = "audio/transcriptions"
     let counted = #"{"text":"One, two.","usage":{"type":"duration","seconds":61}}"#

@@ -82,7 +82,7 @@ import Testing
       #"{"prompt_tokens":9223372036854775807,"completion_tokens":9223372036854775807,"#
       + #""total_tokens":-5}"#
     let usage = try #require(TokenUsage(try json(text)))
-    #expect(usage.total == 0)
+    #expect(usage.total == 1 << 41)
     #expect((usage + usage).input == 1 << 41)
   }
 
