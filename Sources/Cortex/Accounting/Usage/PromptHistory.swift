@@ -53,19 +53,19 @@ final class PromptHistory: Sendable {
     }
     guard known > 0 else { return prompt }
     // Attachments have more bytes than tokens, so it is the new part that is measured.
-    let newBytes = Self.unescapedLength(of: cost.prompt, afterBlocks: known)
+    let newBytes = Self.plainLength(of: cost.prompt, afterBlocks: known)
     prompt.cachedTokens = max(0, cost.promptTokens - newBytes / 4)
     return prompt
   }
 
-  private static func unescapedLength(of parts: [ArraySlice<UInt8>], afterBlocks: Int) -> Int {
+  private static func plainLength(of parts: [ArraySlice<UInt8>], afterBlocks: Int) -> Int {
     var blocksToSkip = afterBlocks
     var length = 0
     for part in parts {
       let blocks = min(blocksToSkip, part.count / blockBytes)
       let rest = part.dropFirst(blocks * blockBytes)
       blocksToSkip -= blocks
-      length += rest.span.unescapedLength
+      length += rest.span.plainLength
     }
     return length
   }

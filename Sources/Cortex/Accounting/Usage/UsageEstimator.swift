@@ -25,7 +25,7 @@ package enum UsageEstimator {
   /// The size of the generated output, including its JSON framing.
   private static func text(in response: JSONNode?) -> Int {
     let output = response?.member("choices") ?? response?.member("output")
-    return TokenEstimate.tokens(utf8Bytes: output?.unescapedLength ?? 0)
+    return TokenEstimate.tokens(utf8Bytes: output?.plainLength ?? 0)
   }
 
   private static func images(in response: JSONNode?) -> Int {

@@ -73,7 +73,7 @@ package struct ChunkTemplate: Sendable {
         let end = Self.endOfString(in: data, at: start)
       else { return nil }
       if gap.isGenerated {
-        generated.add(byteCount: data.span.extracting(start + 1..<end - 1).unescapedLength)
+        generated.add(byteCount: data.span.extracting(start + 1..<end - 1).plainLength)
       }
       if let output {
         edited += output[outputPosition..<gap.output.lowerBound]

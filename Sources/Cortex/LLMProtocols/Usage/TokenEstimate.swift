@@ -23,7 +23,7 @@ package enum TokenEstimate {
     }
     // Descend only into values that are large enough to hold an attachment.
     guard value.byteCount > 4 * attachmentTokens, value.isArray || value.isObject else {
-      return tokens(utf8Bytes: value.unescapedLength)
+      return tokens(utf8Bytes: value.plainLength)
     }
     if value.member("type")?.isString("base64") == true { return attachmentTokens }
     return value.sumOfElements(tokens(in:))
@@ -32,13 +32,13 @@ package enum TokenEstimate {
 
   /// Estimates the messages and tools of a chat completions request.
   package static func prompt(messages: JSONNode?, tools: JSONNode? = nil) -> Int {
-    let tokens = TokenEstimate.tokens(utf8Bytes: tools?.unescapedLength ?? 0)
+    let tokens = TokenEstimate.tokens(utf8Bytes: tools?.plainLength ?? 0)
     return tokens + (messages?.sumOfElements(message) ?? 0)
   }
 
   package static func message(_ message: JSONNode) -> Int {
     var tokens = messageTokens
-    tokens += self.tokens(utf8Bytes: message.member("tool_calls")?.unescapedLength ?? 0)
+    tokens += self.tokens(utf8Bytes: message.member("tool_calls")?.plainLength ?? 0)
     // In the Responses API, tool calls and their results are items without content.
     guard
       let content = message.member("content") ?? message.member("output")
@@ -59,6 +59,6 @@ package enum TokenEstimate {
     if let text = part.member("text") { return tokens(utf8Bytes: text.textLength) }
     let type = part.member("type")?.string ?? ""
     let isAttachment = attachmentTypes.contains { type.containsBytes(of: $0) }
-    return isAttachment ? attachmentTokens : tokens(utf8Bytes: part.unescapedLength)
+    return isAttachment ? attachmentTokens : tokens(utf8Bytes: part.plainLength)
   }
 }

@@ -80,7 +80,7 @@ package struct UsageMeter: Sendable {
     case let type? where ["advisor_tool_result", "fallback", "compaction"].contains(type):
       guard furtherCalls.count < TokenUsage.maximumParts else { return }
       answeringModel = block.member("to")?.member("model")?.string ?? answeringModel
-      let output = TokenEstimate.tokens(utf8Bytes: block.unescapedLength)
+      let output = TokenEstimate.tokens(utf8Bytes: block.plainLength)
       furtherCalls.append(
         TokenUsage.Part(
           model: type == "advisor_tool_result" ? "" : nil,
@@ -92,7 +92,7 @@ package struct UsageMeter: Sendable {
   mutating func observe(_ event: ModelEvent) {
     switch event {
     case .usage(let usage): report(usage)
-    case .delta(let text): count(bytes: text.bytes.span.unescapedLength)
+    case .delta(let text): count(bytes: text.bytes.span.plainLength)
     case .stop: isReportPartial = false
     case .partEnd(.some) where generated.pieces == 0: count(bytes: 1)
     case .partStart, .partEnd: break

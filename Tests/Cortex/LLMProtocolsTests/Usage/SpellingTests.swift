@@ -4,10 +4,9 @@ import Testing
 
 /// A charge depends on what was said, and not on how its JSON was written.
 @Suite struct SpellingTests {
-  /// The same twelve bytes of text, as different encoders write them.
+  /// The same twelve bytes of plain JSON, as different encoders write them.
   private static let spellings = [
-    #"é\n😀中\"\\"#, #"\u00e9\n\ud83d\ude00\u4e2d\"\\"#,
-    #"\u00E9\u000a\uD83D\uDE00\u4E2D\u0022\u005c"#,
+    #"é\n😀中<"#, #"\u00e9\n\ud83d\ude00\u4e2d<"#, #"\u00E9\n\uD83D\uDE00\u4E2D\u003c"#,
   ]
 
   private func outputTokens(afterTwenty observe: (inout UsageMeter) throws -> Void) rethrows -> Int
@@ -17,11 +16,18 @@ import Testing
     return meter.reading(promptTokens: 1).usage.output
   }
 
-  @Test(
-    arguments: spellings + ["", "plain", #"\\u00e9"#, #"\\\u0041\/"#, #"\u007f\u0080\u07ff\u0800"#])
-  func aStringHasTheLengthOfItsText(contents: String) throws {
-    let string = try json("\"\(contents)\"")
-    #expect(string.textLength == string.string?.utf8.count)
+  @Test(arguments: [
+    ("", 0), ("plain", 5), (#"\n"#, 2), (#"\\u00e9"#, 7), (#"\\\u0041"#, 3),
+    (#"\u007f\u0080\u07ff\u0800"#, 8),
+  ])
+  func anEscapeIsFoundAtEachPosition(contents: String, length: Int) throws {
+    for before in 0...260 {
+      for after in [0, 1, 130] {
+        let text = String(repeating: "u", count: before) + contents
+        let string = try json("\"\(text)\(String(repeating: "u", count: after))\"")
+        #expect(string.textLength == before + length + after)
+      }
+    }
   }
 
   @Test func theHalvesOfASplitPairAddUp() throws {
